@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { errorCodeOf, StackError, toProblem } from './base/errors.ts';
 import { isUtf8 } from './base/locale.ts';
-import { holdYoungGeneration } from './base/young-generation.ts';
+import { limitYoungGenerationSize } from './base/young-generation.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
-import { defaultFlags, type Flags, projectOf, refuseReadOnly, supportsColor } from './commands/flags.ts';
+import { defaultFlags, type Flags, projectNameFromFlags, rejectIfReadOnly, supportsColor } from './commands/flags.ts';
 import { createInterruptSignal } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { hasJournalLeftovers } from './drills/journal/left-behind.ts';
@@ -32,36 +32,44 @@ async function main(argv: readonly string[]): Promise<number> {
   }
   const parsed =
     argv.length === 0
-      ? { command: null, words: [], flags: defaultFlags }
+      ? { command: null, args: [], flags: defaultFlags }
       : (await import('./commands/arguments.ts')).parseArguments(argv, version);
   if ('text' in parsed) {
     await write(process.stdout, `${parsed.text}\n`);
     return exit.done;
   }
-  const { command, words } = parsed;
+  const { command, args } = parsed;
   wantsJson = parsed.flags.json;
   if ((parsed.flags.sslmode ?? parsed.flags.sslrootcert) !== undefined)
     await (await import('./commands/ssl-flags.ts')).applySslFlags(parsed.flags, env);
   const loadScreen = async () => (await import('./ui/run.tsx')).loadScreen();
-  const flags = await (await import('./commands/hosts.ts')).withHosts(parsed.flags, command, env, loadScreen);
+  const flags = await (await import('./commands/hosts.ts')).resolveEngineHosts(parsed.flags, command, env, loadScreen);
   const left = command === 'heal' ? [] : await findLeftoverFaults(flags, command !== null || !isInteractive);
   if (command === null) return isInteractive ? screen(flags, left) : report(flags, []);
   const run = handlers[command];
   if (run === undefined) throw new StackError('usage.unknown-command', `command "${command}" is not implemented`);
-  return run(flags, words);
+  return run(flags, args);
 }
 
 /** Runs the terminal UI. It draws the first frame before loading the database clients, so that startup feels instant. */
-async function screen(flags: Flags, left: readonly JournalEntry[]): Promise<number> {
+async function screen(flags: Flags, leftoverFaults: readonly JournalEntry[]): Promise<number> {
   const [{ runScreen }, { createScreenDependencies }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/screen-dependencies.ts'),
-    loadMonitor(flags, { whole: true, keepsPast: true }),
+    loadMonitor(flags, { isContinuous: true, keepsPast: true }),
   ]);
-  const options = { flags, env, program, version: version(), monitor, left, openWatch: openDrillWatch };
+  const options = {
+    flags,
+    env,
+    program,
+    version: version(),
+    monitor,
+    leftoverFaults,
+    openDrillMonitor: openDrillWatch,
+  };
   const given = await createScreenDependencies(options);
   const onFirstFrame = (): void => {
-    holdYoungGeneration();
+    limitYoungGenerationSize();
     monitor.start();
   };
   const code = await runScreen({ monitor, ...given, readOnly: flags.readOnly, color: flags.color, onFirstFrame });
@@ -79,22 +87,28 @@ async function replay(flags: Flags, [name]: readonly string[]): Promise<number> 
     import('./commands/recording/replay.ts'),
     import('./ui/frame/use-view.ts'),
   ]);
-  const { notes, close, monitor, ...means } = openReplay(name, flags, systemClock);
-  const code = await runScreen({ monitor, means, readOnly: flags.readOnly, color: flags.color, mouse: flags.mouse });
+  const { notes, close, monitor, ...dependencies } = openReplay(name, flags, systemClock);
+  const code = await runScreen({
+    monitor,
+    dependencies,
+    readOnly: flags.readOnly,
+    color: flags.color,
+    mouse: flags.mouse,
+  });
   close();
   for (const note of notes) printNotice(note);
   return code;
 }
 
 async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
-  const monitor = await loadMonitor({ ...flags, project: projectOf(flags, env) }, { ignoresJournal: true });
+  const monitor = await loadMonitor({ ...flags, project: projectNameFromFlags(flags, env) }, { ignoresJournal: true });
   const { up } = await (flags.swarm ? import('./commands/swarm/up.ts') : import('./commands/stack/up.ts'));
   return up({
     ...mutatingCommandOptions(flags),
     profile: profile ?? null,
     install: flags.install,
     observe: flags.observe,
-    openMeans: switchoverDependencies(flags),
+    openDependencies: switchoverDependencies(flags),
     ready: async () => (await import('./commands/stack/up-wait.ts')).checkReadiness(monitor),
   })
     .catch((error: unknown) => offerDemoWithoutEngine(error, flags))
@@ -105,39 +119,44 @@ async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
 async function offerDemoWithoutEngine(error: unknown, flags: Flags): Promise<number> {
   if (!isInteractive || toProblem(error).kind !== 'no-engine') throw error;
   const code = await fail(error);
-  const { wantsDemo } = await import('./commands/recording/offer-demo.ts');
-  if (await wantsDemo(process.stdin, process.stderr)) await replay(flags, ['demo']);
+  const { promptForDemo } = await import('./commands/recording/offer-demo.ts');
+  if (await promptForDemo(process.stdin, process.stderr)) await replay(flags, ['demo']);
   return code;
 }
 
 async function down(flags: Flags): Promise<number> {
   const { down } = await (flags.swarm ? import('./commands/swarm/down.ts') : import('./commands/stack/down.ts'));
-  return down({ ...mutatingCommandOptions(flags), volumes: flags.volumes, openMeans: switchoverDependencies(flags) });
+  return down({
+    ...mutatingCommandOptions(flags),
+    volumes: flags.volumes,
+    openDependencies: switchoverDependencies(flags),
+  });
 }
 
 /** Returns a function that opens the dependencies for a switchover; it is called only if a leader has to move. */
 function switchoverDependencies(flags: Flags) {
   return async (project: string) => {
     const { openActionDependencies } = await import('./commands/action-dependencies.ts');
-    const openWatch = () => openDrillWatch({ ...flags, project });
+    const openDrillMonitor = () => openDrillWatch({ ...flags, project });
     const { host = null, composeFile = null, cluster = null } = flags;
-    return openActionDependencies({ host, env, project, cluster, composeFile, program, openWatch });
+    return openActionDependencies({ host, env, project, cluster, composeFile, program, openDrillMonitor });
   };
 }
 
 /** Wraps a lazily loaded command and passes it the shared command dependencies. */
 const withCommandDependencies =
   (load: () => Promise<(dependencies: CommandDependencies) => Promise<number>>) =>
-  async (flags: Flags, words: readonly string[]): Promise<number> => {
+  async (flags: Flags, args: readonly string[]): Promise<number> => {
     const command = await load();
     return command({
       flags,
-      words,
+      args,
       env,
       program,
       version,
-      openMonitor: (whole) => loadMonitor(flags, whole ? { whole } : { deadlineMs: reportTimeoutMs }),
-      openWatch: (project) => openDrillWatch({ ...flags, project: project ?? flags.project }),
+      openMonitor: (isContinuous) =>
+        loadMonitor(flags, isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }),
+      openDrillMonitor: (project) => openDrillWatch({ ...flags, project: project ?? flags.project }),
       stdout: {
         color: supportsColor(process.stdout, flags, env),
         width: process.stdout.columns ?? 100,
@@ -148,8 +167,8 @@ const withCommandDependencies =
       stderr: process.stderr,
       printError,
       color: supportsColor(process.stderr, flags, env),
-      interrupted: () => mutatingCommandOptions(flags).signal,
-      ended: createInterruptSignal,
+      createMutationSignal: () => mutatingCommandOptions(flags).signal,
+      createInterruptSignal: createInterruptSignal,
     });
   };
 const report = withCommandDependencies(async () => (await import('./commands/status/status-command.ts')).statusCommand);
@@ -162,34 +181,34 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
   keys,
   status: report,
   drill: withCommandDependencies(async () => (await import('./commands/drill/drill-command.ts')).drillCommand),
-  profile: withCommandDependencies(async () => (await import('./commands/stack/profile.ts')).profile),
-  init: withCommandDependencies(async () => (await import('./commands/stack/init.ts')).init),
+  profile: withCommandDependencies(async () => (await import('./commands/stack/profile.ts')).profileCommand),
+  init: withCommandDependencies(async () => (await import('./commands/stack/init.ts')).initCommand),
   doctor: withCommandDependencies(async () => (await import('./commands/doctor/doctor.ts')).doctor),
-  events: withCommandDependencies(async () => (await import('./commands/events/events.ts')).events),
-  record: withCommandDependencies(async () => (await import('./commands/recording/record.ts')).record),
-  metrics: withCommandDependencies(async () => (await import('./commands/metrics/metrics.ts')).metrics),
-  backup: withCommandDependencies(async () => (await import('./commands/stack/backup.ts')).backup),
-  restore: withCommandDependencies(async () => (await import('./commands/stack/restore.ts')).restore),
+  events: withCommandDependencies(async () => (await import('./commands/events/events.ts')).eventsCommand),
+  record: withCommandDependencies(async () => (await import('./commands/recording/record.ts')).recordCommand),
+  metrics: withCommandDependencies(async () => (await import('./commands/metrics/metrics.ts')).metricsCommand),
+  backup: withCommandDependencies(async () => (await import('./commands/stack/backup.ts')).backupCommand),
+  restore: withCommandDependencies(async () => (await import('./commands/stack/restore.ts')).restoreCommand),
 };
 
 /** Opens a monitor for drills. It polls twice as often as the UI, with a timeout that a busy machine can meet. */
 async function openDrillWatch(flags: Flags): Promise<DrillMonitor> {
-  const { watchOf } = await import('./commands/drill/drill-context.ts');
+  const { startDrillMonitor } = await import('./commands/drill/drill-context.ts');
   const interval = Math.min(flags.interval, 500);
-  return watchOf(await loadMonitor({ ...flags, interval }, { deadlineMs: 900, ignoresJournal: true }));
+  return startDrillMonitor(await loadMonitor({ ...flags, interval }, { timeoutMs: 900, ignoresJournal: true }));
 }
 
 async function heal(flags: Flags): Promise<number> {
-  const means = async () => (await import('./commands/stack/healing.ts')).createHealDependencies(env);
+  const dependencies = async () => (await import('./commands/stack/healing.ts')).createHealDependencies(env);
   if (flags.deadMan !== undefined) {
     const { runWatchdog } = await import('./drills/journal/watchdog.ts');
-    await runWatchdog({ ...JSON.parse(flags.deadMan), env, means });
+    await runWatchdog({ ...JSON.parse(flags.deadMan), env, dependencies });
     return exit.done;
   }
-  refuseReadOnly(flags);
-  const { heal } = await import('./commands/stack/heal.ts');
+  rejectIfReadOnly(flags);
+  const { healCommand } = await import('./commands/stack/heal.ts');
   const output = { write: (text: string) => write(process.stdout, text), stderr: process.stderr };
-  return heal({ env, project: flags.project ?? null, ...(await means()), ...output });
+  return healCommand({ env, project: flags.project ?? null, ...(await dependencies()), ...output });
 }
 
 async function findLeftoverFaults(flags: Flags, headless: boolean): Promise<readonly JournalEntry[]> {
@@ -205,16 +224,16 @@ async function logs(flags: Flags, words: readonly string[]): Promise<number> {
     connect: async () => (await import('./engine/connect.ts')).connectEngine({ host: flags.host ?? null, env }),
     stdout: process.stdout,
     color: supportsColor(process.stdout, flags, env),
-    say: printNotice,
+    print: printNotice,
     interrupted: createInterruptSignal(),
   };
   if (flags.archive !== undefined) return (await import('./commands/logs/logs-archive.ts')).archiveLogs(options);
-  return (await import('./commands/logs/logs.ts')).logs(options);
+  return (await import('./commands/logs/logs.ts')).logsCommand(options);
 }
 
 /** Returns the shared options of commands that change the stack. Throws with `--read-only`. */
 function mutatingCommandOptions(flags: Flags) {
-  refuseReadOnly(flags);
+  rejectIfReadOnly(flags);
   return {
     project: flags.project ?? null,
     composeFile: flags.composeFile ?? null,
@@ -227,8 +246,8 @@ function mutatingCommandOptions(flags: Flags) {
 }
 
 async function keys(flags: Flags): Promise<number> {
-  const { keysMarkdown, keysText } = await import('./keys/markdown.ts');
-  await write(process.stdout, flags.markdown ? keysMarkdown() : keysText());
+  const { formatKeysAsMarkdown, formatKeysAsText } = await import('./keys/markdown.ts');
+  await write(process.stdout, flags.markdown ? formatKeysAsMarkdown() : formatKeysAsText());
   return exit.done;
 }
 

@@ -3,7 +3,7 @@ import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { drillFileSchema } from '../source/drills/file/schema.ts';
 import { projectSchema } from '../source/engine/files/project-schema.ts';
-import { keysMarkdown } from '../source/keys/markdown.ts';
+import { formatKeysAsMarkdown } from '../source/keys/markdown.ts';
 import { commandsMarkdown } from './commands/markdown.ts';
 import { checksMarkdown, drillsMarkdown, keysOfSchemaMarkdown } from './manual/tables.ts';
 
@@ -12,7 +12,7 @@ const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
 /** Checks the generated blocks between `<!-- NAME:start -->` and `<!-- NAME:end -->`. `npm run readme` updates them. */
 test.each<[string, Record<string, () => string>]>([
-  ['key-bindings', { keys: keysMarkdown }],
+  ['key-bindings', { keys: formatKeysAsMarkdown }],
   ['drills', { drills: drillsMarkdown }],
   ['commands', { commands: commandsMarkdown }],
   ['checks', { checks: checksMarkdown }],

@@ -2,7 +2,7 @@ import { StackError, toProblem } from '../base/errors.ts';
 import type { EventCode, StackEvent } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { createStore } from '../monitor/store.ts';
-import { namesOf } from '../systems/kit/actions/targets.ts';
+import { formatTargetNames } from '../systems/kit/actions/targets.ts';
 import type {
   Action,
   ActionContext,
@@ -13,14 +13,14 @@ import type {
 
 export type ActionsOptions = {
   /** Returns the built-in actions, once they have been loaded. */
-  readonly table: () => readonly Action[];
-  readonly open: () => Promise<{ readonly means: ActionDependencies; readonly close: () => Promise<void> }>;
+  readonly builtInActions: () => readonly Action[];
+  readonly open: () => Promise<{ readonly dependencies: ActionDependencies; readonly close: () => Promise<void> }>;
   /** Loads the actions for the compose file's profiles. */
-  readonly more: (means: ActionDependencies) => Promise<readonly Action[]>;
+  readonly loadProfileActions: (means: ActionDependencies) => Promise<readonly Action[]>;
   /** Returns the reason why changes are blocked right now, or null if they are allowed. */
-  readonly obstacle: (means: ActionDependencies) => Promise<string | null>;
+  readonly findBlocker: (means: ActionDependencies) => Promise<string | null>;
   /** Adds an event to the timeline. `ends` is the text of the `action.started` event that this event concludes. */
-  readonly tell: (
+  readonly logEvent: (
     text: string,
     subject: string | null,
     level: StackEvent['level'],
@@ -37,7 +37,14 @@ type StartOptions = Parameters<ActionController['start']>[1];
 const idleMs = 30_000;
 
 /** Runs actions for the UI, one at a time, and logs each to the timeline. Connects lazily on first use. */
-export function createActions({ table, open, more, obstacle, tell, now }: ActionsOptions): ActionController {
+export function createActions({
+  builtInActions,
+  open,
+  loadProfileActions,
+  findBlocker,
+  logEvent,
+  now,
+}: ActionsOptions): ActionController {
   let profileActionList: readonly Action[] = [];
   let opened: ReturnType<typeof open> | null = null;
   const progress = createStore<ActionProgress>();
@@ -53,7 +60,7 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
     opened ??= open();
     const connection = opened;
     try {
-      return await use((await connection).means);
+      return await use((await connection).dependencies);
     } finally {
       users -= 1;
       const failed = await connection.then(
@@ -78,26 +85,27 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
   async function perform(action: Action, startOptions: StartOptions, signal: AbortSignal): Promise<void> {
     const { targets, preview, choice } = startOptions;
     const subject = targets.length === 1 ? (targets[0]?.member ?? targets[0]?.name ?? null) : null;
-    const title = `${action.label.toLowerCase()} ${namesOf(targets)}`.trim();
-    const say = (text: string): void => {
+    const title = `${action.label.toLowerCase()} ${formatTargetNames(targets)}`.trim();
+    const log = (text: string): void => {
       change({ steps: [...(progress.get()?.steps ?? []), { at: now(), text }] });
-      tell(text, subject, 'info', 'action.step');
+      logEvent(text, subject, 'info', 'action.step');
     };
     let hasStarted = false;
     try {
       const result = await withDependencies(async (means) => {
         const context = await checkPreconditions(means, action, startOptions);
         hasStarted = true;
-        tell(title, subject, 'warning', 'action.started');
-        for (const line of preview.kept ?? preview.literal) tell(line, subject, 'info', 'action.command');
-        return action.run({ ...context, choice, say, signal });
+        logEvent(title, subject, 'warning', 'action.started');
+        for (const line of preview.redactedCommands ?? preview.commands)
+          logEvent(line, subject, 'info', 'action.command');
+        return action.run({ ...context, choice, log, signal });
       });
-      tell(`${title}: ${result}`, subject, 'good', 'action.finished', title);
+      logEvent(`${title}: ${result}`, subject, 'good', 'action.finished', title);
       change({ stage: 'done', endedAt: now(), result });
     } catch (error) {
       const result = sanitizeLine(toProblem(error).message);
-      if (hasStarted) tell(`${title} failed: ${result}`, subject, 'bad', 'action.failed', title);
-      else tell(`${title} was not started: ${result}`, subject, 'info', 'action.not-started');
+      if (hasStarted) logEvent(`${title} failed: ${result}`, subject, 'bad', 'action.failed', title);
+      else logEvent(`${title} was not started: ${result}`, subject, 'info', 'action.not-started');
       change({ stage: 'failed', endedAt: now(), result });
     }
   }
@@ -108,33 +116,35 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
     action: Action,
     { targets, input, choice, preview }: StartOptions,
   ): Promise<ActionContext> {
-    const reason = await obstacle(connected);
+    const reason = await findBlocker(connected);
     if (reason !== null) throw new StackError('precondition.busy', reason);
-    const seen = connected.seen();
-    if (seen === null) throw new StackError('precondition.not-polled', 'the stack has not been polled yet; try again');
-    const context: ActionContext = { targets, input, seen, means: connected };
+    const stackState = connected.stackState();
+    if (stackState === null)
+      throw new StackError('precondition.not-polled', 'the stack has not been polled yet; try again');
+    const context: ActionContext = { targets, input, stackState, dependencies: connected };
     for (const target of targets) {
-      const why = action.unavailable(target, seen);
+      const why = action.unavailable(target, stackState);
       if (why !== null) throw new StackError('precondition.action-unavailable', `${target.name}: ${why}`);
     }
-    const fresh = await action.preview(context);
-    if (fresh.refused !== null) throw new StackError('precondition.action-refused', fresh.refused);
-    if (JSON.stringify(fresh) !== JSON.stringify(preview)) {
-      change({ fresh });
-      const detail = fresh.effects[0] ?? 'review the action again';
+    const changedPreview = await action.preview(context);
+    if (changedPreview.refused !== null) throw new StackError('precondition.action-refused', changedPreview.refused);
+    if (JSON.stringify(changedPreview) !== JSON.stringify(preview)) {
+      change({ changedPreview });
+      const detail = changedPreview.effects[0] ?? 'review the action again';
       throw new StackError('precondition.stack-changed', `the stack has changed since the preview: ${detail}`);
     }
-    if (!fresh.choices.some(({ id }) => id === choice)) throw new StackError('internal', `unknown choice "${choice}"`);
+    if (!changedPreview.choices.some(({ id }) => id === choice))
+      throw new StackError('internal', `unknown choice "${choice}"`);
     return context;
   }
 
   return {
-    list: () => [...table(), ...profileActionList],
+    list: () => [...builtInActions(), ...profileActionList],
     async refresh() {
-      profileActionList = await withDependencies(more);
+      profileActionList = await withDependencies(loadProfileActions);
     },
-    preview: (action, targets, input, seen) =>
-      withDependencies((means) => action.preview({ targets, input, seen, means })),
+    preview: (action, targets, input, stackState) =>
+      withDependencies((dependencies) => action.preview({ targets, input, stackState, dependencies })),
     progress,
     start(action, startOptions) {
       if (running !== null)
@@ -145,7 +155,7 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
       progress.publish({
         action: { id, label, danger },
         targets,
-        literal: preview.literal,
+        commands: preview.commands,
         startedAt: now(),
         steps: [],
         stage: 'running',

@@ -1,22 +1,22 @@
 import type { Action } from '../systems/kit/types.ts';
 import { containerActions } from './container-actions.ts';
 import { recreateActions } from './container-recreate.ts';
-import { loadOperableSystems, sortDependentsFirst } from './operable-systems.ts';
-import { rollingRestart } from './rolling-restart.ts';
-import { freezeActions } from './stack-freeze.ts';
-import { upDownActions } from './stack-up-down.ts';
+import { loadSystemOperations, sortDependentsFirst } from './operable-systems.ts';
+import { rollingRestartAction } from './rolling-restart.ts';
+import { stackPauseActions } from './stack-freeze.ts';
+import { stackUpDownActions } from './stack-up-down.ts';
 
 /** Loads all actions in menu order, except those generated from the compose file's profiles. */
 export async function loadActionCatalogue(): Promise<readonly Action[]> {
-  const all = await loadOperableSystems();
+  const all = await loadSystemOperations();
   const bySystem = sortDependentsFirst(all).map(({ actions }) => actions);
   return [
     ...containerActions,
     ...recreateActions,
     ...bySystem.flatMap((actions) => actions?.above ?? []),
-    ...all.map(rollingRestart),
+    ...all.map(rollingRestartAction),
     ...bySystem.flatMap((actions) => actions?.below ?? []),
-    ...freezeActions,
-    ...upDownActions,
+    ...stackPauseActions,
+    ...stackUpDownActions,
   ];
 }

@@ -2,12 +2,12 @@ import { sanitizeLine } from '../base/format.ts';
 import { narrowReportToCluster } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
 import type { MemberConnections } from '../systems/kit/connection-parts.ts';
-import type { ConnectionString, Connections } from '../systems/kit/console-types.ts';
-import { loadOperableSystems, type OperableSystem, sortDependentsFirst } from './operable-systems.ts';
+import type { ConnectionString, ConnectionStringSource } from '../systems/kit/console-types.ts';
+import { loadSystemOperations, type SystemWithOperations, sortDependentsFirst } from './operable-systems.ts';
 
 /** Returns connection strings that follow the leader: first for this machine, then for the stack's network. Pure. */
-export function connectionStrings(
-  systems: readonly OperableSystem[],
+export function buildConnectionStrings(
+  systems: readonly SystemWithOperations[],
   ways: MemberConnections,
   report: Report | null,
 ): readonly ConnectionString[] {
@@ -16,14 +16,17 @@ export function connectionStrings(
     const clusters = (report?.clusters ?? []).filter((cluster) => cluster.system === system);
     if (report === null || clusters.length === 0) return [connections(ways, report)];
     return clusters.map((cluster) => {
-      const { here, inside } = connections(
+      const { local, inNetwork } = connections(
         connectionsInCluster(ways, report, cluster.name),
         narrowReportToCluster(report, cluster),
       );
-      return { here: here.map(withClusterPrefix(cluster.name)), inside: inside.map(withClusterPrefix(cluster.name)) };
+      return {
+        local: local.map(withClusterPrefix(cluster.name)),
+        inNetwork: inNetwork.map(withClusterPrefix(cluster.name)),
+      };
     });
   });
-  return [...perCluster.flatMap(({ here }) => here), ...perCluster.flatMap(({ inside }) => inside)];
+  return [...perCluster.flatMap(({ local }) => local), ...perCluster.flatMap(({ inNetwork }) => inNetwork)];
 }
 
 /** Drops the members of other clusters: a client given the hosts of two clusters could write to either. */
@@ -46,10 +49,11 @@ const withClusterPrefix =
 
 /** `list` returns the connection strings as of the last `refresh`. The first `refresh` connects to the engine. */
 export function createConnections(dependencies: {
-  readonly survey: () => Promise<MemberConnections>;
+  readonly discover: () => Promise<MemberConnections>;
   readonly report: () => Report | null;
-}): Connections {
-  let known: { readonly ways: MemberConnections; readonly systems: readonly OperableSystem[] } | null = null;
+}): ConnectionStringSource {
+  let known: { readonly connections: MemberConnections; readonly systems: readonly SystemWithOperations[] } | null =
+    null;
   let cached: { known: object; report: Report | null; list: readonly ConnectionString[] } | null = null;
   return {
     list() {
@@ -57,13 +61,13 @@ export function createConnections(dependencies: {
       const report = dependencies.report();
       // Recompute once per poll, not once per rendered frame.
       if (cached?.known !== known || cached.report !== report) {
-        cached = { known, report, list: connectionStrings(known.systems, known.ways, report) };
+        cached = { known, report, list: buildConnectionStrings(known.systems, known.connections, report) };
       }
       return cached.list;
     },
     async refresh() {
-      const [ways, systems] = await Promise.all([dependencies.survey(), loadOperableSystems()]);
-      known = { ways, systems };
+      const [connections, systems] = await Promise.all([dependencies.discover(), loadSystemOperations()]);
+      known = { connections, systems };
     },
   };
 }

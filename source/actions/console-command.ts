@@ -1,13 +1,16 @@
 import { type ConsoleCommand, shellExitHint } from '../systems/kit/actions/console.ts';
 
 /** Shells to search for in a container, most preferred first. */
-export const shells = ['bash', 'zsh', 'ash', 'sh'] as const;
+export const preferredShells = ['bash', 'zsh', 'ash', 'sh'] as const;
 
 /**
  * Builds the docker or podman arguments for a console. `-e NAME` reads the value from the CLI's environment, which
  * keeps secrets out of `ps`. The detach keys are remapped because shells need the default Ctrl+P, Ctrl+Q.
  */
-export const execArgv = (container: string, { argv, env }: Pick<ConsoleCommand, 'argv' | 'env'>): readonly string[] => [
+export const consoleExecArgs = (
+  container: string,
+  { argv, env }: Pick<ConsoleCommand, 'argv' | 'env'>,
+): readonly string[] => [
   'exec',
   '-it',
   `--detach-keys=${detachKeys}`,
@@ -22,6 +25,6 @@ export const shellCommand = (shell: readonly string[]): ConsoleCommand => ({
   argv: shell,
   env: {},
   name: shell.join(' '),
-  leave: shellExitHint,
-  ownStatus: false,
+  exitHint: shellExitHint,
+  hasOwnExitStatus: false,
 });

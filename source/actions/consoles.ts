@@ -1,20 +1,20 @@
 import { StackError, toProblem } from '../base/errors.ts';
-import { withoutHost } from '../base/topology.ts';
+import { withoutHostSuffix } from '../base/topology.ts';
 import type { RunInteractive, RunSubprocess } from '../engine/run.ts';
-import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import type { ConsoleCommand } from '../systems/kit/actions/console.ts';
 import type { MemberConnections } from '../systems/kit/connection-parts.ts';
-import type { ConsoleEnd, ConsoleKind, Consoles, FoundConsole } from '../systems/kit/console-types.ts';
-import type { Target } from '../systems/kit/types.ts';
+import type { ConsoleExit, ConsoleKind, Consoles, FoundConsole } from '../systems/kit/console-types.ts';
+import type { ActionTarget } from '../systems/kit/types.ts';
 import { pollUntil } from '../systems/kit/until.ts';
-import { execArgv, shellCommand, shells } from './console-command.ts';
-import { loadOperableSystems } from './operable-systems.ts';
+import { consoleExecArgs, preferredShells, shellCommand } from './console-command.ts';
+import { loadSystemOperations } from './operable-systems.ts';
 
 /** Connected lazily, when the first console is opened. */
 export type ConsoleDependencies = {
   readonly engine: Pick<Engine, 'inspect' | 'swarm'> & { readonly control: Pick<Engine['control'], 'command'> };
   /** Returns the members with their connection details, and all containers. Runs discovery again on every call. */
-  readonly survey: () => Promise<MemberConnections>;
+  readonly discover: () => Promise<MemberConnections>;
   /** Returns the `docker` or `podman` CLI, pointed at the engine that hosts this container. */
   readonly toolsFor: (containerId: string) => { readonly cli: RunSubprocess; readonly interactive: RunInteractive };
 };
@@ -30,7 +30,7 @@ export function createConsoles(open: () => Promise<ConsoleDependencies>): Consol
         );
       }
       const dependencies = await open();
-      const { access, containers } = await dependencies.survey();
+      const { access, containers } = await dependencies.discover();
       const details = containers.find(({ container }) => container.name === subject.container);
       const running = requireRunning(subject.name, details);
       await checkCli(dependencies.toolsFor(running.container.id).cli);
@@ -62,19 +62,19 @@ function requireRunning(name: string, details: ContainerDetails | undefined): Co
 
 type ConsoleLookup = {
   readonly details: ContainerDetails;
-  readonly access: readonly Access[];
+  readonly access: readonly MemberAccess[];
   readonly command: Engine['control']['command'];
 };
 
 async function commandFor(
   kind: ConsoleKind,
-  { name, system }: Target,
+  { name, system }: ActionTarget,
   { details, access, command }: ConsoleLookup,
 ): Promise<ConsoleCommand> {
   const member = access.find(
     (entry) => entry.member.container === details.container.name && (system === null || entry.member.system === system),
   );
-  const own = (await loadOperableSystems()).find((one) => one.system === member?.member.system);
+  const own = (await loadSystemOperations()).find((one) => one.system === member?.member.system);
   if (kind !== 'shell' && (member === undefined || own?.console === undefined)) {
     throw new StackError('precondition.not-a-database', `${name} is not a database; press e to open a shell in it`);
   }
@@ -101,12 +101,12 @@ async function detectPrograms(
   wanted: readonly string[],
   command: ConsoleLookup['command'],
 ): Promise<{ readonly shell: readonly string[] | null; readonly found: ReadonlySet<string> }> {
-  const script = `for p in ${[...shells, ...wanted].join(' ')}; do command -v "$p" >/dev/null 2>&1 && echo "$p"; done; exit 0`;
+  const script = `for p in ${[...preferredShells, ...wanted].join(' ')}; do command -v "$p" >/dev/null 2>&1 && echo "$p"; done; exit 0`;
   for (const runner of [['sh'], ['busybox', 'sh'], ['bash']]) {
     const { exitCode, output } = await command(id, [...runner, '-c', script]);
     if (exitCode !== 0) continue;
     const found = new Set(output.split(/\s+/).filter(Boolean));
-    const shell = shells.find((program) => found.has(program));
+    const shell = preferredShells.find((program) => found.has(program));
     return { shell: shell === undefined ? runner : [shell], found };
   }
   const available = await Promise.all(
@@ -138,33 +138,37 @@ function consoleOf(
     return exitCode === null || exitCode === 0 ? 'stopped' : `exited with status ${exitCode}`;
   };
 
-  const end = async (exitCode: number, tookMs: number): Promise<ConsoleEnd> => {
-    if (exitCode === 0) return { said: null, unread: command.leave === '' };
+  const end = async (exitCode: number, tookMs: number): Promise<ConsoleExit> => {
+    if (exitCode === 0) return { message: null, hasUnreadOutput: command.exitHint === '' };
     // The CLI sees its process exit before the engine reports that the container has stopped.
     const pollOptions = {
-      everyMs: 50,
-      deadlineMs: exitCode === killedExitCode ? 1_500 : 0,
+      intervalMs: 50,
+      timeoutMs: exitCode === killedExitCode ? 1_500 : 0,
       what: 'the container exits',
     };
     const why = await pollUntil(describeContainerExit, pollOptions).catch(() => null);
-    if (why !== null) return { said: `${title} ended: the container ${why}`, unread: false };
+    if (why !== null) return { message: `${title} ended: the container ${why}`, hasUnreadOutput: false };
     const ended = `${title} exited with status ${exitCode}`;
-    if (command.ownStatus) return { said: ended, unread: true };
+    if (command.hasOwnExitStatus) return { message: ended, hasUnreadOutput: true };
     // A shell exits with the status of the last command, so report it only if the user had no time to type one.
-    return tookMs < immediateExitMs ? { said: ended, unread: true } : { said: null, unread: false };
+    return tookMs < immediateExitMs
+      ? { message: ended, hasUnreadOutput: true }
+      : { message: null, hasUnreadOutput: false };
   };
 
   return {
     title,
-    leave: command.leave,
+    exitHint: command.exitHint,
     async run(signal) {
       const startedAt = performance.now();
       try {
-        const argv = execArgv(engine.swarm?.has(id) ? id : withoutHost(details.container.name), command);
+        const argv = consoleExecArgs(engine.swarm?.has(id) ? id : withoutHostSuffix(details.container.name), command);
         const { exitCode } = await toolsFor(id).interactive(argv, { env: command.env, signal });
-        return signal.aborted ? { said: null, unread: false } : await end(exitCode, performance.now() - startedAt);
+        return signal.aborted
+          ? { message: null, hasUnreadOutput: false }
+          : await end(exitCode, performance.now() - startedAt);
       } catch (error) {
-        return { said: `${title} ended: ${toProblem(error).message}`, unread: true };
+        return { message: `${title} ended: ${toProblem(error).message}`, hasUnreadOutput: true };
       }
     },
   };

@@ -1,16 +1,16 @@
-import { list } from '../base/format.ts';
+import { formatList } from '../base/format.ts';
 import type { MemberOutage } from '../systems/kit/actions/operations.ts';
 import { memberOfTarget, respondingMembers } from '../systems/kit/actions/targets.ts';
 import { cancelChoice } from '../systems/kit/preview.ts';
-import type { ActionChoice, ActionPreview, StackState, Target } from '../systems/kit/types.ts';
-import type { OperableSystem } from './operable-systems.ts';
+import type { ActionChoice, ActionPreview, ActionTarget, StackState } from '../systems/kit/types.ts';
+import type { SystemWithOperations } from './operable-systems.ts';
 
 /** Describes the impact of taking the targets down, and the choices offered to the user. */
 export function describeOutageEffects(
   away: MemberOutage,
-  targets: readonly Target[],
+  targets: readonly ActionTarget[],
   seen: StackState,
-  all: readonly OperableSystem[],
+  all: readonly SystemWithOperations[],
 ): Pick<ActionPreview, 'effects' | 'choices'> {
   const members = targets.flatMap((target) => memberOfTarget(target, seen) ?? []);
   const others = targets.filter((target) => memberOfTarget(target, seen) === null);
@@ -20,48 +20,62 @@ export function describeOutageEffects(
   });
   const effects = [
     ...impacts.flatMap(({ effects: some }) => some),
-    ...(others.length === 0 ? [] : [`${list(others.map(({ name }) => name))}: unavailable to clients while down.`]),
+    ...(others.length === 0
+      ? []
+      : [`${formatList(others.map(({ name }) => name))}: unavailable to clients while down.`]),
     ...(targets.length > 1 ? ['The containers go down one at a time: least critical first, the leader last.'] : []),
   ];
   return { effects, choices: choicesFor(away, impacts) };
 }
 
-type SystemImpact = { readonly effects: readonly string[]; readonly breaks: boolean; readonly handsOver: boolean };
+type SystemImpact = {
+  readonly effects: readonly string[];
+  readonly causesOutage: boolean;
+  readonly canSwitchOver: boolean;
+};
 
 function choicesFor({ verb }: MemberOutage, impacts: readonly SystemImpact[]): readonly ActionChoice[] {
   const anyway = { id: 'anyway', label: `${verb} anyway` };
   const switchFirst = { id: 'handover', label: `switch over first, then ${verb}` };
-  const handsOver = impacts.some((one) => one.handsOver);
-  if (impacts.some(({ breaks }) => breaks)) return [cancelChoice, ...(handsOver ? [switchFirst] : []), anyway];
+  const handsOver = impacts.some((one) => one.canSwitchOver);
+  if (impacts.some(({ causesOutage }) => causesOutage))
+    return [cancelChoice, ...(handsOver ? [switchFirst] : []), anyway];
   return handsOver ? [switchFirst, anyway] : [{ id: 'go', label: verb }];
 }
 
 function systemEffects(
-  away: MemberOutage,
-  { system, leadership, spares, breaks }: OperableSystem,
+  outage: MemberOutage,
+  { system, leadership, describeImpact, describeOutage }: SystemWithOperations,
   names: readonly string[],
   seen: StackState,
-  all: readonly OperableSystem[],
+  all: readonly SystemWithOperations[],
 ): SystemImpact {
   const { report } = seen;
   // Members that restart one at a time are never down simultaneously.
-  const together = away.passing ? names.slice(0, 1) : names;
-  const failure = breaks(respondingMembers(system, seen).filter((name) => !together.includes(name)).length, away, seen);
+  const together = outage.isTemporary ? names.slice(0, 1) : names;
+  const failure = describeOutage(
+    respondingMembers(system, seen).filter((name) => !together.includes(name)).length,
+    outage,
+    seen,
+  );
   if (failure !== null) {
     const dependencyLossImpact = all.flatMap((one) =>
-      one.standsOn.includes(system) && report[one.system] != null ? (one.bereft?.(seen) ?? []) : [],
+      one.dependsOn.includes(system) && report[one.system] != null ? (one.dependencyLossImpact?.(seen) ?? []) : [],
     );
-    return { effects: [`${[failure, ...dependencyLossImpact].join('; ')}.`], breaks: true, handsOver: false };
+    return { effects: [`${[failure, ...dependencyLossImpact].join('; ')}.`], causesOutage: true, canSwitchOver: false };
   }
   const leader = leadership?.leader(report) ?? null;
   if (leadership === undefined || leader === null || !names.includes(leader)) {
-    return { effects: [spares(names, away, seen)], breaks: false, handsOver: false };
+    return { effects: [describeImpact(names, outage, seen)], causesOutage: false, canSwitchOver: false };
   }
-  const without = away.passing ? [] : names;
-  const heir = leadership.heirs(seen, without).length > 0 || leadership.nextHeir?.(seen, without) !== undefined;
+  const without = outage.isTemporary ? [] : names;
+  const hasCandidate =
+    leadership.candidates(seen, without).length > 0 || leadership.nextCandidate?.(seen, without) !== undefined;
   const stops =
-    away.always && heir ? `${leader} ${leadership.handsOver}` : leadership.stops(leader, { away, heir }, seen);
-  const confirming = names.filter((name) => leadership.confirms?.(name, report));
-  const also = confirming.length === 0 ? [] : [spares(confirming, away, seen)];
-  return { effects: [stops, ...also], breaks: !heir && !away.passing, handsOver: heir };
+    outage.alwaysSwitchesOver && hasCandidate
+      ? `${leader} ${leadership.switchoverImpact}`
+      : leadership.describeLeaderLoss(leader, { outage, hasCandidate }, seen);
+  const confirming = names.filter((name) => leadership.isSyncStandby?.(name, report));
+  const also = confirming.length === 0 ? [] : [describeImpact(confirming, outage, seen)];
+  return { effects: [stops, ...also], causesOutage: !hasCandidate && !outage.isTemporary, canSwitchOver: hasCandidate };
 }

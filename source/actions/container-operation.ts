@@ -1,56 +1,65 @@
 import { StackError } from '../base/errors.ts';
-import { handOver } from '../systems/kit/actions/hand-over.ts';
-import { healthyTimeoutMs, untilSettled, waitUntilHealthy } from '../systems/kit/actions/health.ts';
-import type { Leadership, MemberOutage } from '../systems/kit/actions/operations.ts';
-import { memberOfTarget, namesOf, sortForShutdown } from '../systems/kit/actions/targets.ts';
-import { cancelChoice, cancelledMessage, previewOf } from '../systems/kit/preview.ts';
-import type { ActionContext, ActionPreview, ActionRunContext, StackState, Target } from '../systems/kit/types.ts';
+import { performSwitchover } from '../systems/kit/actions/hand-over.ts';
+import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../systems/kit/actions/health.ts';
+import type { LeadershipOperations, MemberOutage } from '../systems/kit/actions/operations.ts';
+import { formatTargetNames, memberOfTarget, sortForShutdown } from '../systems/kit/actions/targets.ts';
+import { cancelChoice, cancelledMessage, createActionPreview } from '../systems/kit/preview.ts';
+import type { ActionContext, ActionPreview, ActionRunContext, ActionTarget, StackState } from '../systems/kit/types.ts';
 import { describeOutageEffects } from './container-effects.ts';
-import { loadOperableSystems, type OperableSystem } from './operable-systems.ts';
+import { loadSystemOperations, type SystemWithOperations } from './operable-systems.ts';
 
 /** An operation that takes containers down, or restarts them, one at a time. */
 export type ContainerOperation = MemberOutage & {
   /** Returns the API calls or commands for one target, as shown in the preview. */
-  readonly literal: (target: Target, context: Pick<ActionContext, 'seen' | 'means'>) => readonly string[];
-  readonly does: (target: Target, running: ActionRunContext) => Promise<void>;
+  readonly commands: (
+    target: ActionTarget,
+    context: Pick<ActionContext, 'stackState' | 'dependencies'>,
+  ) => readonly string[];
+  readonly apply: (target: ActionTarget, running: ActionRunContext) => Promise<void>;
   /** Past participle for messages, such as `stopped` or `restarted`. */
-  readonly done: string;
+  readonly pastParticiple: string;
   /** Progress text logged when a slow operation starts, such as `is restarting`. */
-  readonly begins?: string;
+  readonly progressText?: string;
 };
 
 export async function previewContainerOperation(
   operation: ContainerOperation,
   context: ActionContext,
 ): Promise<ActionPreview> {
-  const { targets, seen } = context;
-  const all = await loadOperableSystems();
-  const { effects, choices } = describeOutageEffects(operation, targets, seen, all);
-  const ordered = sortForShutdown(targets, seen, leadershipIn(all));
-  const names = namesIn(ordered, seen);
-  const exclusions = operation.passing ? { without: [], before: names } : { without: names, before: [] };
-  const literal = ordered.flatMap((target) => {
-    const leadership = leadershipHeldBy(target, seen, all);
+  const { targets, stackState } = context;
+  const all = await loadSystemOperations();
+  const { effects, choices } = describeOutageEffects(operation, targets, stackState, all);
+  const ordered = sortForShutdown(targets, stackState, leadershipIn(all));
+  const names = namesIn(ordered, stackState);
+  const exclusions = operation.isTemporary ? { without: [], before: names } : { without: names, before: [] };
+  const commands = ordered.flatMap((target) => {
+    const leadership = leadershipHeldBy(target, stackState, all);
     const first =
       leadership === null || !choices.some(({ id }) => id === 'handover')
         ? []
-        : switchoverCommands(leadership, exclusions, seen).map((text) =>
-            operation.always ? text : `${text}   # only if switching over first`,
+        : switchoverCommands(leadership, exclusions, stackState).map((text) =>
+            operation.alwaysSwitchesOver ? text : `${text}   # only if switching over first`,
           );
-    return [...first, ...operation.literal(target, context)];
+    return [...first, ...operation.commands(target, context)];
   });
   const which = targets.length > 1 ? 'each container' : 'the container';
-  const waits = operation.passing ? [`Waits up to ${healthyTimeoutMs / 1_000} s for ${which} to become healthy.`] : [];
-  return previewOf({ effects: [...effects, ...waits], literal, choices });
+  const waits = operation.isTemporary
+    ? [`Waits up to ${healthyTimeoutMs / 1_000} s for ${which} to become healthy.`]
+    : [];
+  return createActionPreview({ effects: [...effects, ...waits], commands, choices });
 }
 
 const leadershipIn =
-  (all: readonly OperableSystem[]) =>
-  (name: string): Leadership | undefined =>
+  (all: readonly SystemWithOperations[]) =>
+  (name: string): LeadershipOperations | undefined =>
     all.find(({ system }) => system === name)?.leadership;
 
 /** Returns the leadership operations of the system that the target's member leads; null if it is not a leader. */
-function leadershipHeldBy(target: Target, seen: StackState, all: readonly OperableSystem[]): Leadership | null {
+function leadershipHeldBy(
+  target: ActionTarget,
+  seen: StackState,
+  all: readonly SystemWithOperations[],
+): LeadershipOperations | null {
   const member = memberOfTarget(target, seen);
   const leadership = member === null ? undefined : leadershipIn(all)(member.system);
   return leadership !== undefined && leadership.leader(seen.report) === member?.name ? leadership : null;
@@ -58,68 +67,73 @@ function leadershipHeldBy(target: Target, seen: StackState, all: readonly Operab
 
 /** Switchover commands; empty without a leader or candidate. `without` cannot take over; `before` restart first. */
 function switchoverCommands(
-  { leader: leaderOf, heirs, nextHeir, literal }: Leadership,
+  { leader: leaderOf, candidates, nextCandidate, switchoverCommands: literal }: LeadershipOperations,
   { without, before }: { readonly without: readonly string[]; readonly before: readonly string[] },
   seen: StackState,
 ): readonly string[] {
   const leader = leaderOf(seen.report);
-  const [now] = heirs(seen, without);
-  const candidate = now === undefined || before.includes(now) ? (nextHeir?.(seen, without) ?? now) : now;
+  const [now] = candidates(seen, without);
+  const candidate = now === undefined || before.includes(now) ? (nextCandidate?.(seen, without) ?? now) : now;
   return leader === null || candidate === undefined ? [] : literal({ leader, candidate }, seen);
 }
 
 /** Applies the operation to one target at a time, least disruptive first. An abort stops it between targets. */
 export async function runContainerOperation(operation: ContainerOperation, running: ActionRunContext): Promise<string> {
-  const { targets, choice, signal, say, means } = running;
+  const { targets, choice, signal, log, dependencies } = running;
   if (choice === cancelChoice.id) return cancelledMessage;
-  const completed: Target[] = [];
-  const all = await loadOperableSystems();
-  const ordered = [...sortForShutdown(targets, means.seen() ?? running.seen, leadershipIn(all))];
+  const completed: ActionTarget[] = [];
+  const all = await loadSystemOperations();
+  const ordered = [...sortForShutdown(targets, dependencies.stackState() ?? running.stackState, leadershipIn(all))];
   for (const target of ordered) {
-    const left = ordered.filter((one) => !completed.includes(one));
-    if (signal.aborted) throw abortedError(operation, completed, left);
+    const remaining = ordered.filter((one) => !completed.includes(one));
+    if (signal.aborted) throw abortedError(operation, completed, remaining);
     try {
-      await runOnTarget(operation, running, target, { left, all });
+      await runOnTarget(operation, running, target, { remaining, all });
     } catch (error) {
-      if (signal.aborted) throw abortedError(operation, [...completed, target], left.slice(1));
+      if (signal.aborted) throw abortedError(operation, [...completed, target], remaining.slice(1));
       throw error;
     }
     completed.push(target);
-    say(`${target.name} ${operation.done}`);
+    log(`${target.name} ${operation.pastParticiple}`);
   }
-  return `${namesOf(ordered)} ${operation.done}`;
+  return `${formatTargetNames(ordered)} ${operation.pastParticiple}`;
 }
 
 async function runOnTarget(
   operation: ContainerOperation,
   running: ActionRunContext,
-  target: Target,
-  { left, all }: { readonly left: readonly Target[]; readonly all: readonly OperableSystem[] },
+  target: ActionTarget,
+  { remaining, all }: { readonly remaining: readonly ActionTarget[]; readonly all: readonly SystemWithOperations[] },
 ): Promise<void> {
-  const { means, choice } = running;
-  const before = means.seen() ?? running.seen;
+  const { dependencies, choice } = running;
+  const before = dependencies.stackState() ?? running.stackState;
   const member = memberOfTarget(target, before);
   const leadership = leadershipHeldBy(target, before, all);
   if (choice === 'handover' && leadership !== null) {
-    const without = operation.passing ? [target] : left;
-    await handOver(running, leadership, { without: namesIn(without, before) });
+    const without = operation.isTemporary ? [target] : remaining;
+    await performSwitchover(running, leadership, { without: namesIn(without, before) });
   }
-  if (operation.begins !== undefined) running.say(`${target.name} ${operation.begins}`);
-  await operation.does(target, running);
+  if (operation.progressText !== undefined) running.log(`${target.name} ${operation.progressText}`);
+  await operation.apply(target, running);
   const since = Date.now();
-  const next = left.find((one) => one !== target && memberOfTarget(one, before)?.system === member?.system);
-  if (operation.passing) await waitUntilHealthy(running, target, since);
-  if (member !== null && choice !== 'anyway' && (operation.passing || next !== undefined)) {
-    const { settled } = all.find(({ system }) => system === member.system) ?? {};
-    await untilSettled(running, member.system, { before, since, settled });
+  const next = remaining.find((one) => one !== target && memberOfTarget(one, before)?.system === member?.system);
+  if (operation.isTemporary) await waitUntilHealthy(running, target, since);
+  if (member !== null && choice !== 'anyway' && (operation.isTemporary || next !== undefined)) {
+    const { isStable } = all.find(({ system }) => system === member.system) ?? {};
+    await waitUntilSystemStable(running, member.system, { before, since, isStable });
   }
 }
 
-const namesIn = (targets: readonly Target[], seen: StackState): readonly string[] =>
+const namesIn = (targets: readonly ActionTarget[], seen: StackState): readonly string[] =>
   targets.map((target) => memberOfTarget(target, seen)?.name ?? target.name);
 
-function abortedError({ done }: ContainerOperation, completed: readonly Target[], left: readonly Target[]): StackError {
-  const first = completed.length === 0 ? 'nothing was changed' : `${namesOf(completed)} ${done}`;
-  const rest = left.length === 0 ? '' : `; ${namesOf(left)} ${left.length === 1 ? 'was' : 'were'} not ${done}`;
+function abortedError(
+  { pastParticiple }: ContainerOperation,
+  completed: readonly ActionTarget[],
+  left: readonly ActionTarget[],
+): StackError {
+  const first = completed.length === 0 ? 'nothing was changed' : `${formatTargetNames(completed)} ${pastParticiple}`;
+  const rest =
+    left.length === 0 ? '' : `; ${formatTargetNames(left)} ${left.length === 1 ? 'was' : 'were'} not ${pastParticiple}`;
   return new StackError('precondition.interrupted', `interrupted: ${first}${rest}`);
 }

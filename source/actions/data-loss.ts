@@ -1,8 +1,8 @@
-import { list } from '../base/format.ts';
+import { formatList } from '../base/format.ts';
 import { withReplicaNames } from '../engine/replicas.ts';
 import type { ContainerDetails } from '../engine/types.ts';
-import { recognise } from '../systems/find/recognise.ts';
-import { isDataInside } from '../systems/kit/data-inside.ts';
+import { recogniseContainerRole } from '../systems/find/recognise.ts';
+import { storesDataInContainer } from '../systems/kit/data-inside.ts';
 import { cancelChoice } from '../systems/kit/preview.ts';
 import type { ActionPreview } from '../systems/kit/types.ts';
 import { systemByName } from '../systems/systems.ts';
@@ -10,22 +10,22 @@ import { systemByName } from '../systems/systems.ts';
 /** Returns the services that keep their data in the container instead of a volume, and lose it on removal. */
 export const servicesWithoutDataVolume = (
   containers: readonly ContainerDetails[],
-  { inherits = false }: { readonly inherits?: boolean } = {},
+  { keepsAnonymousVolumes = false }: { readonly keepsAnonymousVolumes?: boolean } = {},
 ): readonly string[] =>
   withReplicaNames(containers)
-    .filter((details) => hasData(details) && isDataInside(details, inherits))
+    .filter((details) => hasData(details) && storesDataInContainer(details, keepsAnonymousVolumes))
     .map(({ container }) => container.replica ?? container.service ?? container.name)
     .toSorted();
 
 /** Whether the container runs a system that accepts and stores writes itself. */
 const hasData = (details: ContainerDetails): boolean =>
-  systemByName(recognise(details) ?? '')?.writes?.ledger !== undefined;
+  systemByName(recogniseContainerRole(details) ?? '')?.writes?.ledger !== undefined;
 
 /** Adds a data loss warning for the `lost` services, which makes cancelling the default choice. */
 export function withDataLossWarning(preview: ActionPreview, lost: readonly string[]): ActionPreview {
   if (lost.length === 0) return preview;
   const [has, its] = lost.length === 1 ? ['has', 'its'] : ['have', 'their'];
-  return withWarning(preview, `${list(lost)} ${has} no volume for ${its} data, so the data will be lost.`);
+  return withWarning(preview, `${formatList(lost)} ${has} no volume for ${its} data, so the data will be lost.`);
 }
 
 /** Adds an effect that the user may not expect, and makes cancelling the default choice. */

@@ -1,36 +1,36 @@
 import { StackError } from '../base/errors.ts';
 import type { SystemName as Name } from '../base/topology.ts';
-import type { Dump, Operations } from '../systems/kit/actions/operations.ts';
+import type { DumpOperations, SystemOperations } from '../systems/kit/actions/operations.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
-export type OperableSystem = Operations & {
+export type SystemWithOperations = SystemOperations & {
   readonly system: Name;
   readonly title: string;
-  readonly standsOn: readonly Name[];
+  readonly dependsOn: readonly Name[];
   /** Whether the system stores data. If all its members are down, only their data shows which one may lead. */
   readonly holdsData: boolean;
 };
 
 /** Loads the operations of every system, in registry order. */
-export const loadOperableSystems = (): Promise<readonly OperableSystem[]> =>
+export const loadSystemOperations = (): Promise<readonly SystemWithOperations[]> =>
   Promise.all(
-    Object.entries<System>(systems).map(async ([system, { title, standsOn = [], writes, operations }]) => ({
+    Object.entries<System>(systems).map(async ([system, { title, dependsOn = [], writes, operations }]) => ({
       ...(await operations()),
       system: system as Name,
       title,
-      standsOn,
+      dependsOn,
       holdsData: writes?.ledger !== undefined,
     })),
   );
 
 /** Sorts the systems that applications use before the systems that they depend on. */
-export const sortDependentsFirst = (all: readonly OperableSystem[]): readonly OperableSystem[] =>
-  all.toSorted((a, b) => Number(b.standsOn.length > 0) - Number(a.standsOn.length > 0));
+export const sortDependentsFirst = (all: readonly SystemWithOperations[]): readonly SystemWithOperations[] =>
+  all.toSorted((a, b) => Number(b.dependsOn.length > 0) - Number(a.dependsOn.length > 0));
 
 /** Returns the dump operations used by `backup` and `restore`, from the first system that supports dumps. */
-export async function loadDumpOperations(): Promise<Dump & { readonly system: Name }> {
-  const [first] = (await loadOperableSystems()).flatMap(({ system, dump }) =>
+export async function loadDumpOperations(): Promise<DumpOperations & { readonly system: Name }> {
+  const [first] = (await loadSystemOperations()).flatMap(({ system, dump }) =>
     dump === undefined ? [] : [{ system, ...dump }],
   );
   if (first === undefined) throw new StackError('internal', 'no system supports dumps');

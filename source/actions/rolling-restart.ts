@@ -1,17 +1,17 @@
-import { list } from '../base/format.ts';
+import { formatList } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
 import { clusterReasons } from '../systems/kit/actions/health.ts';
 import { memberTarget } from '../systems/kit/actions/targets.ts';
 import { refusedPreview } from '../systems/kit/preview.ts';
-import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../systems/kit/types.ts';
+import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../systems/kit/types.ts';
 import { restartOperation } from './container-actions.ts';
 import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
-import type { OperableSystem } from './operable-systems.ts';
+import type { SystemWithOperations } from './operable-systems.ts';
 
 /** Restarts whole containers, as users expect: this covers both Patroni and its PostgreSQL, with any image. */
-const rollingOperation: ContainerOperation = { ...restartOperation, always: true };
+const rollingOperation: ContainerOperation = { ...restartOperation, alwaysSwitchesOver: true };
 
-const memberTargets = (system: SystemName, seen: StackState): readonly Target[] =>
+const memberTargets = (system: SystemName, seen: StackState): readonly ActionTarget[] =>
   (seen.report[system]?.members ?? []).map(({ name }) => memberTarget(system, name, seen));
 
 /** Explains why the cluster is not fully healthy, or returns null. A rolling restart needs every member as a spare. */
@@ -19,7 +19,7 @@ function unhealthyReason(system: SystemName, seen: StackState): string | null {
   const cluster = seen.report[system] ?? null;
   if (cluster === null) return 'the stack has no such cluster';
   const unresponsive = cluster.members.filter(({ reading }) => reading !== 'ok').map(({ name }) => name);
-  if (unresponsive.length > 0) return `${list(unresponsive)} did not answer; fix that first`;
+  if (unresponsive.length > 0) return `${formatList(unresponsive)} did not answer; fix that first`;
   const [why] = clusterReasons(system, seen);
   if (why !== undefined) return why;
   const [firstReason] = seen.report.verdict.reasons.filter((reason) => reason.system === system);
@@ -27,9 +27,9 @@ function unhealthyReason(system: SystemName, seen: StackState): string | null {
 }
 
 async function preview({ system, title }: SystemIdentity, context: ActionContext): ReturnType<Action['preview']> {
-  const why = unhealthyReason(system, context.seen);
+  const why = unhealthyReason(system, context.stackState);
   if (why !== null) return refusedPreview(`${title} is not fully healthy: ${why}`);
-  const targets = memberTargets(system, context.seen);
+  const targets = memberTargets(system, context.stackState);
   const shown = await previewContainerOperation(rollingOperation, { ...context, targets });
   // A rolling restart always switches over first; only a single-member cluster gets a downtime warning.
   const choiceId = shown.choices.some(({ id }) => id === 'handover') ? 'handover' : 'go';
@@ -38,23 +38,23 @@ async function preview({ system, title }: SystemIdentity, context: ActionContext
 
 async function run(system: SystemName, running: ActionRunContext): Promise<string> {
   const startedAt = performance.now();
-  const targets = memberTargets(system, running.means.seen() ?? running.seen);
+  const targets = memberTargets(system, running.dependencies.stackState() ?? running.stackState);
   await runContainerOperation(rollingOperation, { ...running, targets });
   const seconds = Math.round((performance.now() - startedAt) / 1_000);
-  return `${list(targets.map(({ name }) => name))} restarted one by one in ${seconds} s`;
+  return `${formatList(targets.map(({ name }) => name))} restarted one by one in ${seconds} s`;
 }
 
-type SystemIdentity = Pick<OperableSystem, 'system' | 'title'>;
+type SystemIdentity = Pick<SystemWithOperations, 'system' | 'title'>;
 
-export const rollingRestart = ({ system, title }: SystemIdentity): Action => ({
+export const rollingRestartAction = ({ system, title }: SystemIdentity): Action => ({
   id: `${system}.rolling-restart`,
   label: 'Rolling restart',
-  does: `Restarts the ${title} containers one at a time, waiting for each. A leader switches over and restarts last.`,
+  description: `Restarts the ${title} containers one at a time, waiting for each. A leader switches over and restarts last.`,
   scope: 'cluster',
   system,
   danger: 'disrupts',
-  many: false,
-  ask: null,
+  acceptsMultiple: false,
+  prompt: null,
   unavailable: (_target, seen) => unhealthyReason(system, seen),
   preview: (context) => preview({ system, title }, context),
   run: (running) => run(system, running),

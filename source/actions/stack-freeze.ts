@@ -2,9 +2,9 @@ import { StackError } from '../base/errors.ts';
 import { plural } from '../base/format.ts';
 import type { ContainerRow } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { previewOf } from '../systems/kit/preview.ts';
+import { createActionPreview } from '../systems/kit/preview.ts';
 import type { Action, ActionContext, ActionPreview, ActionRunContext, StackState } from '../systems/kit/types.ts';
-import { loadOperableSystems } from './operable-systems.ts';
+import { loadSystemOperations } from './operable-systems.ts';
 import { waitForStackHealthy } from './stack-healthy.ts';
 
 /** Pause order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd after Patroni. */
@@ -16,63 +16,63 @@ const inState = (state: ContainerRow['state'], { report }: StackState): readonly
     .filter((row) => row.state === state)
     .toSorted((a, b) => order.indexOf(a.role) - order.indexOf(b.role));
 
-async function previewPause({ seen }: ActionContext): Promise<ActionPreview> {
-  const pauseEffects = (await loadOperableSystems()).flatMap((system) => system.asleep ?? []);
-  return previewOf({
+async function previewPause({ stackState }: ActionContext): Promise<ActionPreview> {
+  const pauseEffects = (await loadSystemOperations()).flatMap((system) => system.pauseImpact ?? []);
+  return createActionPreview({
     effects: [
-      `Freezes ${plural(inState('running', seen).length, 'container')}. Connections stay open but get no answer.`,
-      ...pauseEffects.map(({ before }) => before(seen)),
+      `Freezes ${plural(inState('running', stackState).length, 'container')}. Connections stay open but get no answer.`,
+      ...pauseEffects.map(({ before }) => before(stackState)),
     ],
-    literal: inState('running', seen).map(({ name }) => `POST /containers/${name}/pause`),
+    commands: inState('running', stackState).map(({ name }) => `POST /containers/${name}/pause`),
     choices: [{ id: 'go', label: 'pause the stack' }],
   });
 }
 
-async function previewResume({ seen }: ActionContext): Promise<ActionPreview> {
-  const pauseEffects = (await loadOperableSystems()).flatMap((system) => system.asleep ?? []).toReversed();
-  return previewOf({
+async function previewResume({ stackState }: ActionContext): Promise<ActionPreview> {
+  const pauseEffects = (await loadSystemOperations()).flatMap((system) => system.pauseImpact ?? []).toReversed();
+  return createActionPreview({
     effects: [
       'Resumes etcd, then the databases, then the Sentinels and the application, and waits until the stack is healthy.',
       `${pauseEffects.map(({ after }) => after).join('; ')}.`,
     ],
-    literal: inState('paused', seen)
+    commands: inState('paused', stackState)
       .toReversed()
       .map(({ name }) => `POST /containers/${name}/unpause`),
     choices: [{ id: 'go', label: 'resume the stack' }],
   });
 }
 
-async function pauseStack({ means, seen, say, signal }: ActionRunContext): Promise<string> {
-  const rows = inState('running', means.seen() ?? seen);
+async function pauseStack({ dependencies, stackState, log, signal }: ActionRunContext): Promise<string> {
+  const rows = inState('running', dependencies.stackState() ?? stackState);
   for (const [index, { name }] of rows.entries()) {
     if (signal.aborted) {
       const message = `interrupted after pausing ${index} of ${plural(rows.length, 'container')}; use Resume stack to undo`;
       throw new StackError('precondition.interrupted', message);
     }
-    await means.engine.control.pause(name);
+    await dependencies.engine.control.pause(name);
   }
-  say(`${plural(rows.length, 'container')} paused`);
+  log(`${plural(rows.length, 'container')} paused`);
   return `the stack is paused (${plural(rows.length, 'container')})`;
 }
 
 async function resumeStack(running: ActionRunContext): Promise<string> {
-  const { means, seen, say } = running;
-  const rows = inState('paused', means.seen() ?? seen).toReversed();
+  const { dependencies, stackState, log } = running;
+  const rows = inState('paused', dependencies.stackState() ?? stackState).toReversed();
   // Ignore aborts here: a half-resumed stack is worse than a fully resumed one.
-  for (const { name } of rows) await means.engine.control.unpause(name);
-  say(`${plural(rows.length, 'container')} resumed`);
+  for (const { name } of rows) await dependencies.engine.control.unpause(name);
+  log(`${plural(rows.length, 'container')} resumed`);
   await waitForStackHealthy(running, Date.now());
   return `the stack is running again (${plural(rows.length, 'container')})`;
 }
 
-const base = { scope: 'stack', system: null, many: false, ask: null } as const;
+const base = { scope: 'stack', system: null, acceptsMultiple: false, prompt: null } as const;
 
-export const freezeActions: readonly Action[] = [
+export const stackPauseActions: readonly Action[] = [
   {
     ...base,
     id: 'stack.pause',
     label: 'Pause stack',
-    does: 'Freezes every container of the stack. The stack then uses no CPU but keeps its memory.',
+    description: 'Freezes every container of the stack. The stack then uses no CPU but keeps its memory.',
     danger: 'disrupts',
     unavailable: (_target, seen) => (inState('running', seen).length > 0 ? null : 'no container is running'),
     preview: previewPause,
@@ -82,7 +82,7 @@ export const freezeActions: readonly Action[] = [
     ...base,
     id: 'stack.resume',
     label: 'Resume stack',
-    does: 'Unpauses every paused container and waits until the stack is healthy.',
+    description: 'Unpauses every paused container and waits until the stack is healthy.',
     danger: 'safe',
     unavailable: (_target, seen) => (inState('paused', seen).length > 0 ? null : 'no container is paused'),
     preview: previewResume,

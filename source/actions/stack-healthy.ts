@@ -1,16 +1,16 @@
 import { StackError } from '../base/errors.ts';
 import type { ActionRunContext } from '../systems/kit/types.ts';
-import { loadOperableSystems } from './operable-systems.ts';
+import { loadSystemOperations } from './operable-systems.ts';
 
 /** Long enough for containers to start, a leader election, replicas to stream, and Sentinel's 30 s TILT mode to end. */
 const healthyTimeoutMs = 180_000;
 
 /** Waits for an ok verdict on a snapshot taken after `since` (epoch ms). @throws StackError `timeout`, with the reason */
-export async function waitForStackHealthy({ means, signal }: ActionRunContext, since: number): Promise<void> {
-  const recoveryChecks = (await loadOperableSystems()).flatMap(({ asleep }) => asleep?.dazed ?? []);
-  const waitOptions = { deadlineMs: healthyTimeoutMs, what: 'the stack is healthy', signal };
+export async function waitForStackHealthy({ dependencies, signal }: ActionRunContext, since: number): Promise<void> {
+  const recoveryChecks = (await loadSystemOperations()).flatMap(({ pauseImpact }) => pauseImpact?.isRecovering ?? []);
+  const waitOptions = { timeoutMs: healthyTimeoutMs, what: 'the stack is healthy', signal };
   try {
-    await means.until(
+    await dependencies.waitUntil(
       ({ snapshot, report }) =>
         snapshot.at >= since &&
         report.verdict.level === 'ok' &&
@@ -18,7 +18,7 @@ export async function waitForStackHealthy({ means, signal }: ActionRunContext, s
       waitOptions,
     );
   } catch (error) {
-    const reason = means.seen()?.report.verdict.reasons[0]?.text;
+    const reason = dependencies.stackState()?.report.verdict.reasons[0]?.text;
     if (!(error instanceof StackError) || error.kind !== 'timeout' || reason === undefined) throw error;
     throw new StackError(error.code, `${error.message}: ${reason}`, { cause: error });
   }

@@ -3,7 +3,7 @@ import { levelRanks, worstLevelOf } from '../base/levels.ts';
 import type { StackView } from '../monitor/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { Incident } from '../stack/incidents.ts';
-import { componentDependenciesOf, servedBy } from '../stack/parts.ts';
+import { componentDependenciesOf, systemSupportedBy } from '../stack/parts.ts';
 import type { Level, Reason } from '../stack/report.ts';
 import { isWritable } from '../stack/writable.ts';
 import { systemNames } from '../systems/by-system.ts';
@@ -61,11 +61,11 @@ export function updateAlerts(
   before: readonly Alert[],
   state: AlertInput,
   now: number,
-): { readonly alerts: readonly Alert[]; readonly news: readonly AlertNotification[] } {
+): { readonly alerts: readonly Alert[]; readonly notifications: readonly AlertNotification[] } {
   const all = state.report.verdict.reasons.filter(({ level }) => level !== 'ok');
   const isEngineOnlyProblem = all.length > 0 && all.every(({ system }) => system === 'engine');
   const alerts: Alert[] = [];
-  const news: AlertNotification[] = [];
+  const notifications: AlertNotification[] = [];
   // Drop recovered, unsent alerts about slow responses: they are not the start of an incident with a known cause.
   const hasCause = state.incidents.some(({ to, cause }) => to === null && cause !== null);
   const kept = hasCause
@@ -73,22 +73,22 @@ export function updateAlerts(
     : before;
   for (const old of all.reduce((known, { system }) => withComponent(known, system, now), kept)) {
     if (isEngineOnlyProblem && !old.parts.includes('engine')) {
-      alerts.push(resumeAlert(old, now));
+      alerts.push(adjustAlertForMonitoringGap(old, now));
       continue;
     }
     const reasons = all.filter(({ system }) => old.parts.includes(system));
     const alert = withIncidents(withReasons(old, reasons, now), state);
     const event = dueNotification(alert);
     const current = event === 'updated' ? { ...alert, peak: alert.level, ...reasonFields(reasons) } : alert;
-    if (event !== null) news.push({ event, alert: current });
+    if (event !== null) notifications.push({ event, alert: current });
     if (event === 'opened' || event === 'updated') alerts.push({ ...current, told: current.peak });
     else if (!isOver(alert)) alerts.push(alert);
   }
-  return { alerts, news };
+  return { alerts, notifications };
 }
 
 /** Returns the alert adjusted for a gap in monitoring that ends at `now`. */
-export const resumeAlert = (alert: Alert, now: number): Alert => ({
+export const adjustAlertForMonitoringGap = (alert: Alert, now: number): Alert => ({
   ...alert,
   seenAt: now,
   unwatchedMs: alert.unwatchedMs + (alert.level === 'ok' ? 0 : Math.max(0, now - alert.seenAt)),
@@ -119,7 +119,8 @@ function withComponent(alerts: readonly Alert[], part: StackComponent, now: numb
     ({ parts, told, peak, level }) =>
       (told === null && level !== 'ok') ||
       parts.some(
-        (other) => servedBy(part) === other || (peak === 'down' && componentDependenciesOf(part).includes(other)),
+        (other) =>
+          systemSupportedBy(part) === other || (peak === 'down' && componentDependenciesOf(part).includes(other)),
       ),
   );
   if (relatedAlert !== undefined)

@@ -1,5 +1,5 @@
 import type { AlertMessage } from './message.ts';
-import type { HttpReceiver } from './receivers.ts';
+import type { HttpAlertReceiver } from './receivers.ts';
 
 type Body = { readonly headers: Readonly<Record<string, string>>; readonly text: string };
 
@@ -9,7 +9,7 @@ const json = (value: unknown): Body => ({
 });
 
 /** Formats a message for each service, so that none of its text is interpreted as markup. */
-export const bodyFormatters: Readonly<Record<HttpReceiver['kind'], (message: AlertMessage) => Body>> = {
+export const alertBodyFormatters: Readonly<Record<HttpAlertReceiver['kind'], (message: AlertMessage) => Body>> = {
   webhook: json,
 
   // The body is the message (docs.ntfy.sh/publish). Since ntfy 2.16, it replaces one with the same sequence id.

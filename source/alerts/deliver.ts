@@ -1,42 +1,47 @@
 import { spawn } from 'node:child_process';
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
-import { bodyFormatters } from './bodies.ts';
-import { classifyResponse } from './http-failures.ts';
+import { alertBodyFormatters } from './bodies.ts';
+import { classifyDeliveryResponse } from './http-failures.ts';
 import type { AlertMessage } from './message.ts';
-import { createProxyAgent, findProxy } from './proxy.ts';
-import type { HttpReceiver, Receiver } from './receivers.ts';
+import { createProxyAgent, findHttpProxy } from './proxy.ts';
+import type { AlertReceiver, HttpAlertReceiver } from './receivers.ts';
 
-/** A failed delivery. `why` never quotes the receiver's URL or free text from its response. `again` means retryable. */
-export type DeliveryFailure = { readonly why: string; readonly again: boolean; readonly afterMs?: number };
+/** A failed delivery. `message` never quotes the receiver's URL or free text from its response. `isRetryable` means retryable. */
+export type DeliveryFailure = {
+  readonly message: string;
+  readonly isRetryable: boolean;
+  readonly retryAfterMs?: number;
+};
 
 type Delivery = Promise<DeliveryFailure | null>;
 
 export type DeliveryOptions = {
   readonly env: NodeJS.ProcessEnv;
-  readonly deadlineMs: number;
+  readonly timeoutMs: number;
   /** Called when the whole message has been sent but the receiver has not yet accepted or rejected it. */
-  readonly onHanded: () => void;
+  readonly onSent: () => void;
 };
 
 /** Makes one delivery attempt. Resolves with null if the receiver accepted the message. */
-export const deliver = (receiver: Receiver, message: AlertMessage, options: DeliveryOptions): Delivery =>
+export const deliverAlert = (receiver: AlertReceiver, message: AlertMessage, options: DeliveryOptions): Delivery =>
   receiver.kind === 'command' ? run(receiver.command, message, options) : post(receiver, message, options);
 
 /** Maximum length of an error body to read; all of Slack's error codes are shorter. */
 const maxErrorLength = 100;
 
 /** Posts the message. Reads only the response status and headers, plus the error code in the body for Slack. */
-async function post(receiver: HttpReceiver, message: AlertMessage, options: DeliveryOptions): Delivery {
+async function post(receiver: HttpAlertReceiver, message: AlertMessage, options: DeliveryOptions): Delivery {
   const { kind, url, headers } = receiver;
   const target = new URL(url);
   const isTls = target.protocol === 'https:';
-  const proxy = findProxy(target, options.env);
-  if (proxy?.url === null) return { why: `${proxy.variable} is not a valid http:// or https:// URL`, again: true };
+  const proxy = findHttpProxy(target, options.env);
+  if (proxy?.url === null)
+    return { message: `${proxy.variable} is not a valid http:// or https:// URL`, isRetryable: true };
   const done = new AbortController();
   const agent = proxy === null ? false : await createProxyAgent(target, proxy.url, done.signal);
   const route = proxy === null ? '' : ` through the proxy in ${proxy.variable}`;
-  const body = bodyFormatters[kind](message);
+  const body = alertBodyFormatters[kind](message);
   return new Promise((resolve) => {
     const request = (isTls ? requestHttps : requestHttp)(url, {
       method: 'POST',
@@ -44,8 +49,9 @@ async function post(receiver: HttpReceiver, message: AlertMessage, options: Deli
       headers: { 'user-agent': 'paws-top', 'idempotency-key': message.id, ...body.headers, ...headers },
     });
     let isSent = false;
-    let onTimeout = () => end({ why: `no answer within ${options.deadlineMs / 1_000} s${route}`, again: !isSent });
-    const timer = setTimeout(() => onTimeout(), options.deadlineMs);
+    let onTimeout = () =>
+      end({ message: `no answer within ${options.timeoutMs / 1_000} s${route}`, isRetryable: !isSent });
+    const timer = setTimeout(() => onTimeout(), options.timeoutMs);
     function end(failure: DeliveryFailure | null): void {
       clearTimeout(timer);
       request.destroy();
@@ -56,7 +62,7 @@ async function post(receiver: HttpReceiver, message: AlertMessage, options: Deli
       const status = response.statusCode ?? 500;
       const head = { status, retryAfter: response.headers['retry-after'], route: isTls ? '' : route };
       let text = '';
-      const finish = (): void => end(classifyResponse(kind, { ...head, body: text }));
+      const finish = (): void => end(classifyDeliveryResponse(kind, { ...head, body: text }));
       if (kind !== 'slack' || status < 400 || status >= 500) {
         finish();
         return;
@@ -71,20 +77,22 @@ async function post(receiver: HttpReceiver, message: AlertMessage, options: Deli
     request.on('proxyConnect', ({ statusCode = 200 }: { readonly statusCode?: number }) => {
       if (statusCode === 200) return;
       const hint = statusCode === 407 ? 'check the user and password in its URL' : 'check its rules, or set NO_PROXY';
-      end({ why: `the proxy in ${proxy?.variable} answered HTTP ${statusCode} (${hint})`, again: true });
+      end({ message: `the proxy in ${proxy?.variable} answered HTTP ${statusCode} (${hint})`, isRetryable: true });
     });
-    request.on('error', ({ code = 'no connection' }: NodeJS.ErrnoException) => end({ why: code + route, again: true }));
+    request.on('error', ({ code = 'no connection' }: NodeJS.ErrnoException) =>
+      end({ message: code + route, isRetryable: true }),
+    );
     request.on('response', onResponse);
     request.end(body.text, () => {
       if (request.destroyed) return;
       isSent = true;
-      options.onHanded();
+      options.onSent();
     });
   });
 }
 
 /** Runs the notify command. The message goes through stdin and environment variables, never the command line. */
-function run(command: string, message: AlertMessage, { env, deadlineMs, onHanded }: DeliveryOptions): Delivery {
+function run(command: string, message: AlertMessage, { env, timeoutMs, onSent }: DeliveryOptions): Delivery {
   const { event, level, title, text } = message;
   return new Promise((resolve) => {
     const child = spawn(command, {
@@ -94,19 +102,21 @@ function run(command: string, message: AlertMessage, { env, deadlineMs, onHanded
       env: { ...env, PAWS_EVENT: event, PAWS_LEVEL: level, PAWS_TITLE: title, PAWS_TEXT: text },
     });
     const timer = setTimeout(() => {
-      end({ why: `timed out after ${deadlineMs / 1_000} s`, again: false });
+      end({ message: `timed out after ${timeoutMs / 1_000} s`, isRetryable: false });
       if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
-    }, deadlineMs);
+    }, timeoutMs);
     function end(failure: DeliveryFailure | null): void {
       clearTimeout(timer);
       resolve(failure);
     }
-    child.on('spawn', onHanded);
+    child.on('spawn', onSent);
     child.on('error', ({ code }: NodeJS.ErrnoException) =>
-      end({ why: `cannot start the command: ${code ?? 'unknown error'}`, again: true }),
+      end({ message: `cannot start the command: ${code ?? 'unknown error'}`, isRetryable: true }),
     );
     child.on('exit', (code, signal) => {
-      end(code === 0 ? null : { why: code === null ? `killed by ${signal}` : `exit code ${code}`, again: true });
+      end(
+        code === 0 ? null : { message: code === null ? `killed by ${signal}` : `exit code ${code}`, isRetryable: true },
+      );
     });
     child.stdin.on('error', () => {}); // the command does not have to read stdin
     child.stdin.end(`${JSON.stringify(message)}\n`);

@@ -1,8 +1,8 @@
 /** Classifies a receiver's HTTP response. The response text is never quoted, because it may contain the secret URL. */
 import type { DeliveryFailure } from './deliver.ts';
-import type { HttpReceiver } from './receivers.ts';
+import type { HttpAlertReceiver } from './receivers.ts';
 
-type Kind = HttpReceiver['kind'];
+type Kind = HttpAlertReceiver['kind'];
 
 /** The message is rejected or the URL is permanently gone (RFC 9110, 15.5). Retrying would delay later messages. */
 const permanent = [400, 410, 413, 415, 422];
@@ -52,16 +52,19 @@ type Response = {
 };
 
 /** Returns the delivery failure, or null if the message was accepted. */
-export function classifyResponse(kind: Kind, { status, retryAfter, body, route }: Response): DeliveryFailure | null {
+export function classifyDeliveryResponse(
+  kind: Kind,
+  { status, retryAfter, body, route }: Response,
+): DeliveryFailure | null {
   if (status < 300) return null;
   // Following a redirect would send the secret header to another URL.
-  if (status < 400) return { why: `HTTP ${status} (redirects are not followed)`, again: false };
+  if (status < 400) return { message: `HTTP ${status} (redirects are not followed)`, isRetryable: false };
   const code = body.trim();
   const slackCause = kind === 'slack' ? slackCauses.get(code) : undefined;
-  if (slackCause !== undefined) return { why: `HTTP ${status} (${code}: ${slackCause})`, again: false };
+  if (slackCause !== undefined) return { message: `HTTP ${status} (${code}: ${slackCause})`, isRetryable: false };
   return {
-    why: `HTTP ${status}${route}${status in causes ? ` (${causes[status]})` : ''}`,
-    again: !permanent.includes(status) && (route !== '' || !permanentAt[kind].includes(status)),
-    afterMs: 1_000 * (Number(retryAfter) || 0),
+    message: `HTTP ${status}${route}${status in causes ? ` (${causes[status]})` : ''}`,
+    isRetryable: !permanent.includes(status) && (route !== '' || !permanentAt[kind].includes(status)),
+    retryAfterMs: 1_000 * (Number(retryAfter) || 0),
   };
 }

@@ -1,5 +1,5 @@
 import type { StackComponent } from '../base/events.ts';
-import { list } from '../base/format.ts';
+import { formatList } from '../base/format.ts';
 import { formatTimeSpan } from '../stack/incident-text.ts';
 import { writerRoleOf } from '../stack/parts.ts';
 import type { Level } from '../stack/report.ts';
@@ -85,7 +85,7 @@ function titleOf({ stack, systems, level, event, cause, by, reasons, durationMs 
     const why = (event === 'updated' ? null : caused) ?? reason;
     return `${stack}: ${level}${why === undefined ? '' : ` – ${why}`}`;
   }
-  const recovered = `${stack}: ${list(systems)} recovered after ${formatTimeSpan(durationMs)}`;
+  const recovered = `${stack}: ${formatList(systems)} recovered after ${formatTimeSpan(durationMs)}`;
   if (caused !== null) return `${recovered} – ${caused}`;
   return reason === undefined ? recovered : `${recovered} (was: ${headlineOf(reason)})`;
 }
@@ -105,7 +105,7 @@ function textOf({ event, reasons, outages, members, from, times, unwatchedMs }: 
       const lost = lostMs === 0 ? ', no data loss' : `, data loss: ${formatTimeSpan(lostMs ?? 0)} of writes`;
       return `${system}: ${formatTimeSpan(ms)} without a ${writerRoleOf(system)}${ongoing ? ' so far' : lostMs === null ? '' : lost}`;
     }),
-    `Started at ${from.slice(0, 19).replace('T', ' ')} UTC${members.length === 0 ? '' : `; affects ${list(members)}`}.`,
+    `Started at ${from.slice(0, 19).replace('T', ' ')} UTC${members.length === 0 ? '' : `; affects ${formatList(members)}`}.`,
     ...(times > 1 ? [`The problem occurred ${times} times.`] : []),
     ...(unwatchedMs > 0 ? [`Durations may include ${formatTimeSpan(unwatchedMs)} without monitoring.`] : []),
   ].join('\n');

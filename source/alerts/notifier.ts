@@ -4,16 +4,16 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type FileLock, tryLock } from '../drills/journal/lock.ts';
-import { stackDir, stateDir, withStateDir } from '../engine/state-dir.ts';
+import { stackStateDir, stateDir, withStateDir } from '../engine/state-dir.ts';
 import { isFirstPollComplete } from '../monitor/settled.ts';
 import type { MonitorStore } from '../monitor/types.ts';
-import { type Alert, resumeAlert, updateAlerts } from './alert.ts';
-import { deliver } from './deliver.ts';
+import { type Alert, adjustAlertForMonitoringGap, updateAlerts } from './alert.ts';
+import { deliverAlert } from './deliver.ts';
 import { toAlertMessage } from './message.ts';
 import { type OutboxOptions, openOutbox } from './outbox.ts';
-import type { Receiver } from './receivers.ts';
+import type { AlertReceiver } from './receivers.ts';
 
-export type NotifierOptions = Pick<OutboxOptions, 'say'> & {
+export type NotifierOptions = Pick<OutboxOptions, 'log'> & {
   readonly store: MonitorStore;
   readonly env: NodeJS.ProcessEnv;
   /** null means the auto-discovered project. */
@@ -34,14 +34,14 @@ const saveIntervalMs = 5_000;
  * Sends incident alerts to one receiver until aborted. If several processes share a receiver, one sends and another
  * takes over when it exits. @throws StackError `precondition` if the state directory is not writable
  */
-export async function notify(receiver: Receiver, options: NotifierOptions): Promise<void> {
-  const { store, env, say, signal } = options;
+export async function runAlertNotifier(receiver: AlertReceiver, options: NotifierOptions): Promise<void> {
+  const { store, env, log, signal } = options;
   const sender = await acquireSenderLock(receiver, options);
   if (sender === null) return;
   const outbox = await openOutbox({
     path: join(sender.folder, outboxName),
-    send: (message, onHanded) => deliver(receiver, message, { env, deadlineMs: deliveryTimeoutMs, onHanded }),
-    say,
+    send: (message, onSent) => deliverAlert(receiver, message, { env, timeoutMs: deliveryTimeoutMs, onSent }),
+    log,
   });
   let alerts: readonly Alert[] | null = null;
   let savedAt = 0;
@@ -52,15 +52,15 @@ export async function notify(receiver: Receiver, options: NotifierOptions): Prom
     const hasUnknown = view.report.verdict.reasons.some(({ level }) => level === 'unknown');
     if (alerts === null && hasUnknown && performance.now() - startedAt < startupGraceMs) return;
     const now = view.snapshot.at;
-    const before = alerts ?? outbox.left.map((alert) => resumeAlert(alert, now));
+    const before = alerts ?? outbox.restoredAlerts.map((alert) => adjustAlertForMonitoringGap(alert, now));
     const next = updateAlerts(before, view, now);
     alerts = next.alerts;
     const isStale = alerts.length > 0 && Math.abs(now - savedAt) >= saveIntervalMs;
-    if (next.news.length === 0 && !isStale && fingerprintOf(before) === fingerprintOf(alerts)) return;
+    if (next.notifications.length === 0 && !isStale && fingerprintOf(before) === fingerprintOf(alerts)) return;
     savedAt = now;
-    outbox.keep(
+    outbox.update(
       alerts,
-      next.news.map((news) => toAlertMessage(news, sender.stack)),
+      next.notifications.map((news) => toAlertMessage(news, sender.stack)),
     );
   };
   const unsubscribe = store.subscribe(evaluate);
@@ -76,8 +76,8 @@ const fingerprintOf = (alerts: readonly Alert[]): string =>
 
 /** Waits for the lock that makes this process the receiver's only sender. Returns null if aborted first. */
 async function acquireSenderLock(
-  receiver: Receiver,
-  { store, env, project, cluster, say, signal }: NotifierOptions,
+  receiver: AlertReceiver,
+  { store, env, project, cluster, log, signal }: NotifierOptions,
 ): Promise<{ readonly stack: string; readonly folder: string; readonly lock: FileLock } | null> {
   const where = receiver.kind === 'command' ? receiver.command : receiver.url;
   const key = createHash('sha256').update(`${cluster} ${where}`).digest('hex').slice(0, 16);
@@ -87,14 +87,14 @@ async function acquireSenderLock(
     if (stack !== '') {
       const under = (root: typeof stateDir) =>
         join(root(env, encodeURIComponent(stack)), 'alerts', `${receiver.kind}-${key}`);
-      const folder = under(stackDir);
+      const folder = under(stackStateDir);
       const lock = await withStateDir(folder, () => tryLock(join(folder, 'lock')));
       if ('release' in lock) {
         await adoptLegacyQueue(under(stateDir), folder);
         return { stack, folder, lock };
       }
       if (!hasLoggedWait)
-        say(
+        log(
           `process ${lock.heldBy.pid} is already sending these alerts; this process takes over when it exits`,
           'info',
         );

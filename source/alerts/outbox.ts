@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile, rename } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
-import { writePrivately } from '../engine/state-dir.ts';
+import { writePrivateFile } from '../engine/state-dir.ts';
 import type { Alert } from './alert.ts';
 import type { DeliveryFailure } from './deliver.ts';
 import type { AlertMessage } from './message.ts';
@@ -12,15 +12,15 @@ type OutboxFile = { readonly version: 1; readonly alerts: readonly Alert[]; read
 
 export type Outbox = {
   /** The alerts that were open when the previous process exited. */
-  readonly left: readonly Alert[];
-  keep(alerts: readonly Alert[], messages: readonly AlertMessage[]): void;
+  readonly restoredAlerts: readonly Alert[];
+  update(alerts: readonly Alert[], messages: readonly AlertMessage[]): void;
   close(): Promise<void>;
 };
 
 export type OutboxOptions = {
   readonly path: string;
   readonly send: (message: AlertMessage, onHanded: () => void) => Promise<DeliveryFailure | null>;
-  readonly say: (text: string, level: 'info' | 'warning') => void;
+  readonly log: (text: string, level: 'info' | 'warning') => void;
 };
 
 const maxQueued = 200;
@@ -29,8 +29,8 @@ const pauseMs = { first: 1_000, maxBackoff: 30_000, maxRetryAfter: 300_000 };
 const assumeAcceptedMs = 250;
 
 /** Opens the persistent queue for one receiver. Messages are saved to disk first and then sent oldest first. */
-export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Outbox> {
-  let { alerts, queue } = await read(path, say);
+export async function openOutbox({ path, send, log }: OutboxOptions): Promise<Outbox> {
+  let { alerts, queue } = await read(path, log);
   /** The message the receiver is processing. It is left out of the file, so that a crash does not send it twice. */
   let inFlight: AlertMessage | null = null;
   let saved = Promise.resolve();
@@ -41,9 +41,9 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
   function save(): Promise<void> {
     saved = saved.then(async () => {
       const contents: OutboxFile = { version: 1, alerts, queue: queue.filter((one) => one !== inFlight) };
-      const problem = await writePrivately(path, JSON.stringify(contents)).then(() => null, toProblem);
+      const problem = await writePrivateFile(path, JSON.stringify(contents)).then(() => null, toProblem);
       // Keep sending from memory: alerts matter most when the disk is full.
-      if (problem !== null && !isUnsaved) say(`cannot save the alert queue to disk: ${problem.message}`, 'warning');
+      if (problem !== null && !isUnsaved) log(`cannot save the alert queue to disk: ${problem.message}`, 'warning');
       isUnsaved = problem !== null;
     });
     return saved;
@@ -59,7 +59,7 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
     });
     clearTimeout(timer);
     inFlight = null;
-    if (failure?.again !== true) queue = queue.filter((one) => one !== message);
+    if (failure?.isRetryable !== true) queue = queue.filter((one) => one !== message);
     await save();
     return failure;
   }
@@ -75,23 +75,23 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
       }
       await saved;
       const failure = await attempt(message);
-      if (failure === null) say(`sent: ${message.title}`, 'info');
-      else if (!failure.again) say(`${failure.why}; alert will not be retried: ${message.title}`, 'warning');
-      else if (failures === 0) say(`${failure.why}; alerts are queued and will be retried`, 'warning');
-      failures = failure?.again ? failures + 1 : 0;
+      if (failure === null) log(`sent: ${message.title}`, 'info');
+      else if (!failure.isRetryable) log(`${failure.message}; alert will not be retried: ${message.title}`, 'warning');
+      else if (failures === 0) log(`${failure.message}; alerts are queued and will be retried`, 'warning');
+      failures = failure?.isRetryable ? failures + 1 : 0;
       if (failures === 0) continue;
       const backoffMs = Math.min(pauseMs.maxBackoff, pauseMs.first * 2 ** (failures - 1));
-      const retryAfterMs = Math.min(pauseMs.maxRetryAfter, failure?.afterMs ?? 0);
+      const retryAfterMs = Math.min(pauseMs.maxRetryAfter, failure?.retryAfterMs ?? 0);
       await sleep(Math.max(backoffMs, retryAfterMs), undefined, { signal }).catch(() => {}); // closed
     }
   }
 
   const working = work();
   return {
-    left: alerts,
-    keep(open, messages) {
+    restoredAlerts: alerts,
+    update(open, messages) {
       const all = [...queue, ...messages];
-      for (const { title } of all.slice(0, -maxQueued)) say(`the alert queue is full; dropped: ${title}`, 'warning');
+      for (const { title } of all.slice(0, -maxQueued)) log(`the alert queue is full; dropped: ${title}`, 'warning');
       alerts = open;
       queue = all.slice(-maxQueued);
       void save();
@@ -106,7 +106,7 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
   };
 }
 
-async function read(path: string, say: OutboxOptions['say']): Promise<Omit<OutboxFile, 'version'>> {
+async function read(path: string, say: OutboxOptions['log']): Promise<Omit<OutboxFile, 'version'>> {
   if (existsSync(path)) {
     const contents: Partial<OutboxFile> | null = await readFile(path, 'utf8')
       .then(JSON.parse)

@@ -1,12 +1,12 @@
 /** Chooses a receiver's HTTP proxy from the variables that curl reads (curl(1), "Environment"). */
 import type { Agent } from 'node:http';
 import { BlockList, isIP } from 'node:net';
-import { isDecodable } from './receivers.ts';
+import { isValidPercentEncoding } from './receivers.ts';
 
 export type HttpProxy = { readonly variable: string; readonly url: URL | null };
 
 /** Returns null for a direct connection. `url` is null if the variable does not hold a valid proxy URL. */
-export function findProxy(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null {
+export function findHttpProxy(target: URL, env: NodeJS.ProcessEnv): HttpProxy | null {
   const firstSet = (...names: readonly string[]): string | undefined =>
     names.flatMap((name) => [name, name.toUpperCase()]).find((name) => env[name]?.trim());
   const variable = firstSet(`${target.protocol.slice(0, -1)}_proxy`, 'all_proxy');
@@ -30,7 +30,7 @@ export async function createProxyAgent(target: URL, proxy: URL, signal: AbortSig
 }
 
 const isUsable = ({ protocol, username, password }: URL): boolean =>
-  /^https?:$/.test(protocol) && isDecodable(`${username}:${password}`);
+  /^https?:$/.test(protocol) && isValidPercentEncoding(`${username}:${password}`);
 const isLoopback = ({ hostname }: URL): boolean => /^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname);
 const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
 

@@ -2,8 +2,8 @@ import { StackError } from '../base/errors.ts';
 import type { ReceiverKind } from '../commands/flag-table.ts';
 
 /** An alert destination. Every field except `kind` may contain a secret. */
-export type Receiver = { readonly kind: 'command'; readonly command: string } | HttpReceiver;
-export type HttpReceiver = {
+export type AlertReceiver = { readonly kind: 'command'; readonly command: string } | HttpAlertReceiver;
+export type HttpAlertReceiver = {
   readonly kind: Exclude<ReceiverKind, 'command'>;
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
@@ -13,11 +13,11 @@ export type HttpReceiver = {
  * Reads a receiver's settings from the environment, or else from `notify` in the project's config file.
  * @throws StackError `usage`; the message never includes the configured value
  */
-export async function loadReceiver(
+export async function loadAlertReceiver(
   kind: ReceiverKind,
   env: NodeJS.ProcessEnv,
   fromFile: (kind: ReceiverKind) => Promise<unknown>,
-): Promise<Receiver> {
+): Promise<AlertReceiver> {
   const variable = kind === 'command' ? 'PAWS_NOTIFY_COMMAND' : `PAWS_${kind.toUpperCase()}_URL`;
   const invalid = (problem: string) => new StackError('usage.invalid-receiver', `--notify ${kind}: ${problem}`);
   const configured = env[variable] || (await fromFile(kind));
@@ -33,7 +33,8 @@ export async function loadReceiver(
   const parsed = typeof url === 'string' ? URL.parse(url) : null;
   if (parsed === null || !/^https?:$/.test(parsed.protocol))
     throw invalid('the URL must start with http:// or https://');
-  if (!isDecodable(`${parsed.username}:${parsed.password}`)) throw invalid("write % as %25 in the URL's password");
+  if (!isValidPercentEncoding(`${parsed.username}:${parsed.password}`))
+    throw invalid("write % as %25 in the URL's password");
   const line = env[`PAWS_${kind.toUpperCase()}_HEADER`] || header;
   if (!line) return { kind, url: parsed.href, headers: {} };
   const [, name, value] = /^([\w-]+): *([ -~]+)$/.exec(String(line).trim()) ?? [];
@@ -42,7 +43,7 @@ export async function loadReceiver(
 }
 
 /** Whether the text is validly percent-encoded. Node decodes URL credentials on each request and throws otherwise. */
-export function isDecodable(text: string): boolean {
+export function isValidPercentEncoding(text: string): boolean {
   try {
     decodeURIComponent(text);
     return true;

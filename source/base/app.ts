@@ -10,7 +10,7 @@ export type App =
       /** Text that the response body must contain. */
       readonly text?: string;
       /** The app was auto-discovered. If it is unhealthy before a drill, the drill runs without it. */
-      readonly found?: true;
+      readonly isDiscovered?: true;
     }
   | { readonly command: string };
 

@@ -51,7 +51,7 @@ export type EventInput = Omit<StackEvent, 'id' | 'seenAt' | 'by' | 'fact'> & {
   /** Further facts that follow from this event, so that they are not reported as separate events. */
   readonly implies?: readonly Fact[];
   /** The event can recur with the same fact value. It counts as a duplicate only if it was reported just before. */
-  readonly again?: true;
+  readonly isRepeatable?: true;
   /** Set if the event was received late: it happened after this time (epoch ms) and may already have been reported. */
   readonly lateSince?: number;
 };

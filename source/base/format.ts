@@ -1,12 +1,12 @@
 /** Shared formatters for numbers and text. They are pure, add no colour, and always render null as this dash. */
 import stringWidth from 'string-width';
-import { narrow } from './narrow.ts';
+import { singleWidthPattern } from './narrow.ts';
 
-export const none = '–';
+export const missingValue = '–';
 
 /** Bytes in powers of 1024: `512B`, `1.2k`, `28M`; five characters at most. */
-export function bytes(value: number | null): string {
-  if (value === null || !Number.isFinite(value)) return none;
+export function formatBytes(value: number | null): string {
+  if (value === null || !Number.isFinite(value)) return missingValue;
   const sign = value < 0 ? '-' : '';
   const size = Math.abs(value);
   if (size < 1) return '0';
@@ -22,14 +22,14 @@ export function bytes(value: number | null): string {
 const units = ['k', 'M', 'G', 'T', 'P'] as const;
 
 /** Formats a percentage without the % sign, with one decimal below 10: `2.0`, `12`, `203`. */
-export function percent(value: number | null): string {
-  if (value === null || !Number.isFinite(value)) return none;
+export function formatPercent(value: number | null): string {
+  if (value === null || !Number.isFinite(value)) return missingValue;
   return Math.abs(value) < 9.95 ? value.toFixed(1) : value.toFixed(0);
 }
 
 /** Formats a duration for prose: `350 ms`, `4 s`, `2m`, `3h`, `5d`. Rounds seconds, truncates larger units; min 0. */
-export function duration(ms: number | null): string {
-  if (ms === null || !Number.isFinite(ms)) return none;
+export function formatDuration(ms: number | null): string {
+  if (ms === null || !Number.isFinite(ms)) return missingValue;
   const rounded = Math.max(0, Math.round(ms));
   if (rounded < 1000) return `${rounded} ms`;
   const seconds = Math.round(rounded / 1000);
@@ -37,15 +37,15 @@ export function duration(ms: number | null): string {
 }
 
 /** Formats a duration for table columns: `<1s`, `4s`, `2m`, `3h`, `5d`. */
-export function age(ms: number | null): string {
-  if (ms === null || !Number.isFinite(ms)) return none;
+export function formatAge(ms: number | null): string {
+  if (ms === null || !Number.isFinite(ms)) return missingValue;
   if (ms < 1000) return '<1s';
   const seconds = Math.floor(ms / 1000);
   return seconds < 60 ? `${seconds}s` : formatLargestUnit(seconds);
 }
 
 /** Formats a duration with up to two units: `14 s`, `2m 14s`, `3h 02m`. */
-export function elapsed(ms: number): string {
+export function formatElapsed(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   const two = (value: number) => String(value).padStart(2, '0');
   if (seconds < 60) return `${seconds} s`;
@@ -60,27 +60,27 @@ function formatLargestUnit(seconds: number): string {
 }
 
 /** Formats a rounded number with thousands separators: `18 204`. */
-export function count(value: number | null): string {
-  if (value === null || !Number.isFinite(value)) return none;
+export function formatCount(value: number | null): string {
+  if (value === null || !Number.isFinite(value)) return missingValue;
   return Math.round(value)
     .toString()
     .replace(/\B(?=(\d{3})+$)/g, ' ');
 }
 
 /** Formats a rate: `0.4`, `41`, `1 204`. */
-export function rate(value: number | null): string {
-  return value !== null && value > 0 && value < 9.95 ? value.toFixed(1) : count(value);
+export function formatRate(value: number | null): string {
+  return value !== null && value > 0 && value < 9.95 ? value.toFixed(1) : formatCount(value);
 }
 
 /** Formats replication lag in bytes: `0`, `1.2M`. */
-export const lag = (value: number | null): string => bytes(value);
+export const formatLag = (value: number | null): string => formatBytes(value);
 
 /** Returns the display name of a role: `sync_standby` → `sync standby`, Redis's `slave` → `replica`. */
 export const roleName = (role: string | null): string =>
-  role === 'slave' ? 'replica' : (role?.replaceAll('_', ' ') ?? none);
+  role === 'slave' ? 'replica' : (role?.replaceAll('_', ' ') ?? missingValue);
 
 /** Formats names as `a`, `a and b` or `a, b and c`; more than five: `a, b, c and 9 more`. */
-export function list(names: readonly string[]): string {
+export function formatList(names: readonly string[]): string {
   const shown = names.length > 5 ? [...names.slice(0, 3), `${names.length - 3} more`] : names;
   if (shown.length < 2) return shown[0] ?? '';
   return `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
@@ -96,7 +96,7 @@ const controls = /[\x00-\x1f\x7f-\x9f\u200e\u200f\u2028-\u202e\u2066-\u2069\ufef
 
 /** Sanitises untrusted text to one line: strips escape sequences and controls; newlines and tabs become spaces. */
 export function sanitizeLine(text: string): string {
-  if (narrow.test(text)) return text;
+  if (singleWidthPattern.test(text)) return text;
   return text
     .replace(escapes, '')
     .replace(/[\t\n\r]+/g, ' ')
@@ -104,15 +104,15 @@ export function sanitizeLine(text: string): string {
 }
 
 /** Returns the display width in terminal columns; CJK characters and emoji count as two. */
-export const width = (text: string): number => (narrow.test(text) ? text.length : stringWidth(text));
+export const displayWidth = (text: string): number => (singleWidthPattern.test(text) ? text.length : stringWidth(text));
 
 /** Truncates to at most `columns`, ending in `ellipsis` if text was removed. Never splits a character. */
 export function clip(text: string, columns: number, ellipsis = '…'): string {
   const line = sanitizeLine(text);
-  if (width(line) <= columns) return line;
-  const availableColumns = columns - width(ellipsis);
+  if (displayWidth(line) <= columns) return line;
+  const availableColumns = columns - displayWidth(ellipsis);
   if (availableColumns < 0) return '';
-  if (narrow.test(line)) return line.slice(0, availableColumns) + ellipsis;
+  if (singleWidthPattern.test(line)) return line.slice(0, availableColumns) + ellipsis;
   segmenter ??= new Intl.Segmenter();
   let kept = '';
   let used = 0;
@@ -129,6 +129,6 @@ let segmenter: Intl.Segmenter | undefined;
 /** Truncates or pads to exactly `columns`. */
 export function pad(text: string, columns: number, align: 'left' | 'right' = 'left', ellipsis = '…'): string {
   const clipped = clip(text, columns, ellipsis);
-  const fill = ' '.repeat(Math.max(0, columns - width(clipped)));
+  const fill = ' '.repeat(Math.max(0, columns - displayWidth(clipped)));
   return align === 'left' ? clipped + fill : fill + clipped;
 }

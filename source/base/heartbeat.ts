@@ -1,4 +1,4 @@
-import { elapsed, sanitizeLine } from './format.ts';
+import { formatElapsed, sanitizeLine } from './format.ts';
 
 /** The status of the heartbeat writes that paws-top sends once per second. Times are epoch ms. */
 export type HeartbeatState = {
@@ -35,6 +35,6 @@ export function describeUnacknowledgedWrites(
   if (ms < 1_000) return { level: 'degraded', text: `did not acknowledge a test write${why}` };
   return {
     level: ms < downMs ? 'degraded' : 'down',
-    text: `has not acknowledged a test write for ${elapsed(ms)}${why}`,
+    text: `has not acknowledged a test write for ${formatElapsed(ms)}${why}`,
   };
 }

@@ -1,6 +1,6 @@
 import type { Level, Reason, ReasonCode } from '../stack/report.ts';
 import type { ProbedMember } from '../stack/snapshot.ts';
-import { list } from './format.ts';
+import { formatList } from './format.ts';
 import { isStartingOrPending, type MemberWithPresence, memberProblemOf } from './presence.ts';
 import type { SystemName } from './topology.ts';
 
@@ -18,14 +18,14 @@ export const nameWithRole = (name: string, role: string | null): string => (role
 export type MemberReasonOptions<M> = {
   readonly system: SystemName;
   readonly role: (member: M) => string | null;
-  /** True if no member of the system can be read; an unresponsive member is then `unknown` instead of `degraded`. */
-  readonly unknown: boolean;
+  /** True if no member of the system can be read; an unresponsive member is then `isSystemUnknown` instead of `degraded`. */
+  readonly isSystemUnknown: boolean;
   /** The tolerance, appended to the reason for the first failed member; null to omit it. */
   readonly canLose: number | null;
   /** Collective name for members that do not form a cluster, such as `the Sentinels`. */
-  readonly several?: string;
+  readonly groupName?: string;
   /** Returns a custom level, message ending and code for a member such as the leader; null to use the defaults. */
-  readonly special?: (member: M) => (Pick<Reason, 'level'> & { ending: string; code?: ReasonCode }) | null;
+  readonly override?: (member: M) => (Pick<Reason, 'level'> & { ending: string; code?: ReasonCode }) | null;
 };
 
 /** Returns one verdict reason for each member that does not respond normally. */
@@ -39,15 +39,15 @@ export function memberReasons<M extends AnyMember>(
     if (problem === null) return [];
     const code: ReasonCode = `${options.system}.member-${problem[0]}`;
     const text = `${nameWithRole(member.name, options.role(member))} ${problem[1]}`;
-    const special = options.special?.(member) ?? null;
+    const special = options.override?.(member) ?? null;
     if (special !== null) return createReason(special.code ?? code, special.level, member.name, text + special.ending);
-    const isUnknown = options.unknown && member.presence !== 'gone';
+    const isUnknown = options.isSystemUnknown && member.presence !== 'gone';
     const showsTolerance = !isToleranceShown && !isUnknown && member.presence !== 'current';
     isToleranceShown ||= showsTolerance;
-    const ending = showsTolerance ? toleranceSuffix(options.canLose, options.several) : '';
+    const ending = showsTolerance ? toleranceSuffix(options.canLose, options.groupName) : '';
     return createReason(code, isUnknown ? 'unknown' : 'degraded', member.name, text + ending);
   });
-  return [...failing, ...startupReasons(options.system, members, options.unknown)];
+  return [...failing, ...startupReasons(options.system, members, options.isSystemUnknown)];
 }
 
 /** Groups members that are starting or not yet polled into one reason each, instead of one per member. */
@@ -58,8 +58,13 @@ function startupReasons(system: SystemName, members: readonly AnyMember[], unkno
     const [member, is, has] = names.length === 1 ? [names[0] ?? null, 'is', 'has'] : [null, 'are', 'have'];
     const level = unknown ? 'unknown' : 'degraded';
     return presence === 'starting'
-      ? createReason(`${system}.member-starting`, level, member, `${list(names)} ${is} starting`)
-      : createReason(`${system}.member-not-polled`, 'unknown', member, `${list(names)} ${has} not been polled yet`);
+      ? createReason(`${system}.member-starting`, level, member, `${formatList(names)} ${is} starting`)
+      : createReason(
+          `${system}.member-not-polled`,
+          'unknown',
+          member,
+          `${formatList(names)} ${has} not been polled yet`,
+        );
   });
 }
 

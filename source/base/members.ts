@@ -4,7 +4,10 @@ type Addressed = { readonly name: string; readonly aliases: readonly string[] };
  * Finds the member with an in-network name or address: `172.28.3.1:6379`, `http://etcd1:2379`, `[::1]:6379`,
  * `patroni1`. Returns null if no member matches, or if several match and the port does not distinguish them.
  */
-export function memberAt<M extends Addressed>(members: readonly M[], addressOrName: string | null): M | null {
+export function findMemberByAddress<M extends Addressed>(
+  members: readonly M[],
+  addressOrName: string | null,
+): M | null {
   if (addressOrName === null || addressOrName === '') return null;
   const full = addressOrName
     .toLowerCase()

@@ -1,5 +1,5 @@
 /** The candidate that `word` is most likely a misspelling of, or null if none is close. */
-export function nearest(word: string, candidates: readonly string[]): string | null {
+export function closestMatch(word: string, candidates: readonly string[]): string | null {
   const typed = word.slice(0, 100).toLowerCase();
   const scored = candidates.flatMap((candidate) => {
     const valid = candidate.toLowerCase();
@@ -12,8 +12,8 @@ export function nearest(word: string, candidates: readonly string[]): string | n
 }
 
 /** Returns the suffix of an error about `word`: a "did you mean" suggestion, if one is close, and the valid names. */
-export function suggest(word: string, candidates: readonly string[]): string {
-  const best = nearest(word, candidates);
+export function didYouMeanSuffix(word: string, candidates: readonly string[]): string {
+  const best = closestMatch(word, candidates);
   const listed = [...candidates.slice(0, maxListed), ...(candidates.length > maxListed ? ['…'] : [])].join(', ');
   return `${best === null ? '' : `; did you mean "${best}"?`}${candidates.length === 0 ? '' : ` (valid: ${listed})`}`;
 }

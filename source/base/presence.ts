@@ -1,7 +1,7 @@
 import type { RowReading } from '../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../stack/snapshot.ts';
 import { type ErrorFields, errorCodeOf } from './errors.ts';
-import { duration, sanitizeLine } from './format.ts';
+import { formatDuration, sanitizeLine } from './format.ts';
 import { ageMs, type Reading } from './reading.ts';
 import type { Container } from './topology.ts';
 
@@ -13,12 +13,12 @@ import type { Container } from './topology.ts';
  */
 export type Presence = 'current' | 'late' | 'pending' | 'starting' | 'refusing' | 'silent' | 'gone';
 
-/** A member with its container (`behind`) and presence, as input for the verdict rules. */
+/** A member with its container (`containerInfo`) and presence, as input for the verdict rules. */
 export type MemberWithPresence<P extends ProbedMember<unknown>> = P & {
-  readonly behind: Container | null;
+  readonly containerInfo: Container | null;
   readonly presence: Presence;
   /** The member's current or recent status; null if it is too old to be trusted. */
-  readonly claim: NonNullable<P['reading']['value']> | null;
+  readonly status: NonNullable<P['reading']['value']> | null;
   readonly silentMs: number | null;
 };
 
@@ -29,11 +29,11 @@ export function withPresence<P extends ProbedMember<unknown>>(
 ): readonly MemberWithPresence<P>[] {
   const byContainer = new Map(snapshot.containers.map((row) => [row.name, row]));
   return members.map((member) => {
-    const behind = byContainer.get(member.container) ?? null;
-    const presence = presenceOf(member.reading, behind);
+    const containerInfo = byContainer.get(member.container) ?? null;
+    const presence = presenceOf(member.reading, containerInfo);
     const isTrusted = presence === 'current' || presence === 'late';
-    const claim = (isTrusted ? member.reading.value : null) as MemberWithPresence<P>['claim'];
-    return { ...member, behind, presence, claim, silentMs: ageMs(member.reading, snapshot.at) };
+    const status = (isTrusted ? member.reading.value : null) as MemberWithPresence<P>['status'];
+    return { ...member, containerInfo, presence, status, silentMs: ageMs(member.reading, snapshot.at) };
   });
 }
 
@@ -64,9 +64,9 @@ export function memberProblemOf(member: MemberWithPresence<ProbedMember<unknown>
   const isClosed = member.reading.problem?.kind === 'closed';
   switch (member.presence) {
     case 'current':
-      return member.behind?.health === 'unhealthy' ? ['unhealthy', 'answers, but its health check fails'] : null;
+      return member.containerInfo?.health === 'unhealthy' ? ['unhealthy', 'answers, but its health check fails'] : null;
     case 'gone':
-      return ['down', describeContainerProblem(member.behind)];
+      return ['down', describeContainerProblem(member.containerInfo)];
     case 'refusing':
       return ['refusing', isClosed ? 'closes connections without answering' : 'refuses connections'];
     default:
@@ -92,7 +92,10 @@ function describeUnresponsive({ problem }: Reading<unknown>, silentMs: number | 
       return ['error', `rejected the status query: ${message}`];
     case 'timeout':
     case undefined:
-      return ['unresponsive', silentMs === null ? 'has never answered' : `has not answered for ${duration(silentMs)}`];
+      return [
+        'unresponsive',
+        silentMs === null ? 'has never answered' : `has not answered for ${formatDuration(silentMs)}`,
+      ];
     default:
       return ['error', `cannot be polled: ${message}`];
   }
@@ -127,7 +130,7 @@ export function rowReading(member: MemberWithPresence<ProbedMember<unknown>>, no
     name: member.name,
     reading: member.reading.status,
     ageMs: member.silentMs,
-    ...rowErrorFields(member.reading, member.behind, now),
+    ...rowErrorFields(member.reading, member.containerInfo, now),
     container: member.container,
     via: member.via,
   };
@@ -139,7 +142,7 @@ export function rowErrorFields(reading: Reading<unknown>, behind: Container | nu
   if (status === 'ok') return {};
   if (behind !== null && behind.state !== 'running') {
     const exit = behind.state === 'exited' && behind.exitCode !== null ? ` (${behind.exitCode})` : '';
-    const ago = behind.finishedAt == null ? '' : ` ${duration(now - behind.finishedAt)} ago`;
+    const ago = behind.finishedAt == null ? '' : ` ${formatDuration(now - behind.finishedAt)} ago`;
     const state = behind.state === 'missing' ? 'is missing' : `${behind.state}${exit}${ago}`;
     return { error: `container ${state}`, code: `not-running.${behind.state}` };
   }

@@ -19,7 +19,7 @@ export type Reading<T> = {
   readonly problem: Problem | null;
 };
 
-export const neverRead: Reading<never> = { status: 'absent', value: null, at: null, tookMs: null, problem: null };
+export const emptyReading: Reading<never> = { status: 'absent', value: null, at: null, tookMs: null, problem: null };
 
 /** The probe results kept for a member between polls. The status is derived from them and the current time. */
 export type ProbeHistory<T> = Omit<Reading<T>, 'status'>;
@@ -61,7 +61,7 @@ export function ageMs(reading: Reading<unknown>, now: number): number | null {
  * Keeps the items that were read at about the same time, so that a response from before a failover does not conflict
  * with one from after it. Drops responses received more than half an interval before the newest request was sent.
  */
-export function filterContemporaneous<T>(
+export function filterReadAtSameTime<T>(
   items: readonly T[],
   readingOf: (item: T) => Reading<unknown>,
   intervalMs: number,

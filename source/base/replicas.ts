@@ -1,12 +1,13 @@
-import { type Container, serviceAt, withoutHost } from './topology.ts';
+import { type Container, serviceWithHostSuffix, withoutHostSuffix } from './topology.ts';
 
 type Named = Pick<Container, 'name' | 'service' | 'replica'>;
 
 /** Returns a container's display name: its replica name (`api-2`), else its service, else its container name. */
-export const displayName = (container: Named): string => container.replica ?? serviceAt(container) ?? container.name;
+export const displayName = (container: Named): string =>
+  container.replica ?? serviceWithHostSuffix(container) ?? container.name;
 
 /** Strips the prefix that Compose gives a replacement, as in `0a1b2c3d4e5f_shop-api-1` (pkg/compose/convergence.go). */
-export const finalName = (name: string): string => name.replace(/^[0-9a-f]{12}_/, '');
+export const stripComposeTempPrefix = (name: string): string => name.replace(/^[0-9a-f]{12}_/, '');
 
 /**
  * Returns a function that computes a container's `replica` field, which is omitted if its service has one container.
@@ -14,15 +15,15 @@ export const finalName = (name: string): string => name.replace(/^[0-9a-f]{12}_/
  * replicas `PROJECT-SERVICE-N` (with underscores in version 1 and podman-compose) and refuses to scale a service that has
  * a `container_name` (compose-spec). A Swarm task or a renamed container keeps its own name.
  */
-export function replicaNamer(stack: readonly Named[]): (container: Named) => Pick<Container, 'replica'> {
-  const services = Map.groupBy(stack, serviceAt);
+export function createReplicaNamer(stack: readonly Named[]): (container: Named) => Pick<Container, 'replica'> {
+  const services = Map.groupBy(stack, serviceWithHostSuffix);
   return (container) => {
     const { service } = container;
-    const name = finalName(container.name);
-    const siblings = services.get(serviceAt(container)) ?? [];
-    if (service === null || siblings.every((other) => finalName(other.name) === name)) return {};
-    const [, stem = '', number] = /^(.*)[-_](\d+)$/.exec(withoutHost(name)) ?? [];
-    const short = serviceAt({ service: `${service}-${number}`, name });
+    const name = stripComposeTempPrefix(container.name);
+    const siblings = services.get(serviceWithHostSuffix(container)) ?? [];
+    if (service === null || siblings.every((other) => stripComposeTempPrefix(other.name) === name)) return {};
+    const [, stem = '', number] = /^(.*)[-_](\d+)$/.exec(withoutHostSuffix(name)) ?? [];
+    const short = serviceWithHostSuffix({ service: `${service}-${number}`, name });
     // Another service may be called `api-2`.
     return { replica: short !== null && stem.endsWith(service) && !services.has(short) ? short : name };
   };

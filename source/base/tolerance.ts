@@ -33,7 +33,7 @@ export type PatroniVoters = {
   /** Failover candidates: streaming replicas that may be promoted and are within the lag limit. */
   readonly candidates: number;
   /** The number of candidates that are synchronous standbys. */
-  readonly confirming: number;
+  readonly syncCandidates: number;
   /** In quorum mode: how many standbys must confirm a commit, and out of how many. */
   readonly quorum: { readonly needed: number; readonly of: number };
   /** Strict mode: the leader blocks writes while no synchronous standby is available. */
@@ -45,8 +45,8 @@ export type PatroniVoters = {
  * once blocks the cluster. Quorum: a candidate needs `of - needed` other voters. Strict: one more standby must remain
  * to confirm commits (Patroni docs, replication_modes.rst).
  */
-export function patroniTolerance({ mode, candidates, confirming, quorum, strict }: PatroniVoters): number {
+export function patroniTolerance({ mode, candidates, syncCandidates, quorum, strict }: PatroniVoters): number {
   if (mode !== 'on' && mode !== 'quorum') return candidates;
-  const elects = mode === 'on' ? confirming : Math.min(confirming, confirming - quorum.of + quorum.needed);
+  const elects = mode === 'on' ? syncCandidates : Math.min(syncCandidates, syncCandidates - quorum.of + quorum.needed);
   return Math.max(0, strict ? Math.min(elects, candidates - 1) : elects);
 }

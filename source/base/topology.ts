@@ -53,12 +53,12 @@ export type Container = {
 export type ContainerNotice = { readonly level: 'degraded' | 'unknown'; readonly text: string };
 
 /** Qualifies a name with its host, since several hosts may use the same name. Container names cannot contain `@`. */
-export const atHost = (name: string, host: string): string => `${name}@${host}`;
+export const withHostSuffix = (name: string, host: string): string => `${name}@${host}`;
 /** Returns the container's service with the `@host` suffix of its name, if any; null outside of Compose. */
-export const serviceAt = ({ service, name }: Pick<Container, 'service' | 'name'>): string | null =>
-  service === null ? null : service + name.slice(withoutHost(name).length);
+export const serviceWithHostSuffix = ({ service, name }: Pick<Container, 'service' | 'name'>): string | null =>
+  service === null ? null : service + name.slice(withoutHostSuffix(name).length);
 /** Strips the `@host` suffix, which gives the name that the container's own engine uses. */
-export const withoutHost = (name: string): string => name.replace(/@.*/, '');
+export const withoutHostSuffix = (name: string): string => name.replace(/@.*/, '');
 
 /** One process of a cluster: an etcd node, a Patroni node with its Postgres, a Redis, a Sentinel. */
 export type Member = {
@@ -88,12 +88,12 @@ export type Topology = {
 };
 
 /** How a member is reached: its published port, its container's address, either of them over ssh, or an exec in the container. */
-export type Via = 'published' | 'address' | 'ssh' | 'exec';
+export type ConnectionRoute = 'published' | 'address' | 'ssh' | 'exec';
 
 /** Whether the member is reached through a local tunnel, which is only as reliable as the connection to the engine. */
-export const isTunnel = (via: Via | null | undefined): boolean => via === 'ssh' || via === 'exec';
+export const isTunnel = (via: ConnectionRoute | null | undefined): boolean => via === 'ssh' || via === 'exec';
 
 /** Natural order, so that etcd10 comes after etcd9. */
-export const byName = (a: { readonly name: string }, b: { readonly name: string }): number =>
+export const compareByName = (a: { readonly name: string }, b: { readonly name: string }): number =>
   collator.compare(a.name, b.name);
 const collator = new Intl.Collator('en', { numeric: true });

@@ -7,7 +7,7 @@ const size = (): number =>
  * Keeps V8's young generation near its startup size. By default it grows past 32 MB, which costs 40 MB to save 0.2 % of
  * a core. V8 also shrinks it when idle; if it could not grow back, garbage collection would stay three times slower.
  */
-export function holdYoungGeneration(): void {
+export function limitYoungGenerationSize(): void {
   const targetSize = size(); // the size reached during startup
   let factor = 2;
   const adjustGrowth = (): void => {

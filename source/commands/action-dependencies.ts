@@ -7,9 +7,9 @@ import {
 } from '../engine/compose/compose.ts';
 import { composeFilesFromLabels } from '../engine/compose/compose-files.ts';
 import { connectEngine } from '../engine/connect.ts';
-import { engineTools } from '../engine/setup/setup.ts';
+import { createEngineCliRunners } from '../engine/setup/setup.ts';
 import type { ContainerDetails } from '../engine/types.ts';
-import { survey } from '../systems/find/survey.ts';
+import { runStackDiscovery } from '../systems/find/survey.ts';
 import type { DrillMonitor } from '../systems/kit/drills/types.ts';
 import type { ActionDependencies } from '../systems/kit/types.ts';
 import { openActionJournal } from './action-journal.ts';
@@ -28,17 +28,17 @@ export type ActionDependenciesOptions = {
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
   /** Opens the monitor; `close` stops it. */
-  readonly openWatch: () => Promise<DrillMonitor>;
+  readonly openDrillMonitor: () => Promise<DrillMonitor>;
 };
 
 /** Opens a new engine connection and monitor, and returns the dependencies that actions need. */
 export async function openActionDependencies(
   options: ActionDependenciesOptions,
-): Promise<{ readonly means: ActionDependencies; readonly close: () => Promise<void> }> {
-  const { host, env, project, cluster, openWatch, program } = options;
+): Promise<{ readonly dependencies: ActionDependencies; readonly close: () => Promise<void> }> {
+  const { host, env, project, cluster, openDrillMonitor, program } = options;
   const engine = await connectEngine({ host, env });
-  const watch = await openWatch();
-  const { cli, run } = engineTools(engine, { env });
+  const watch = await openDrillMonitor();
+  const { cli, run } = createEngineCliRunners(engine, { env });
   const containers = async () => (await engine.list()).filter(({ container }) => container.project === project);
 
   const dependencies: ActionDependencies = {
@@ -47,15 +47,15 @@ export async function openActionDependencies(
     project,
     cli,
     async access() {
-      const { access } = await survey(engine, await engine.list(), { project });
+      const { access } = await runStackDiscovery(engine, await engine.list(), { project });
       return filterConnectionsByCluster(cluster, access, watch.latest());
     },
     containers,
-    seen: () => watch.latest(),
-    async until(fulfilled, { deadlineMs, what, signal }) {
-      const state = await watch.until(fulfilled, deadlineMs, signal);
+    stackState: () => watch.latest(),
+    async waitUntil(fulfilled, { timeoutMs, what, signal }) {
+      const state = await watch.until(fulfilled, timeoutMs, signal);
       if (state !== null) return state;
-      throw new StackError('timeout.condition', `timed out after ${deadlineMs / 1_000} s waiting until ${what}`);
+      throw new StackError('timeout.condition', `timed out after ${timeoutMs / 1_000} s waiting until ${what}`);
     },
     async compose() {
       const found = await findCompose(run);
@@ -64,13 +64,13 @@ export async function openActionDependencies(
       const file = await resolveComposeProject(options, await containers());
       return {
         project: file,
-        with: (profiles) => createComposeRunner(run, { ...found, project: file, env, profiles }),
+        withProfiles: (profiles) => createComposeRunner(run, { ...found, project: file, env, profiles }),
       };
     },
     ...openActionJournal({ env, project, host, engine: engine.address, program, ...createHealDependencies(env) }),
   };
   return {
-    means: dependencies,
+    dependencies: dependencies,
     async close() {
       engine.close();
       await watch.stop();

@@ -1,20 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { StackError, toProblem } from '../base/errors.ts';
-import { type HealOptions, healJournals, isLeftBehind } from '../drills/journal/heal.ts';
-import { isOnEngine, openJournal } from '../drills/journal/journal.ts';
+import { type HealOptions, healJournals, isAbandonedEntry } from '../drills/journal/heal.ts';
+import { isEntryOnEngine, openJournal } from '../drills/journal/journal.ts';
 import { type FileLock, lockHolderOf, tryLock } from '../drills/journal/lock.ts';
-import { thisProcess } from '../drills/journal/owner.ts';
+import { currentProcessIdentity } from '../drills/journal/owner.ts';
 import { startWatchdog } from '../drills/journal/watchdog.ts';
-import { stackDir, withStateDir } from '../engine/state-dir.ts';
+import { stackStateDir, withStateDir } from '../engine/state-dir.ts';
 import type { JournalEntry } from '../systems/kit/drills/types.ts';
 import type { ActionDependencies } from '../systems/kit/types.ts';
 import type { ActionDependenciesOptions } from './action-dependencies.ts';
 
 type ActionJournalOptions = Pick<ActionDependenciesOptions, 'env' | 'project' | 'host' | 'program'> &
-  Pick<HealOptions, 'connect' | 'mend'> &
+  Pick<HealOptions, 'connect' | 'applyUndo'> &
   Required<Pick<JournalEntry, 'engine'>>;
-type ActionJournal = Pick<ActionDependencies, 'unsettled' | 'settle' | 'keep'>;
+type ActionJournal = Pick<ActionDependencies, 'pendingChanges' | 'undoLeftovers' | 'journalUndo'>;
 
 /**
  * Records an action's temporary changes in the fault journal. An action holds the same lock as drills, so only one
@@ -24,7 +24,7 @@ type ActionJournal = Pick<ActionDependencies, 'unsettled' | 'settle' | 'keep'>;
 export function openActionJournal(options: ActionJournalOptions): ActionJournal {
   const { env, project, host, engine, program, ...healing } = options;
   const journal = openJournal({ env, project });
-  const folder = join(stackDir(env, project), 'drilling');
+  const folder = join(stackStateDir(env, project), 'drilling');
   let held: Promise<FileLock> | null = null;
   let users = 0;
   const ownEntryIds = new Set<string>();
@@ -38,17 +38,17 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
   }
 
   return {
-    async unsettled() {
+    async pendingChanges() {
       const { entries, unreadable } = await journal.list();
       const holder = await lockHolderOf(folder);
       // Entries left by a finished action do not block the next action, which undoes them itself.
       const open = entries.filter(
         (entry) =>
-          isOnEngine(env, entry, engine) &&
+          isEntryOnEngine(env, entry, engine) &&
           (entry.drill !== action || (entry.owner.pid === holder?.pid && entry.failure === undefined)),
       );
       const messages = open.map(async (entry) =>
-        (await isLeftBehind(entry, Date.now()))
+        (await isAbandonedEntry(entry, Date.now()))
           ? `a fault has not been undone yet (${entry.what}): run paws-top heal`
           : `process ${entry.owner.pid} is changing the stack (${entry.what}): wait for it to finish`,
       );
@@ -59,18 +59,18 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
         ...unreadable,
       ];
     },
-    async settle() {
+    async undoLeftovers() {
       if (users === 0 && (await lockHolderOf(folder)) !== null) return; // `keep` reports the process that holds the lock
       const isLeftover = (entry: JournalEntry): boolean =>
-        entry.drill === action && !ownEntryIds.has(entry.id) && isOnEngine(env, entry, engine);
+        entry.drill === action && !ownEntryIds.has(entry.id) && isEntryOnEngine(env, entry, engine);
       await healJournals({
         ...healing,
         env,
         journals: [journal],
-        which: isLeftover,
+        selection: isLeftover,
         now: Date.now,
-        say: () => {},
-        hurried: true,
+        print: () => {},
+        noWait: true,
       }).catch(async (error: unknown) => {
         const left = (await journal.list()).entries.filter(isLeftover).flatMap(({ undo }) => undo);
         if (left.length > 0 && left.every(({ op }) => op === 'system')) return;
@@ -78,14 +78,14 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
         throw new StackError('unreachable.undo-pending', toProblem(error).message, { cause: error });
       });
     },
-    async keep(what, undo, { maxMs = defaultMaxMs } = {}) {
+    async journalUndo(what, undo, { maxMs = defaultMaxMs } = {}) {
       users += 1;
       held ??= acquireLock(folder);
       try {
         await held;
-        const owner = await thisProcess();
+        const owner = await currentProcessIdentity();
         if (undo.length > 0) {
-          await startWatchdog({ order: { project, owner }, argv: [...program, 'heal', '--dead-man'], env });
+          await startWatchdog({ args: { project, owner }, argv: [...program, 'heal', '--dead-man'], env });
         }
         const id = `action-${Date.now()}-${randomBytes(3).toString('hex')}`;
         const now = Date.now();
@@ -104,9 +104,9 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
           owner,
         };
         await journal.write(entry);
-        return async ({ left } = { left: false }) => {
+        return async ({ keepEntry } = { keepEntry: false }) => {
           try {
-            if (left) await journal.noteFailure(entry, 'the action could not undo this change');
+            if (keepEntry) await journal.recordFailure(entry, 'the action could not undo this change');
             else await journal.remove(id);
           } finally {
             ownEntryIds.delete(id);

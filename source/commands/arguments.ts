@@ -1,16 +1,16 @@
 import { resolve } from 'node:path';
 import meow from 'meow';
 import { StackError } from '../base/errors.ts';
-import { joinHosts, toMembersFileAddress } from '../engine/address.ts';
-import { commandOf, commands } from './command-table.ts';
+import { joinEngineAddresses, toMembersFileAddress } from '../engine/address.ts';
+import { commands, findCommand } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
-import { flagSpecOf, flagText, kebab } from './flag-line.ts';
+import { flagSpecOf, formatFlagName, toKebabCase } from './flag-line.ts';
 import { flagTable, receiverKinds, terminalNotificationKinds } from './flag-table.ts';
-import { conflictingFlags, type Flags, globalFlags, invalidValue, screenFlags } from './flags.ts';
+import { conflictingFlagsError, type Flags, globalFlags, invalidValueError, screenFlags } from './flags.ts';
 import { commandHelp, helpOn, helpText } from './help.ts';
 import { checkLogFlags } from './logs/logs-flags.ts';
 
-export type Arguments = { readonly command: string | null; readonly words: readonly string[]; readonly flags: Flags };
+export type Arguments = { readonly command: string | null; readonly args: readonly string[]; readonly flags: Flags };
 
 /**
  * Parses the command line. For `--help` and `--version`, returns the text to print.
@@ -31,38 +31,40 @@ export function parseArguments(argv: readonly string[], version: () => string): 
   });
   const { help, version: wantsVersion, ...flags } = cli.flags;
   if (wantsVersion) return { text: version() };
-  const [command = null, ...words] = cli.input;
+  const [command = null, ...args] = cli.input;
   if (help) return { text: commandHelp(command) ?? helpText() };
-  checkCommand(command, words);
+  checkCommand(command, args);
   checkFlags(command, joined);
-  if (command === 'completion') return { text: completionScript(words[0]) };
-  if (command === 'help') return { text: words[0] === undefined ? helpText() : helpOn(words[0]) };
-  if (!(flags.interval >= 100)) throw invalidValue('--interval must be at least 100 (milliseconds)');
+  if (command === 'completion') return { text: completionScript(args[0]) };
+  if (command === 'help') return { text: args[0] === undefined ? helpText() : helpOn(args[0]) };
+  if (!(flags.interval >= 100)) throw invalidValueError('--interval must be at least 100 (milliseconds)');
   for (const { name, min, max } of integerFlags) {
     if (Number.isInteger(flags[name]) && flags[name] >= min && flags[name] <= max) continue;
-    throw invalidValue(`${flagText(name, command)} must be an integer from ${min} to ${max}`);
+    throw invalidValueError(`${formatFlagName(name, command)} must be an integer from ${min} to ${max}`);
   }
-  if (!(flags.timeout > 0)) throw invalidValue('--timeout must be a number of seconds greater than 0');
+  if (!(flags.timeout > 0)) throw invalidValueError('--timeout must be a number of seconds greater than 0');
   const timeout = Math.min(flags.timeout * 1_000, maxTimerMs);
   const hasIntervalFlag = joined.some((arg) => arg.startsWith('--interval'));
   const interval = hasIntervalFlag
     ? Math.min(flags.interval, maxTimerMs)
     : Number(flagSpecOf('interval', command).default);
-  if (!(flags.speed > 0)) throw invalidValue('--speed must be a number greater than 0');
+  if (!(flags.speed > 0)) throw invalidValueError('--speed must be a number greater than 0');
   const { notify = [] } = flags;
-  const allowedChannels: readonly string[] = command === null ? flagTable.notify.fill : receiverKinds;
+  const allowedChannels: readonly string[] = command === null ? flagTable.notify.completion : receiverKinds;
   if (notify.some((channel) => !allowedChannels.includes(channel)))
-    throw invalidValue(`--notify must be one of: ${allowedChannels.join(', ')}`);
+    throw invalidValueError(`--notify must be one of: ${allowedChannels.join(', ')}`);
   if (terminalNotificationKinds.filter((notice) => notify.includes(notice)).length > 1)
-    throw conflictingFlags(`--notify accepts only one of: ${terminalNotificationKinds.join(', ')}`);
-  const named = flags.host?.length ? joinHosts(flags.host) : undefined;
+    throw conflictingFlagsError(`--notify accepts only one of: ${terminalNotificationKinds.join(', ')}`);
+  const named = flags.host?.length ? joinEngineAddresses(flags.host) : undefined;
   if (flags.config !== undefined && named !== undefined)
-    throw conflictingFlags('cannot use --host with --config, which connects to members without a container engine');
+    throw conflictingFlagsError(
+      'cannot use --host with --config, which connects to members without a container engine',
+    );
   const host = flags.config === undefined ? named : toMembersFileAddress(resolve(flags.config));
   const { app = [], appHeader = [] } = flags;
   return {
     command,
-    words,
+    args,
     flags: { ...flags, app, appHeader, host, ...checkLogFlags(command, flags), notify, interval, timeout },
   };
 }
@@ -81,16 +83,16 @@ const maxTimerMs = 2 ** 31 - 1;
 
 function checkCommand(command: string | null, words: readonly string[]): void {
   if (command === null) return;
-  const known = commandOf(command);
+  const known = findCommand(command);
   if (known === null) {
     const names = Object.keys(commands).join(', ');
     throw new StackError('usage.unknown-command', `unknown command "${command}"; available commands: ${names}`);
   }
-  if (words.length > known.most) {
-    const takes = known.most === 0 ? 'takes no arguments' : `takes only ${known.words}`;
+  if (words.length > known.maxArgs) {
+    const takes = known.maxArgs === 0 ? 'takes no arguments' : `takes only ${known.argsUsage}`;
     throw new StackError(
       'usage.unexpected-argument',
-      `unexpected argument "${words[known.most]}": ${command} ${takes}`,
+      `unexpected argument "${words[known.maxArgs]}": ${command} ${takes}`,
     );
   }
 }
@@ -107,7 +109,7 @@ function joinValues(argv: readonly string[]): readonly string[] {
 }
 
 const repeatable = new Set(
-  Object.entries(flagTable).flatMap(([name, spec]) => ('isMultiple' in spec ? `--${kebab(name)}` : [])),
+  Object.entries(flagTable).flatMap(([name, spec]) => ('isMultiple' in spec ? `--${toKebabCase(name)}` : [])),
 );
 
 /** Rejects repeated flags with a usage error, before meow throws its own error for them. */
@@ -125,8 +127,8 @@ function checkDuplicateFlags(argv: readonly string[]): void {
 
 /** Rejects unknown flags and flags of other commands, both of which meow accepts. */
 function checkFlags(command: string | null, argv: readonly string[]): void {
-  const own: readonly (keyof Flags)[] = command === null ? screenFlags : (commandOf(command)?.flags ?? []);
-  const allowed = [...globalFlags, ...own].map((name) => flagText(name, command));
+  const own: readonly (keyof Flags)[] = command === null ? screenFlags : (findCommand(command)?.flags ?? []);
+  const allowed = [...globalFlags, ...own].map((name) => formatFlagName(name, command));
   for (const arg of argv) {
     if (arg === '--') return;
     if (!arg.startsWith('-') || arg === '-' || /^-\d/.test(arg)) continue;
@@ -150,6 +152,6 @@ function isUnlistedFlag(flag: string, own: readonly (keyof Flags)[]): boolean {
 const wantsValue = new RegExp(
   `^--(${Object.entries(flagTable)
     .filter(([, { type }]) => type !== 'boolean')
-    .map(([name]) => kebab(name))
+    .map(([name]) => toKebabCase(name))
     .join('|')})$`,
 );

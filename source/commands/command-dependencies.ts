@@ -6,7 +6,7 @@ import type { ProgressOutput } from './stack/progress.ts';
 
 export type CommandDependencies = {
   readonly flags: Flags;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
@@ -14,7 +14,7 @@ export type CommandDependencies = {
   /** Opens an unstarted monitor of the stack. With `pushes`, it also subscribes to the systems' notifications. */
   readonly openMonitor: (pushes: boolean) => Promise<Monitor>;
   /** Opens a started monitor of a project (default: from the flags) that polls twice as often as the UI. */
-  readonly openWatch: (project?: string) => Promise<DrillMonitor>;
+  readonly openDrillMonitor: (project?: string) => Promise<DrillMonitor>;
   readonly stdout: TextOptions & {
     readonly write: (text: string) => Promise<void>;
     /** For streaming output that continues until the reader closes it. */
@@ -26,7 +26,7 @@ export type CommandDependencies = {
   /** Whether stderr supports colour. */
   readonly color: boolean;
   /** Returns a signal that aborts when the process is interrupted. Throws a `usage` error with `--read-only`. */
-  readonly interrupted: () => AbortSignal;
-  /** Like `interrupted`, but for commands that only read: it also works with `--read-only`. */
-  readonly ended: () => AbortSignal;
+  readonly createMutationSignal: () => AbortSignal;
+  /** Like `createMutationSignal`, but for commands that only read: it also works with `--read-only`. */
+  readonly createInterruptSignal: () => AbortSignal;
 };

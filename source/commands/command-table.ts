@@ -2,19 +2,19 @@ import { type CompletionSource, type FlagSpec, receiverKinds, shells } from './f
 import type { Flags } from './flags.ts';
 
 export type CommandSpec = {
-  /** The positional arguments as shown in help (`words`), and their maximum number (`most`). */
-  readonly words: string;
-  readonly most: number;
-  readonly fill?: CompletionSource;
+  /** The positional arguments as shown in help (`argsUsage`), and their maximum number (`maxArgs`). */
+  readonly argsUsage: string;
+  readonly maxArgs: number;
+  readonly completion?: CompletionSource;
   readonly flags: readonly (keyof Flags)[];
   /** Overrides for flags that have a different meaning in this command. */
-  readonly own?: Partial<Record<keyof Flags, Partial<FlagSpec>>>;
+  readonly flagOverrides?: Partial<Record<keyof Flags, Partial<FlagSpec>>>;
   /** A short summary for the command list. */
-  readonly does: string;
+  readonly description: string;
   /** Further help text, one paragraph per entry. */
-  readonly more: readonly string[];
+  readonly details: readonly string[];
   /** Exit codes and their meanings. Usage errors exit with 64 in every command and are not listed. */
-  readonly exits: Readonly<Record<number, string>>;
+  readonly exitCodes: Readonly<Record<number, string>>;
   readonly examples: readonly string[];
 };
 
@@ -24,45 +24,45 @@ const verdictExitCodes = { 0: 'ok', 1: 'degraded', 2: 'down', 3: 'unknown' } as 
 /** All subcommands. Help, the reference page, completions and usage errors are generated from this table. */
 export const commands: Readonly<Record<string, CommandSpec>> = {
   up: {
-    words: '[PROFILE]',
-    most: 1,
-    fill: 'profile',
+    argsUsage: '[PROFILE]',
+    maxArgs: 1,
+    completion: 'profile',
     flags: ['install', 'swarm', 'observe'],
-    does: 'build missing images, start the stack and wait until it is healthy',
-    more: [
+    description: 'build missing images, start the stack and wait until it is healthy',
+    details: [
       'PROFILE is minimal, backend, full (the default) or proxy. The command is safe to repeat, and continues where an interrupted run stopped. Use --compose-file to start your own stack.',
     ],
-    exits: mutatingExitCodes,
+    exitCodes: mutatingExitCodes,
     examples: ['paws-top up', 'paws-top up minimal --observe', 'paws-top up --compose-file shop/compose.yaml'],
   },
   down: {
-    words: '',
-    most: 0,
+    argsUsage: '',
+    maxArgs: 0,
     flags: ['volumes', 'swarm'],
-    does: 'stop the stack and remove its containers',
-    more: ['Leaders first move to the members that are in every profile, so that the next start is quick.'],
-    exits: mutatingExitCodes,
+    description: 'stop the stack and remove its containers',
+    details: ['Leaders first move to the members that are in every profile, so that the next start is quick.'],
+    exitCodes: mutatingExitCodes,
     examples: ['paws-top down', 'paws-top down --volumes'],
   },
   profile: {
-    words: 'NAME',
-    most: 1,
-    fill: 'profile',
+    argsUsage: 'NAME',
+    maxArgs: 1,
+    completion: 'profile',
     flags: ['dryRun', 'yes', 'json'],
-    does: 'switch the running stack to another profile without data loss',
-    more: [
+    description: 'switch the running stack to another profile without data loss',
+    details: [
       'Prints the plan, asks for confirmation, and moves leaders before it stops members. If it is interrupted, run it again to continue.',
     ],
-    exits: mutatingExitCodes,
+    exitCodes: mutatingExitCodes,
     examples: ['paws-top profile minimal --dry-run', 'paws-top profile full --yes'],
   },
   status: {
-    words: '',
-    most: 0,
+    argsUsage: '',
+    maxArgs: 0,
     flags: ['json', 'wait', 'timeout', 'from', 'at', 'heartbeat'],
-    does: 'print the health of the stack',
-    more: ['Shows the verdict with its reasons, how many members each system can still lose, and every member.'],
-    exits: { ...verdictExitCodes, 3: 'unknown, also when no engine answers' },
+    description: 'print the health of the stack',
+    details: ['Shows the verdict with its reasons, how many members each system can still lose, and every member.'],
+    exitCodes: { ...verdictExitCodes, 3: 'unknown, also when no engine answers' },
     examples: [
       'paws-top status',
       'paws-top status --wait --timeout 60',
@@ -70,9 +70,9 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     ],
   },
   drill: {
-    words: '[ID]',
-    most: 1,
-    fill: 'drill',
+    argsUsage: '[ID]',
+    maxArgs: 1,
+    completion: 'drill',
     flags: [
       'file',
       'list',
@@ -96,12 +96,12 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'history',
       'from',
     ],
-    own: { from: { does: 'show the drills in a recording' } },
-    does: 'inject a fault, measure downtime and data loss, and undo it',
-    more: [
+    flagOverrides: { from: { description: 'show the drills in a recording' } },
+    description: 'inject a fault, measure downtime and data loss, and undo it',
+    details: [
       'ID is a drill from --list, or "random". The fault is undone even if paws-top is killed. Ctrl+C undoes it and ends the drill.',
     ],
-    exits: { 0: 'passed', 1: 'failed', 2: 'not run', 3: 'inconclusive', 69: 'no engine', 130: 'interrupted' },
+    exitCodes: { 0: 'passed', 1: 'failed', 2: 'not run', 3: 'inconclusive', 69: 'no engine', 130: 'interrupted' },
     examples: [
       'paws-top drill patroni-leader-kill --dry-run',
       'paws-top drill redis-failover --yes --repeat 5 --junit drill.xml',
@@ -109,20 +109,20 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     ],
   },
   heal: {
-    words: '',
-    most: 0,
+    argsUsage: '',
+    maxArgs: 0,
     flags: [],
-    does: 'undo every fault that is still in the journal',
-    more: [
+    description: 'undo every fault that is still in the journal',
+    details: [
       'The journal lists the faults and temporary changes that are not undone yet. An entry stays until its undo is confirmed.',
     ],
-    exits: { 0: 'done', 1: 'failed', 69: 'no engine' },
+    exitCodes: { 0: 'done', 1: 'failed', 69: 'no engine' },
     examples: ['paws-top heal'],
   },
   logs: {
-    words: '[SERVICE…]',
-    most: Number.POSITIVE_INFINITY,
-    fill: 'service',
+    argsUsage: '[SERVICE…]',
+    maxArgs: Number.POSITIVE_INFINITY,
+    completion: 'service',
     flags: [
       'since',
       'tail',
@@ -136,14 +136,14 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'archiveSize',
       'from',
     ],
-    own: {
-      follow: { does: 'print the existing lines and exit' },
-      json: { does: 'print one JSON object per line' },
-      from: { value: 'DIR', does: 'read an archive that --archive wrote', fill: 'directory' },
+    flagOverrides: {
+      follow: { description: 'print the existing lines and exit' },
+      json: { description: 'print one JSON object per line' },
+      from: { placeholder: 'DIR', description: 'read an archive that --archive wrote', completion: 'directory' },
     },
-    does: 'print and follow the logs of all services, merged in time order',
-    more: [],
-    exits: {
+    description: 'print and follow the logs of all services, merged in time order',
+    details: [],
+    exitCodes: {
       0: 'done, also when the output pipe is closed',
       1: 'some logs could not be read',
       69: 'no engine',
@@ -156,121 +156,121 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     ],
   },
   events: {
-    words: '',
-    most: 0,
+    argsUsage: '',
+    maxArgs: 0,
     flags: ['follow', 'json', 'since', 'from', 'heartbeat'],
-    own: {
-      follow: { does: 'keep printing new events' },
-      json: { does: 'print one JSON object per line' },
+    flagOverrides: {
+      follow: { description: 'keep printing new events' },
+      json: { description: 'print one JSON object per line' },
       since: { default: '1h' },
     },
-    does: 'print the events of the stack in time order',
-    more: ["Past events come from the container engine, Patroni's history and saved drill reports."],
-    exits: { 0: 'done; with --follow also when interrupted', 69: 'no engine', 130: 'interrupted' },
+    description: 'print the events of the stack in time order',
+    details: ["Past events come from the container engine, Patroni's history and saved drill reports."],
+    exitCodes: { 0: 'done; with --follow also when interrupted', 69: 'no engine', 130: 'interrupted' },
     examples: ['paws-top events --since 21:10', 'paws-top events --follow --json'],
   },
   record: {
-    words: 'FILE',
-    most: 1,
-    fill: 'file',
+    argsUsage: 'FILE',
+    maxArgs: 1,
+    completion: 'file',
     flags: ['heartbeat'],
-    does: 'record the state of the stack to a file for later replay',
-    more: ["FILE must not exist. The stack's secrets are not recorded. Press Ctrl+C to stop."],
-    exits: { 0: 'done', 1: 'failed' },
+    description: 'record the state of the stack to a file for later replay',
+    details: ["FILE must not exist. The stack's secrets are not recorded. Press Ctrl+C to stop."],
+    exitCodes: { 0: 'done', 1: 'failed' },
     examples: ['paws-top record outage.paws'],
   },
   metrics: {
-    words: '',
-    most: 0,
+    argsUsage: '',
+    maxArgs: 0,
     flags: ['listen', 'notify', 'heartbeat', 'observe'],
-    own: {
-      notify: { does: `send incident alerts to: ${receiverKinds.join(', ')}`, fill: receiverKinds },
+    flagOverrides: {
+      notify: { description: `send incident alerts to: ${receiverKinds.join(', ')}`, completion: receiverKinds },
       interval: { default: 3_000 },
-      observe: { does: 'exit when the Prometheus container is removed (used by up --observe)' },
+      observe: { description: 'exit when the Prometheus container is removed (used by up --observe)' },
     },
-    does: 'serve Prometheus metrics and send alerts, without a screen',
-    more: [
+    description: 'serve Prometheus metrics and send alerts, without a screen',
+    details: [
       'While the stack is healthy, members are polled every 3 s unless --interval is given.',
       'Receivers come from PAWS_WEBHOOK_URL, PAWS_NTFY_URL, PAWS_SLACK_URL, PAWS_TEAMS_URL and PAWS_NOTIFY_COMMAND, or from notify in .paws-top.yaml. Press Ctrl+C to stop.',
     ],
-    exits: { 0: 'done', 1: 'failed' },
+    exitCodes: { 0: 'done', 1: 'failed' },
     examples: ['paws-top metrics', 'paws-top metrics --notify slack --notify command --listen none'],
   },
   replay: {
-    words: 'FILE',
-    most: 1,
-    fill: 'file',
+    argsUsage: 'FILE',
+    maxArgs: 1,
+    completion: 'file',
     flags: ['at', 'speed', 'json', 'mouse'],
-    own: { json: { does: 'print the report for that moment as JSON instead of opening the screen' } },
-    does: 'play a recording, or the built-in "demo"; needs no engine',
-    more: ['Without a terminal, it prints the report for the moment given by --at.'],
-    exits: { ...verdictExitCodes, 0: 'the screen was closed, or the report is ok' },
+    flagOverrides: { json: { description: 'print the report for that moment as JSON instead of opening the screen' } },
+    description: 'play a recording, or the built-in "demo"; needs no engine',
+    details: ['Without a terminal, it prints the report for the moment given by --at.'],
+    exitCodes: { ...verdictExitCodes, 0: 'the screen was closed, or the report is ok' },
     examples: ['paws-top replay demo', 'paws-top replay outage.paws --at 21:04:11 --speed 4'],
   },
   doctor: {
-    words: '',
-    most: 0,
+    argsUsage: '',
+    maxArgs: 0,
     flags: ['json'],
-    does: 'check the machine and the stack for problems, and suggest fixes',
-    more: ['Each finding says how it was found and why it matters. Nothing is changed.'],
-    exits: { 0: 'no problems found', 1: 'problems found', 69: 'no engine' },
+    description: 'check the machine and the stack for problems, and suggest fixes',
+    details: ['Each finding says how it was found and why it matters. Nothing is changed.'],
+    exitCodes: { 0: 'no problems found', 1: 'problems found', 69: 'no engine' },
     examples: ['paws-top doctor'],
   },
   init: {
-    words: '',
-    most: 0,
+    argsUsage: '',
+    maxArgs: 0,
     flags: [],
-    does: 'write a configuration file from what auto-discovery found',
-    more: [
+    description: 'write a configuration file from what auto-discovery found',
+    details: [
       'Writes .paws-top.yaml beside the compose file, or into the current directory for the shipped stack. It lists services with their ports and passwords, and members without a container. Its settings override auto-discovery.',
     ],
-    exits: { 0: 'done', 1: 'failed', 69: 'no engine' },
+    exitCodes: { 0: 'done', 1: 'failed', 69: 'no engine' },
     examples: ['paws-top init'],
   },
   backup: {
-    words: 'FILE',
-    most: 1,
-    fill: 'file',
+    argsUsage: 'FILE',
+    maxArgs: 1,
+    completion: 'file',
     flags: ['yes'],
-    own: { yes: { does: 'overwrite an existing file' } },
-    does: 'dump all PostgreSQL databases from the primary to a file',
-    more: [
+    flagOverrides: { yes: { description: 'overwrite an existing file' } },
+    description: 'dump all PostgreSQL databases from the primary to a file',
+    details: [
       'Runs pg_dumpall, which includes roles. The file is compressed if its name ends in .gz. A failed backup leaves no file.',
     ],
-    exits: mutatingExitCodes,
+    exitCodes: mutatingExitCodes,
     examples: ['paws-top backup stack.sql.gz'],
   },
   restore: {
-    words: 'FILE',
-    most: 1,
-    fill: 'file',
+    argsUsage: 'FILE',
+    maxArgs: 1,
+    completion: 'file',
     flags: ['yes', 'inPlace'],
-    does: 'restore all PostgreSQL databases from a backup to the primary',
-    more: [
+    description: 'restore all PostgreSQL databases from a backup to the primary',
+    details: [
       'Lists the databases that will be replaced and asks for confirmation. Loads the backup alongside the old data and swaps them at the end, so an interrupted restore changes nothing. Existing roles keep their passwords.',
     ],
-    exits: mutatingExitCodes,
+    exitCodes: mutatingExitCodes,
     examples: ['paws-top restore stack.sql.gz'],
   },
   keys: {
-    words: '',
-    most: 0,
+    argsUsage: '',
+    maxArgs: 0,
     flags: ['markdown'],
-    does: "list the screen's key bindings",
-    more: [],
-    exits: { 0: 'done' },
+    description: "list the screen's key bindings",
+    details: [],
+    exitCodes: { 0: 'done' },
     examples: ['paws-top keys'],
   },
   completion: {
-    words: 'SHELL',
-    most: 1,
-    fill: shells,
+    argsUsage: 'SHELL',
+    maxArgs: 1,
+    completion: shells,
     flags: [],
-    does: 'print the tab completion script for bash, zsh or fish',
-    more: [
+    description: 'print the tab completion script for bash, zsh or fish',
+    details: [
       'Tab then completes commands, flags, files, drills, profiles, and the services of the running stack. Add the line for your shell to its start-up file.',
     ],
-    exits: { 0: 'done' },
+    exitCodes: { 0: 'done' },
     examples: [
       'source <(paws-top completion bash)    # ~/.bashrc',
       'source <(paws-top completion zsh)     # ~/.zshrc, after compinit',
@@ -278,17 +278,17 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     ],
   },
   help: {
-    words: '[TOPIC]',
-    most: 1,
-    fill: 'topic',
+    argsUsage: '[TOPIC]',
+    maxArgs: 1,
+    completion: 'topic',
     flags: [],
-    does: 'show the help of a command, or a page of the manual',
-    more: ['TOPIC is a command, or a page that "paws-top help manual" lists.'],
-    exits: { 0: 'done' },
+    description: 'show the help of a command, or a page of the manual',
+    details: ['TOPIC is a command, or a page that "paws-top help manual" lists.'],
+    exitCodes: { 0: 'done' },
     examples: ['paws-top help drill', 'paws-top help troubleshooting'],
   },
 };
 
-export function commandOf(name: string | null): CommandSpec | null {
+export function findCommand(name: string | null): CommandSpec | null {
   return (name !== null && Object.hasOwn(commands, name) && commands[name]) || null;
 }

@@ -1,5 +1,5 @@
 import { shells } from './flag-table.ts';
-import { invalidValue } from './flags.ts';
+import { invalidValueError } from './flags.ts';
 
 /** On each Tab, a script calls `paws-top completion -- ARGS…`; the last argument is the one being typed. */
 const scripts = {
@@ -58,6 +58,6 @@ complete -c paws-top -f -a '(__paws_top)'
 /** @throws StackError `usage` */
 export function completionScript(wanted: string | undefined): string {
   const shell = shells.find((name) => name === wanted);
-  if (shell === undefined) throw invalidValue(`completion requires one of these shells: ${shells.join(', ')}`);
+  if (shell === undefined) throw invalidValueError(`completion requires one of these shells: ${shells.join(', ')}`);
   return scripts[shell];
 }

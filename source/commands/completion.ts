@@ -1,7 +1,7 @@
 import { StackError } from '../base/errors.ts';
 import { listTopics } from '../manual/manual.ts';
-import { commandOf, commands } from './command-table.ts';
-import { flagLine, flagSpecOf, flagText, kebab } from './flag-line.ts';
+import { commands, findCommand } from './command-table.ts';
+import { flagHelpLine, flagSpecOf, formatFlagName, toKebabCase } from './flag-line.ts';
 import { type CompletionSource, flagTable } from './flag-table.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
 
@@ -20,25 +20,25 @@ export type CompletionLookup = (
  * to make the shell complete paths.
  */
 export async function completeArguments(typed: readonly string[], lookup: CompletionLookup): Promise<string> {
-  const { command, words, typedFlags, pending, current } = parseTyped(typed);
+  const { command, args, typedFlags, pending, current } = parseTyped(typed);
   const candidates = await (async (): Promise<readonly Candidate[] | string> => {
-    if (pending !== null) return candidatesFor(flagSpecOf(pending, command).fill, typedFlags, lookup);
+    if (pending !== null) return candidatesFor(flagSpecOf(pending, command).completion, typedFlags, lookup);
     if (current.startsWith('-')) return flagsOf(command, typedFlags);
     if (command === null) return candidatesFor('command', typedFlags, lookup);
-    const known = commandOf(command);
-    return known !== null && words.length < known.most ? candidatesFor(known.fill, typedFlags, lookup) : [];
+    const known = findCommand(command);
+    return known !== null && args.length < known.maxArgs ? candidatesFor(known.completion, typedFlags, lookup) : [];
   })();
   if (typeof candidates === 'string') return `:${candidates}\n`;
   return candidates
-    .filter(([word]) => word.startsWith(current) && !words.includes(word))
+    .filter(([word]) => word.startsWith(current) && !args.includes(word))
     .map(([word, about]) => `${word}\t${about}\n`)
     .join('');
 }
 
 const flagsBySpelling = new Map(
   (Object.keys(flagTable) as FlagName[]).flatMap((name) => [
-    [`--${kebab(name)}`, name],
-    [`--no-${kebab(name)}`, name],
+    [`--${toKebabCase(name)}`, name],
+    [`--no-${toKebabCase(name)}`, name],
   ]),
 );
 
@@ -62,14 +62,14 @@ function parseTyped(typed: readonly string[]) {
     } else if (!word.startsWith('-')) positionals.push(word);
   }
   const [command = null, ...rest] = positionals;
-  return { command, words: rest, typedFlags, pending, current };
+  return { command, args: rest, typedFlags, pending, current };
 }
 
 function flagsOf(command: string | null, typedFlags: TypedFlags): readonly Candidate[] {
-  const own: readonly (keyof Flags)[] = command === null ? screenFlags : (commandOf(command)?.flags ?? []);
+  const own: readonly (keyof Flags)[] = command === null ? screenFlags : (findCommand(command)?.flags ?? []);
   return [...own, ...globalFlags, 'version' as const, 'help' as const]
     .filter((name) => typedFlags[name] === undefined)
-    .map((name) => [flagText(name, command), flagLine(name, command).does]);
+    .map((name) => [formatFlagName(name, command), flagHelpLine(name, command).description]);
 }
 
 async function candidatesFor(
@@ -79,7 +79,7 @@ async function candidatesFor(
 ): Promise<readonly Candidate[] | string> {
   if (fill === undefined) return [];
   if (fill === 'file' || fill === 'directory') return fill;
-  const commandCandidates = Object.entries(commands).map(([name, { does }]): Candidate => [name, does]);
+  const commandCandidates = Object.entries(commands).map(([name, { description }]): Candidate => [name, description]);
   if (fill === 'command') return commandCandidates;
   if (fill === 'topic') return [...commandCandidates, ...listTopics().map((name): Candidate => [name, ''])];
   const names = typeof fill === 'string' ? await lookup(fill, typedFlags) : fill;

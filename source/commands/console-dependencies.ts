@@ -1,8 +1,8 @@
 import type { ConsoleDependencies } from '../actions/consoles.ts';
 import { connectEngine } from '../engine/connect.ts';
-import { engineTools } from '../engine/setup/setup.ts';
+import { createEngineCliRunners } from '../engine/setup/setup.ts';
 import type { Engine } from '../engine/types.ts';
-import { survey } from '../systems/find/survey.ts';
+import { runStackDiscovery } from '../systems/find/survey.ts';
 
 /** Opens the dependencies of consoles and connection strings: a new engine connection and the engine's CLI. */
 export async function openConsoleDependencies(options: {
@@ -15,10 +15,10 @@ export async function openConsoleDependencies(options: {
   const engine = await connectEngine({ host, env });
   return {
     engine,
-    toolsFor: (id) => engineTools(engine.hosts?.of(id) ?? engine, { env }),
-    async survey() {
+    toolsFor: (id) => createEngineCliRunners(engine.hosts?.of(id) ?? engine, { env }),
+    async discover() {
       const containers = await engine.list();
-      const { access } = await survey(engine, containers, { project: project() });
+      const { access } = await runStackDiscovery(engine, containers, { project: project() });
       return { access, containers };
     },
   };

@@ -1,30 +1,33 @@
-import { commandOf } from './command-table.ts';
+import { findCommand } from './command-table.ts';
 import { type FlagSpec, flagTable } from './flag-table.ts';
 import type { Flags } from './flags.ts';
 
 type FlagName = keyof typeof flagTable;
 
 /** A flag's line in the help text: its usage, such as `--context N`, and its description. */
-export type FlagLine = { readonly typed: string; readonly does: string };
+export type FlagHelpLine = { readonly usage: string; readonly description: string };
 
-export function flagLine(name: FlagName, command: string | null): FlagLine {
+export function flagHelpLine(name: FlagName, command: string | null): FlagHelpLine {
   const spec = flagSpecOf(name, command);
   const defaultNote = spec.type === 'boolean' || spec.default === undefined ? '' : ` (default ${spec.default})`;
-  return { typed: [flagText(name, command), spec.value].filter(Boolean).join(' '), does: `${spec.does}${defaultNote}` };
+  return {
+    usage: [formatFlagName(name, command), spec.placeholder].filter(Boolean).join(' '),
+    description: `${spec.description}${defaultNote}`,
+  };
 }
 
 /** Returns a flag's definition, with this command's overrides applied. */
 export function flagSpecOf(name: FlagName, command: string | null): FlagSpec {
-  return { ...flagTable[name], ...commandOf(command)?.own?.[name as keyof Flags] };
+  return { ...flagTable[name], ...findCommand(command)?.flagOverrides?.[name as keyof Flags] };
 }
 
 /** Returns a flag as it is typed. A flag that is on by default is shown in its `--no-` form. */
-export function flagText(name: FlagName, command: string | null): string {
+export function formatFlagName(name: FlagName, command: string | null): string {
   const { type, default: defaultValue }: FlagSpec = flagTable[name];
   const isOn = (type === 'boolean' && defaultValue === true) || (name === 'follow' && command === 'logs');
-  return `--${isOn ? 'no-' : ''}${kebab(name)}`;
+  return `--${isOn ? 'no-' : ''}${toKebabCase(name)}`;
 }
 
-export function kebab(name: string): string {
+export function toKebabCase(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 }

@@ -56,17 +56,18 @@ export const globalFlags = [
 export const screenFlags = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
 
 /** Creates the usage error for a flag or argument whose value is not allowed. */
-export const invalidValue = (message: string): StackError => new StackError('usage.invalid-value', message);
+export const invalidValueError = (message: string): StackError => new StackError('usage.invalid-value', message);
 /** Creates the usage error for flags that cannot be used together. */
-export const conflictingFlags = (message: string): StackError => new StackError('usage.conflicting-flags', message);
+export const conflictingFlagsError = (message: string): StackError =>
+  new StackError('usage.conflicting-flags', message);
 
 /** Guards commands that change the stack. @throws StackError `usage` if `--read-only` is set */
-export function refuseReadOnly({ readOnly }: Flags): void {
+export function rejectIfReadOnly({ readOnly }: Flags): void {
   if (readOnly) throw new StackError('usage.read-only', 'cannot use --read-only with a command that changes the stack');
 }
 
 /** Returns the project name for `up`; undefined if only Compose can determine it. */
-export function projectOf(flags: Flags, env: NodeJS.ProcessEnv): string | undefined {
+export function projectNameFromFlags(flags: Flags, env: NodeJS.ProcessEnv): string | undefined {
   return flags.project ?? (flags.composeFile === undefined ? (env.PAWS_PROJECT ?? 'paws') : undefined);
 }
 

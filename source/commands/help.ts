@@ -1,27 +1,27 @@
 import { StackError } from '../base/errors.ts';
 import { formatTopic, listTopics, wrapWords } from '../manual/manual.ts';
-import { type CommandSpec, commandOf, commands } from './command-table.ts';
-import { type FlagLine, flagLine, flagText } from './flag-line.ts';
+import { type CommandSpec, commands, findCommand } from './command-table.ts';
+import { type FlagHelpLine, flagHelpLine, formatFlagName } from './flag-line.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
 
-export const usageOf = (name: string, { words }: CommandSpec): string =>
-  ['paws-top', name, words].filter(Boolean).join(' ');
+export const usageOf = (name: string, { argsUsage }: CommandSpec): string =>
+  ['paws-top', name, argsUsage].filter(Boolean).join(' ');
 
-export const exitsText = (exits: CommandSpec['exits']): string =>
+export const exitsText = (exits: CommandSpec['exitCodes']): string =>
   Object.entries(exits)
     .map(([code, meaning]) => `${code} ${meaning}`)
     .join(', ');
 
 /** Returns a command's full description as one paragraph. */
-export const aboutText = ({ does, more }: CommandSpec): string =>
-  [`${does.charAt(0).toUpperCase()}${does.slice(1)}.`, ...more].join(' ');
+export const aboutText = ({ description, details }: CommandSpec): string =>
+  [`${description.charAt(0).toUpperCase()}${description.slice(1)}.`, ...details].join(' ');
 
 /** Returns the general help: all commands with their flags. */
 export function helpText(): string {
   const all = [
     {
       left: 'paws-top',
-      does: 'open the full-screen monitor; without a terminal, print one report',
+      description: 'open the full-screen monitor; without a terminal, print one report',
       flags: screenFlags,
       name: null,
     },
@@ -29,19 +29,19 @@ export function helpText(): string {
   ];
   const width = Math.max(...all.map(({ left }) => left.length));
   const typed = (flags: readonly (keyof Flags)[], name: string | null) =>
-    flags.map((flag) => `[${flagLine(flag, name).typed}]`);
+    flags.map((flag) => `[${flagHelpLine(flag, name).usage}]`);
   return [
     'paws-top: monitor and test the failover of etcd, Patroni/PostgreSQL and Redis with Sentinel',
     '',
-    ...all.flatMap(({ left, does, flags, name }) => [
-      `  ${left.padEnd(width)}  ${does}`,
+    ...all.flatMap(({ left, description, flags, name }) => [
+      `  ${left.padEnd(width)}  ${description}`,
       ...wrapWords(typed(flags, name), 76 - width).map((line) => `  ${' '.repeat(width)}  ${line}`),
     ]),
     '',
-    ...table([...globalFlags, 'version' as const, 'help' as const].map((flag) => flagLine(flag, null))),
+    ...table([...globalFlags, 'version' as const, 'help' as const].map((flag) => flagHelpLine(flag, null))),
     '',
-    `Exits: status ${exitsText(commands.status?.exits ?? {})}`,
-    `       drill ${exitsText(commands.drill?.exits ?? {})}`,
+    `Exits: status ${exitsText(commands.status?.exitCodes ?? {})}`,
+    `       drill ${exitsText(commands.drill?.exitCodes ?? {})}`,
     '       other commands 0 done, 1 failed, 69 no engine, 130 interrupted; 64 wrong usage',
     'More: paws-top help COMMAND, or paws-top help manual',
   ].join('\n');
@@ -49,17 +49,17 @@ export function helpText(): string {
 
 /** Returns a command's help (description, flags, exit codes, examples); null for an unknown command. */
 export function commandHelp(name: string | null): string | null {
-  const command = commandOf(name);
+  const command = findCommand(name);
   if (command === null || name === null) return null;
   return [
     `${usageOf(name, command)}${command.flags.length > 0 ? ' [FLAG…]' : ''}`,
     '',
     ...wrapWords(aboutText(command).split(' '), columns),
     '',
-    ...table(command.flags.map((flag) => flagLine(flag, name))),
+    ...table(command.flags.map((flag) => flagHelpLine(flag, name))),
     ...(command.flags.length > 0 ? [''] : []),
-    ...wrapWords(`Global flags:${globalFlags.map((flag) => flagText(flag, null)).join(' ')}`.split(' '), columns),
-    ...wrapWords(`Exits: ${exitsText(command.exits)}, 64 wrong usage`.split(' '), columns),
+    ...wrapWords(`Global flags:${globalFlags.map((flag) => formatFlagName(flag, null)).join(' ')}`.split(' '), columns),
+    ...wrapWords(`Exits: ${exitsText(command.exitCodes)}, 64 wrong usage`.split(' '), columns),
     '',
     ...command.examples.map((example) => `  ${example}`),
   ].join('\n');
@@ -76,11 +76,11 @@ export function helpOn(name: string): string {
 
 const columns = 100;
 
-function table(lines: readonly FlagLine[]): readonly string[] {
-  const width = Math.max(0, ...lines.map(({ typed }) => typed.length));
-  return lines.flatMap(({ typed, does }) =>
-    wrapWords(does.split(' '), columns - width - 4).map(
-      (line, index) => `  ${(index === 0 ? typed : '').padEnd(width)}  ${line}`,
+function table(lines: readonly FlagHelpLine[]): readonly string[] {
+  const width = Math.max(0, ...lines.map(({ usage }) => usage.length));
+  return lines.flatMap(({ usage, description }) =>
+    wrapWords(description.split(' '), columns - width - 4).map(
+      (line, index) => `  ${(index === 0 ? usage : '').padEnd(width)}  ${line}`,
     ),
   );
 }

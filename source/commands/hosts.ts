@@ -4,13 +4,13 @@ import { StackError } from '../base/errors.ts';
 import {
   type EngineCandidate,
   engineCandidates,
-  joinHosts,
+  joinEngineAddresses,
   projectFileNames,
-  splitHosts,
+  splitEngineAddresses,
   startupEnvVars,
 } from '../engine/address.ts';
 import { engineSearchContext } from '../engine/search-context.ts';
-import { engineVariable } from '../engine/state-dir.ts';
+import { selectedEngineEnvVar } from '../engine/state-dir.ts';
 import type { Flags } from './flags.ts';
 
 /** These commands use Compose, which works on a single engine. */
@@ -21,20 +21,20 @@ const offlineCommands: readonly (string | null)[] = ['replay', 'keys'];
  * Resolves the engine hosts from `--host`, or else from the project file in this directory. With a terminal, logs in
  * over ssh now, while ssh can still prompt. @throws StackError `usage` for an invalid address
  */
-export async function withHosts(
+export async function resolveEngineHosts(
   flags: Flags,
   command: string | null,
   env: NodeJS.ProcessEnv,
   loadScreen: () => void = () => {},
 ): Promise<Flags> {
   await (await import('./stack/user-files.ts')).loadUserFiles(flags, command, env);
-  if (flags.config !== undefined) env[engineVariable] = flags.host;
+  if (flags.config !== undefined) env[selectedEngineEnvVar] = flags.host;
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
   const isLive = flags.from === undefined && !offlineCommands.includes(command);
   const host =
     flags.host ??
     (isLive && (flags.swarm || !singleHostCommands.includes(command)) ? await hostsFor(command, env) : undefined);
-  const named = host === undefined ? [] : splitHosts(host);
+  const named = host === undefined ? [] : splitEngineAddresses(host);
   if (named.length > 1 && singleHostCommands.includes(command) && !flags.swarm) {
     throw new StackError('usage.multiple-hosts', `${command} works on one host at a time: pass only one --host`);
   }
@@ -43,9 +43,9 @@ export async function withHosts(
       ? defaultCandidates(env)
       : named.flatMap((one) => engineCandidates(one, engineSearchContext(env)));
   const selected = host === undefined ? await firstUsable(endpoints) : endpoints;
-  env[engineVariable] = joinHosts(selected.map(({ address }) => address));
+  env[selectedEngineEnvVar] = joinEngineAddresses(selected.map(({ address }) => address));
   const remote = endpoints.filter(({ address }) => address.startsWith('ssh://'));
-  env[startupEnvVars.farEngine] = remote[0] === endpoints[0] ? (remote[0]?.address ?? '') : '';
+  env[startupEnvVars.remoteEngine] = remote[0] === endpoints[0] ? (remote[0]?.address ?? '') : '';
   if (isLive && remote.length > 0 && process.stdin.isTTY) {
     const { getSshConnection } = await import('../engine/ssh/connection.ts');
     // Log in one host at a time, so that ssh prompts do not interleave.
@@ -71,7 +71,7 @@ async function firstUsable(endpoints: readonly EngineCandidate[]): Promise<reado
   const present = endpoints.filter(({ address }) => existsSync(address.replace('unix://', '')));
   const listening =
     present.length > 1
-      ? await (await import('../engine/listeners/first-listening.ts')).firstListening(present)
+      ? await (await import('../engine/listeners/first-listening.ts')).findFirstListeningSocket(present)
       : undefined;
   return listening === undefined ? [...present, ...endpoints].slice(0, 1) : [listening];
 }
@@ -109,5 +109,5 @@ async function hostsOfProject(env: NodeJS.ProcessEnv): Promise<string | undefine
   const { hosts } = (await import('../engine/project-file.ts')).parseProjectFile(text, path, env);
   if (hosts === undefined) return undefined;
   env[startupEnvVars.hostsFile] = path;
-  return joinHosts(hosts);
+  return joinEngineAddresses(hosts);
 }

@@ -6,11 +6,11 @@ import type { Flags } from './flags.ts';
 
 export type OpenMonitorOptions = {
   /** Timeout for one probe of a member, ms. By default it is derived from the poll interval. */
-  readonly deadlineMs?: number;
+  readonly timeoutMs?: number;
   /** Enables push notifications and event attribution, for continuous monitoring as opposed to a one-off report. */
-  readonly whole?: boolean;
-  /** Keeps the metric series for graphs. Defaults to the value of `whole`. */
-  readonly keepsFigures?: boolean;
+  readonly isContinuous?: boolean;
+  /** Keeps the metric series for graphs. Defaults to the value of `isContinuous`. */
+  readonly keepsMetrics?: boolean;
   /** Keeps past states, so that the user can go back in time. */
   readonly keepsPast?: boolean;
   /** Leaves unhealed faults out of the verdict, for callers that only wait for the members. */
@@ -24,46 +24,48 @@ export type OpenMonitorOptions = {
 export function openMonitor({
   flags,
   env,
-  deadlineMs = 0.9 * Math.min(1_000, flags.interval),
-  whole = false,
-  keepsFigures = whole,
+  timeoutMs = 0.9 * Math.min(1_000, flags.interval),
+  isContinuous = false,
+  keepsMetrics = isContinuous,
   keepsPast = false,
   ignoresJournal = false,
 }: OpenMonitorOptions & {
   readonly flags: Pick<Flags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly' | 'heartbeat'>;
   readonly env: NodeJS.ProcessEnv;
 }): Monitor {
-  let whoDid: NonNullable<MonitorOptions['whoDid']> = () => null;
+  let whoDid: NonNullable<MonitorOptions['findInitiator']> = () => null;
   const monitor = createMonitor({
     connect: async () => (await import('../engine/connect.ts')).connectEngine({ host: flags.host ?? null, env }),
-    survey: async (engine, details, stack) =>
-      (await import('../systems/find/survey.ts')).survey(engine, details, {
+    discover: async (engine, details, stack) =>
+      (await import('../systems/find/survey.ts')).runStackDiscovery(engine, details, {
         project: flags.project ?? stack,
-        hurried: whole,
+        skipSlowCompose: isContinuous,
       }),
     cluster: flags.cluster ?? null,
-    keepsFigures,
-    keepsPast,
-    ...(whole ? { openPushes: async () => (await import('../monitor/open-pushes.ts')).openPushes } : {}),
+    keepsMetrics,
+    keepsSnapshots: keepsPast,
+    ...(isContinuous
+      ? { loadSubscriptions: async () => (await import('../monitor/open-pushes.ts')).openSystemSubscriptions }
+      : {}),
     heartbeat: flags.readOnly
       ? null
       : {
-          open: whole ? async () => (await import('../heartbeat/heartbeat.ts')).openHeartbeat : null,
-          openProof: async () => (await import('../heartbeat/proof.ts')).sendTestWrite,
-          everywhere: flags.heartbeat,
+          open: isContinuous ? async () => (await import('../heartbeat/heartbeat.ts')).openHeartbeat : null,
+          loadTestWrite: async () => (await import('../heartbeat/proof.ts')).sendTestWrite,
+          writesToAnyStack: flags.heartbeat,
         },
     readUnhealed: async (stack, engine) =>
       ignoresJournal || !hasJournalEntries(env, stack)
         ? []
-        : (await import('../drills/journal/unhealed.ts')).readUnhealed(env, stack, engine),
+        : (await import('../drills/journal/unhealed.ts')).readUnhealedFaults(env, stack, engine),
     openProbe: async (...probeArgs) => (await import('../monitor/probes.ts')).openProbe(...probeArgs),
     intervalMs: flags.interval,
-    deadlineMs,
+    timeoutMs,
     now: Date.now,
-    whoDid: (container, at) => whoDid(container, at),
+    findInitiator: (container, at) => whoDid(container, at),
   });
   // Loaded in the background, so that it does not delay the first frame.
-  if (whole) {
+  if (isContinuous) {
     void import('./drill/track-drills.ts').then(({ trackDrillsOnTimeline }) => {
       whoDid = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null });
     });

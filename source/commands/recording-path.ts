@@ -9,7 +9,7 @@ export const recordingPath = (name: string): string =>
   name === demo ? fileURLToPath(new URL('../../dist/demo.paws', import.meta.url)) : name;
 
 /** Rejects the name `demo`, which `replay` would resolve to the bundled recording. @throws StackError `usage` */
-export function checkNewRecording(name: string): void {
+export function validateNewRecordingName(name: string): void {
   if (name !== demo) return;
   throw new StackError('usage.reserved-name', `"${demo}" names the built-in recording: use another name, or ./${demo}`);
 }

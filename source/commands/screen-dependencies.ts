@@ -1,10 +1,10 @@
-import type { Access } from '../engine/types.ts';
+import type { MemberAccess } from '../engine/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import { createTimeTravel } from '../monitor/travel.ts';
 import type { Monitor } from '../monitor/types.ts';
-import { systemOf } from '../systems/by-system.ts';
+import { systemOfMember } from '../systems/by-system.ts';
 import type { Doctor } from '../systems/kit/check.ts';
-import type { DrillMonitor, Drills, JournalEntry } from '../systems/kit/drills/types.ts';
+import type { DrillController, DrillMonitor, JournalEntry } from '../systems/kit/drills/types.ts';
 import type { Action, ActionController } from '../systems/kit/types.ts';
 import type { UiDependencies } from '../ui/dependencies.ts';
 import { terminalNotificationKinds } from './flag-table.ts';
@@ -18,12 +18,12 @@ export type ScreenDependenciesOptions = {
   readonly version: string;
   readonly monitor: Monitor;
   /** Faults that an earlier run left behind. */
-  readonly left: readonly JournalEntry[];
-  readonly openWatch: (flags: Flags) => Promise<DrillMonitor>;
+  readonly leftoverFaults: readonly JournalEntry[];
+  readonly openDrillMonitor: (flags: Flags) => Promise<DrillMonitor>;
 };
 
 export type ScreenDependencies = {
-  readonly means: Partial<UiDependencies>;
+  readonly dependencies: Partial<UiDependencies>;
   readonly notify: (typeof terminalNotificationKinds)[number] | null;
   readonly mouse: boolean;
   /** Stops background work when the TUI exits, and prints the outcome. */
@@ -34,7 +34,7 @@ export type ScreenDependencies = {
 export async function createScreenDependencies(options: ScreenDependenciesOptions): Promise<ScreenDependencies> {
   const { flags, env, monitor, version } = options;
   (await import('../base/warnings.ts')).redirectWarnings((text) =>
-    monitor.tell({
+    monitor.addEvent({
       at: Date.now(),
       source: 'paws-top',
       subject: null,
@@ -53,17 +53,17 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
     : null;
   schedulePastEventsLoad(options);
   return {
-    means: {
+    dependencies: {
       drills,
       actions: drills === null ? null : await createScreenActions(options, drills),
       ...(await createScreenConsoles(options)),
       doctor: await createScreenDoctor(options),
       async logs() {
-        const { screenLogs } = await import('./logs/logs-screen.ts');
-        logs ??= screenLogs(flags, env, () => project() || null);
+        const { createScreenLogPipeline } = await import('./logs/logs-screen.ts');
+        logs ??= createScreenLogPipeline(flags, env, () => project() || null);
         return logs;
       },
-      travel: createTimeTravel(monitor),
+      timeTravel: createTimeTravel(monitor),
       recording,
     },
     notify,
@@ -83,12 +83,12 @@ const projectNameOf = ({ flags, monitor }: ScreenDependenciesOptions): string =>
 function stackOptionsOf(options: ScreenDependenciesOptions) {
   const { flags, env, program } = options;
   const project = projectNameOf(options);
-  const openWatch = async () => {
-    const watch = await options.openWatch({ ...flags, project });
+  const openDrillMonitor = async () => {
+    const watch = await options.openDrillMonitor({ ...flags, project });
     await watch.refresh();
     return watch;
   };
-  return { host: flags.host ?? null, env, project, cluster: flags.cluster ?? null, program, openWatch };
+  return { host: flags.host ?? null, env, project, cluster: flags.cluster ?? null, program, openDrillMonitor };
 }
 
 /** Time allowed for rendering the first data, in ms. */
@@ -105,11 +105,11 @@ function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptio
   });
 }
 
-async function createScreenDrills(options: ScreenDependenciesOptions): Promise<Drills> {
-  const { flags, env, monitor, left } = options;
-  const { createDrills } = await import('../drills/drills.ts');
-  return createDrills({
-    left,
+async function createScreenDrills(options: ScreenDependenciesOptions): Promise<DrillController> {
+  const { flags, env, monitor, leftoverFaults } = options;
+  const { createDrillController } = await import('../drills/drills.ts');
+  return createDrillController({
+    abandonedEntries: leftoverFaults,
     perSecond: flags.rate,
     open: async () => {
       const [{ openDrillContext }, { createScreenDrillDependencies }] = await Promise.all([
@@ -117,13 +117,16 @@ async function createScreenDrills(options: ScreenDependenciesOptions): Promise<D
         import('./drill/drill-dependencies.ts'),
       ]);
       const stack = stackOptionsOf(options);
-      const { drilling, apps } = await openDrillContext({ ...stack, seen: () => monitor.store.get() });
-      return createScreenDrillDependencies({ drilling, apps, env, project: stack.project });
+      const { runner, apps } = await openDrillContext({ ...stack, stackState: () => monitor.store.get() });
+      return createScreenDrillDependencies({ runner, apps, env, project: stack.project });
     },
   });
 }
 
-async function createScreenActions(options: ScreenDependenciesOptions, drills: Drills): Promise<ActionController> {
+async function createScreenActions(
+  options: ScreenDependenciesOptions,
+  drills: DrillController,
+): Promise<ActionController> {
   const { createActions } = await import('../actions/actions.ts');
   const { flags, monitor } = options;
   let table: readonly Action[] = [];
@@ -135,28 +138,28 @@ async function createScreenActions(options: ScreenDependenciesOptions, drills: D
     });
   });
   return createActions({
-    table: () => table,
+    builtInActions: () => table,
     now: Date.now,
-    tell: (text, subject, level, code, ends) => {
-      const system = subject === null ? null : systemOf(monitor.store.get()?.snapshot ?? null, subject);
+    logEvent: (text, subject, level, code, ends) => {
+      const system = subject === null ? null : systemOfMember(monitor.store.get()?.snapshot ?? null, subject);
       // Mark the start of an action as the cause of the container events that follow.
       const mark = code === 'action.started' ? ({ mark: 'cause', by: `action ${text}` } as const) : {};
       const details = { code, ...mark, ...(ends === undefined ? {} : { ends }) };
-      monitor.tell({ at: Date.now(), source: 'paws-top', system, subject, level, text, ...details });
+      monitor.addEvent({ at: Date.now(), source: 'paws-top', system, subject, level, text, ...details });
     },
     async open() {
       const { openActionDependencies } = await import('./action-dependencies.ts');
       return openActionDependencies({ ...stackOptionsOf(options), composeFile: flags.composeFile ?? null });
     },
-    async more(dependencies) {
+    async loadProfileActions(dependencies) {
       const { profileActions } = await import('../actions/profile/actions.ts');
       return profileActions((await dependencies.compose()).project.file);
     },
-    async obstacle(dependencies) {
+    async findBlocker(dependencies) {
       const drill = drills.progress.get();
       if (drill !== null && drill.stage !== 'done')
         return `drill ${drill.plan.drill.id} is running: wait for it to finish`;
-      return (await dependencies.unsettled())[0] ?? null;
+      return (await dependencies.pendingChanges())[0] ?? null;
     },
   });
 }
@@ -166,7 +169,7 @@ async function createScreenConsoles(
   options: ScreenDependenciesOptions,
 ): Promise<Pick<UiDependencies, 'consoles' | 'connections' | 'sessions'>> {
   const { flags, env, monitor } = options;
-  const [{ createConsoles }, { createConnections }, { createSessions }] = await Promise.all([
+  const [{ createConsoles }, { createConnections }, { createSessionMonitor }] = await Promise.all([
     import('../actions/consoles.ts'),
     import('../actions/connections.ts'),
     import('../sessions/sessions.ts'),
@@ -179,17 +182,17 @@ async function createScreenConsoles(
   return {
     consoles: flags.readOnly ? null : createConsoles(open),
     connections: createConnections({
-      survey: async () => (await open()).survey(),
+      discover: async () => (await open()).discover(),
       report: () => latest()?.report ?? null,
     }),
-    sessions: createSessions({
+    sessions: createSessionMonitor({
       report: () => latest()?.report ?? null,
-      survey: async () => {
-        const { engine, survey } = await open();
-        const { access, containers } = await survey();
+      discover: async () => {
+        const { engine, discover } = await open();
+        const { access, containers } = await discover();
         const snapshot = latest()?.snapshot;
         // With --cluster, only some of the members are monitored.
-        const isWatched = ({ member: { system, name } }: Access): boolean =>
+        const isWatched = ({ member: { system, name } }: MemberAccess): boolean =>
           snapshot?.[system]?.some((member) => member.name === name) === true;
         return { access: access.filter(isWatched), containers, engine };
       },
@@ -216,6 +219,6 @@ async function createScreenDoctor({ flags, env, monitor }: ScreenDependenciesOpt
     const { runDoctorChecks } = await import('./doctor/run-checks.ts');
     const state = monitor.store.get();
     const project = (flags.project ?? state?.snapshot.stack) || null;
-    return runDoctorChecks({ flags, env, project, seen: async () => state });
+    return runDoctorChecks({ flags, env, project, stackState: async () => state });
   });
 }

@@ -1,8 +1,8 @@
-import { bytes, duration, list, plural } from '../base/format.ts';
-import { withoutHost } from '../base/topology.ts';
+import { formatBytes, formatDuration, formatList, plural } from '../base/format.ts';
+import { withoutHostSuffix } from '../base/topology.ts';
 import type { ContainerDetails } from '../engine/types.ts';
-import { recognise } from '../systems/find/recognise.ts';
-import type { Check, CheckProblem } from '../systems/kit/check.ts';
+import { recogniseContainerRole } from '../systems/find/recognise.ts';
+import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
 import { findRestartCause } from '../systems/kit/restart-causes.ts';
 import { systemByName } from '../systems/systems.ts';
 import { findDefaultPasswords } from './checks-containers-passwords.ts';
@@ -13,29 +13,29 @@ const driftAdvice =
 const memoryAdvice =
   'Raise the container’s memory limit in the compose file, or reduce its memory use (shared_buffers, maxmemory).';
 
-export const containerChecks: readonly Check[] = [
+export const containerChecks: readonly DoctorCheck[] = [
   {
     id: 'containers.ended',
     area: 'containers',
     what: 'every container of the stack is running',
     why: 'A stopped member reduces the cluster’s failure tolerance. After `docker kill` or `docker stop`, the restart policy stays off until the container is started manually.',
-    mend: 'paws-top up',
+    fix: 'paws-top up',
     source: 'moby daemon/kill.go; docs.docker.com/engine/containers/start-containers-automatically',
-    find: ({ containers, lastLines }) =>
-      containers.flatMap((each) => findStopped(each, lastLines[each.container.name] ?? [])),
+    find: ({ containers, lastLogLines }) =>
+      containers.flatMap((each) => findStopped(each, lastLogLines[each.container.name] ?? [])),
   },
   {
     id: 'containers.paused',
     area: 'containers',
     what: 'no container is paused',
     why: 'A paused member accepts connections but never answers, so its clients hang until they time out.',
-    mend: 'docker unpause NAME',
+    fix: 'docker unpause NAME',
     source: 'moby issue 37809; verified by experiment',
     find: ({ containers }) =>
       containers.flatMap(({ container: { name, state } }) => {
         if (state !== 'paused') return [];
         const how = `docker inspect ${name}: State.Paused`;
-        return [{ level: 'bad', subject: name, text: 'the container is paused', how, mend: `docker unpause ${name}` }];
+        return [{ level: 'bad', subject: name, text: 'the container is paused', how, fix: `docker unpause ${name}` }];
       }),
   },
   {
@@ -43,16 +43,17 @@ export const containerChecks: readonly Check[] = [
     area: 'containers',
     what: 'health checks pass',
     why: 'A container that fails its health check is running but may not be serving requests.',
-    mend: 'docker inspect --format "{{json .State.Health.Log}}" NAME',
+    fix: 'docker inspect --format "{{json .State.Health.Log}}" NAME',
     source: 'docs.docker.com/reference/dockerfile/#healthcheck',
-    find: ({ containers, seen }) => containers.flatMap((each) => findUnhealthy(each, seen?.snapshot.at ?? null)),
+    find: ({ containers, stackState }) =>
+      containers.flatMap((each) => findUnhealthy(each, stackState?.snapshot.at ?? null)),
   },
   {
     id: 'containers.out-of-memory',
     area: 'containers',
     what: 'no process was killed by the out-of-memory killer',
     why: 'When a container reaches its memory limit, the kernel kills its largest process. A database must then run crash recovery, often repeatedly.',
-    mend: memoryAdvice,
+    fix: memoryAdvice,
     source: 'docs.docker.com/engine/containers/resource_constraints',
     find: ({ containers, engine }) =>
       containers.flatMap((each) => findOomKills(each, engine?.outOfMemoryKills[each.container.name] ?? 0)),
@@ -62,12 +63,12 @@ export const containerChecks: readonly Check[] = [
     area: 'containers',
     what: 'containers stay below their memory limit',
     why: 'When a container reaches its memory limit, the kernel kills its largest process.',
-    mend: memoryAdvice,
+    fix: memoryAdvice,
     source: 'docs.docker.com/engine/containers/resource_constraints',
-    find: ({ seen }) =>
-      (seen?.report.containers ?? []).flatMap(({ name, memoryBytes: used, memoryLimitBytes: limit }) => {
+    find: ({ stackState }) =>
+      (stackState?.report.containers ?? []).flatMap(({ name, memoryBytes: used, memoryLimitBytes: limit }) => {
         if (used === null || limit === null || used <= limit * 0.9) return [];
-        const text = `the container uses ${bytes(used)} of its ${bytes(limit)} memory limit (${Math.round((100 * used) / limit)} %)`;
+        const text = `the container uses ${formatBytes(used)} of its ${formatBytes(limit)} memory limit (${Math.round((100 * used) / limit)} %)`;
         return [{ level: 'warning', subject: name, text, how: 'cgroup memory usage, excluding the page cache' }];
       }),
   },
@@ -76,7 +77,7 @@ export const containerChecks: readonly Check[] = [
     area: 'containers',
     what: 'a stack that uses most of the machine’s memory has memory limits',
     why: 'Without limits, one container can use up the memory that the others need.',
-    mend: 'Give each service a mem_limit (or deploy.resources.limits.memory) in the compose file.',
+    fix: 'Give each service a mem_limit (or deploy.resources.limits.memory) in the compose file.',
     source: 'docs.docker.com/reference/compose-file/services/#mem_limit',
     find: findMissingMemoryLimits,
   },
@@ -85,7 +86,7 @@ export const containerChecks: readonly Check[] = [
     area: 'containers',
     what: 'containers are reachable on their network by service name',
     why: 'A container that is manually disconnected and reconnected loses its DNS alias and static address, so the other containers cannot find it.',
-    mend: 'docker compose up --detach --force-recreate SERVICE',
+    fix: 'docker compose up --detach --force-recreate SERVICE',
     source: 'moby issues 24322 and 43709, docker/compose issue 3498; verified by experiment',
     find: ({ containers }) => containers.flatMap(findDisconnected),
   },
@@ -94,7 +95,7 @@ export const containerChecks: readonly Check[] = [
     area: 'containers',
     what: 'ports are published on loopback only',
     why: 'A port published without an address is open to anyone who can reach this machine. Docker’s rules take precedence over most firewalls.',
-    mend: 'Publish the port as 127.0.0.1:PORT:PORT in the compose file.',
+    fix: 'Publish the port as 127.0.0.1:PORT:PORT in the compose file.',
     source: 'docs.docker.com/engine/network/packet-filtering-firewalls, port-publishing',
     find: ({ containers }) => containers.flatMap(findExposedPorts),
   },
@@ -103,7 +104,7 @@ export const containerChecks: readonly Check[] = [
     area: 'containers',
     what: 'no default or easily guessed passwords are in use',
     why: 'Attackers who scan for open databases try these passwords first.',
-    mend: 'Set a random password (`openssl rand -hex 16`). Change it inside the database too, which otherwise keeps the old one.',
+    fix: 'Set a random password (`openssl rand -hex 16`). Change it inside the database too, which otherwise keeps the old one.',
     source: 'OWASP WSTG, testing for default credentials',
     find: ({ containers }) => containers.flatMap(findDefaultPasswords),
   },
@@ -112,8 +113,8 @@ export const containerChecks: readonly Check[] = [
     area: 'containers',
     what: 'containers match the compose file',
     why: 'The next `up` will recreate such a container with the changed configuration, possibly when you do not expect it.',
-    mend: `${driftAdvice}\npaws-top up`,
-    elsewhere: `${driftAdvice}\ndocker compose up --detach`,
+    fix: `${driftAdvice}\npaws-top up`,
+    customStackFix: `${driftAdvice}\ndocker compose up --detach`,
     source: 'docs.docker.com/reference/cli/docker/compose (--dry-run); docker/compose pkg/compose/hash.go',
     find: findConfigDrift,
   },
@@ -122,8 +123,8 @@ export const containerChecks: readonly Check[] = [
     area: 'containers',
     what: 'containers run the current version of their image',
     why: 'Changes and fixes in an image take effect only when its containers are recreated.',
-    mend: 'paws-top up',
-    elsewhere: 'docker compose up --detach',
+    fix: 'paws-top up',
+    customStackFix: 'docker compose up --detach',
     source: 'docs.docker.com/reference/cli/docker/compose/up',
     find: ({ engine, compose }) =>
       (engine?.staleImages ?? []).map(({ image, why }) => ({
@@ -131,7 +132,7 @@ export const containerChecks: readonly Check[] = [
         subject: image,
         text: why,
         how: `docker image inspect ${image}`,
-        ...(compose?.again === undefined ? {} : { mend: compose.again }),
+        ...(compose?.upCommand === undefined ? {} : { fix: compose.upCommand }),
       })),
   },
 ];
@@ -139,16 +140,16 @@ export const containerChecks: readonly Check[] = [
 function findConfigDrift({ engine, compose }: DoctorFacts): readonly CheckProblem[] {
   const services = (engine?.drifted ?? []).map(({ service }) => service);
   if (services.length === 0) return [];
-  const text = `the compose file or its variables have changed since ${list(services)} ${services.length === 1 ? 'was' : 'were'} created`;
+  const text = `the compose file or its variables have changed since ${formatList(services)} ${services.length === 1 ? 'was' : 'were'} created`;
   const how = '`docker compose --dry-run create` would recreate the containers';
-  const fix = compose?.again === undefined ? {} : { mend: `${driftAdvice}\n${compose.again}` };
+  const fix = compose?.upCommand === undefined ? {} : { fix: `${driftAdvice}\n${compose.upCommand}` };
   return [{ level: 'warning', subject: null, text, how, ...fix }];
 }
 
 /** `kills` counts processes that were OOM-killed while the container kept running. */
 function findOomKills({ container, oomKilled }: ContainerDetails, kills: number): readonly CheckProblem[] {
   const { name, memoryLimitBytes } = container;
-  const limit = memoryLimitBytes === null ? '' : ` (limit ${bytes(memoryLimitBytes)})`;
+  const limit = memoryLimitBytes === null ? '' : ` (limit ${formatBytes(memoryLimitBytes)})`;
   if (oomKilled) {
     const text = `the kernel killed the container because it ran out of memory${limit}`;
     return [{ level: 'bad', subject: name, text, how: `docker inspect ${name}: State.OOMKilled` }];
@@ -170,20 +171,20 @@ function findStopped(details: ContainerDetails, lastLines: readonly string[]): r
   const { container, startError, oomKilled } = details;
   const { name, state, exitCode } = container;
   const how = `docker inspect ${name}: State`;
-  const mend = `docker start ${name}`;
+  const fix = `docker start ${name}`;
   if (state === 'created') {
     const text = `the container ${startError === undefined ? 'was created but never started' : `failed to start: ${startError}`}`;
-    return [{ level: 'bad', subject: name, text, how, mend }];
+    return [{ level: 'bad', subject: name, text, how, fix }];
   }
   // Another check reports OOM kills. A one-off task that exited with 0 is fine.
-  const isFinishedTask = exitCode === 0 && recognise(details) === null;
+  const isFinishedTask = exitCode === 0 && recogniseContainerRole(details) === null;
   if ((state !== 'exited' && state !== 'dead') || oomKilled || isFinishedTask) return [];
   const text = exitCodeDescriptions[exitCode ?? 0] ?? `the container exited with code ${exitCode}`;
   const found = startError === undefined ? findRestartCause(lastLines) : null;
   const why = startError ?? found?.cause;
   const causeSuffix = why === undefined ? '' : `: ${why}`;
   return [
-    { level: 'bad', subject: name, text: `${text}${causeSuffix}`, how: `${how}.ExitCode`, mend: found?.mend ?? mend },
+    { level: 'bad', subject: name, text: `${text}${causeSuffix}`, how: `${how}.ExitCode`, fix: found?.fix ?? fix },
   ];
 }
 
@@ -193,22 +194,22 @@ const maxStartingMs = 300_000;
 function findUnhealthy({ container }: ContainerDetails, now: number | null): readonly CheckProblem[] {
   const { name, state, health, startedAt } = container;
   if (state !== 'running') return [];
-  const mend = `docker inspect --format "{{json .State.Health.Log}}" ${name}`;
+  const fix = `docker inspect --format "{{json .State.Health.Log}}" ${name}`;
   const how = `docker inspect ${name}: State.Health`;
-  if (health === 'unhealthy') return [{ level: 'bad', subject: name, text: 'the health check is failing', how, mend }];
+  if (health === 'unhealthy') return [{ level: 'bad', subject: name, text: 'the health check is failing', how, fix }];
   const age = now === null || startedAt === null ? 0 : now - startedAt;
   if (health !== 'starting' || age < maxStartingMs) return [];
   return [
-    { level: 'warning', subject: name, text: `the container is still starting after ${duration(age)}`, how, mend },
+    { level: 'warning', subject: name, text: `the container is still starting after ${formatDuration(age)}`, how, fix },
   ];
 }
 
-function findMissingMemoryLimits({ seen, machine, containers, engine }: DoctorFacts): readonly CheckProblem[] {
+function findMissingMemoryLimits({ stackState, machine, containers, engine }: DoctorFacts): readonly CheckProblem[] {
   const withoutLimit = containers.filter(({ container, pid }) => pid !== null && container.memoryLimitBytes === null);
-  const used = (seen?.report.containers ?? []).reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
+  const used = (stackState?.report.containers ?? []).reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
   if (withoutLimit.length === 0 || engine?.local === false || used < machine.memoryBytes * 0.75) return [];
-  const names = list(withoutLimit.map(({ container }) => container.name));
-  const text = `the stack uses ${bytes(used)} of the machine’s ${bytes(machine.memoryBytes)} of memory, and no limit is set for ${names}`;
+  const names = formatList(withoutLimit.map(({ container }) => container.name));
+  const text = `the stack uses ${formatBytes(used)} of the machine’s ${formatBytes(machine.memoryBytes)} of memory, and no limit is set for ${names}`;
   return [{ level: 'warning', subject: null, text, how: 'docker inspect: HostConfig.Memory' }];
 }
 
@@ -221,12 +222,12 @@ function findDisconnected({ container, networks, pid, labels }: ContainerDetails
   const { name, service, network = '' } = container;
   if (noOwnNetworkMode.test(network)) return [];
   if (pid === null || labels['com.docker.compose.service'] === undefined || service === null) return [];
-  const mend = `docker compose up --detach --force-recreate ${service}`;
+  const fix = `docker compose up --detach --force-recreate ${service}`;
   const how = `docker inspect ${name}: NetworkSettings.Networks`;
-  if (networks.length === 0) return [{ level: 'bad', subject: name, text: 'the container has no network', how, mend }];
+  if (networks.length === 0) return [{ level: 'bad', subject: name, text: 'the container has no network', how, fix }];
   const known = networks.some((each) => defaultNetworkName.test(each.name) || each.aliases.includes(service));
-  const text = `the container has lost its DNS alias "${service}" on ${list(networks.map((each) => each.name))}`;
-  return known ? [] : [{ level: 'bad', subject: name, text, how: `${how}: Aliases`, mend }];
+  const text = `the container has lost its DNS alias "${service}" on ${formatList(networks.map((each) => each.name))}`;
+  return known ? [] : [{ level: 'bad', subject: name, text, how: `${how}: Aliases`, fix }];
 }
 
 const loopback = /^(127\.|::1$|localhost$)/;
@@ -235,11 +236,13 @@ function findExposedPorts(details: ContainerDetails): readonly CheckProblem[] {
   const { container, ports, pid } = details;
   const open = ports.filter(({ hostPort, hostIp }) => hostPort !== null && !loopback.test(hostIp ?? ''));
   // Members on different hosts reach each other through these ports, so they cannot be bound to loopback.
-  if (pid === null || open.length === 0 || withoutHost(container.name) !== container.name) return [];
+  if (pid === null || open.length === 0 || withoutHostSuffix(container.name) !== container.name) return [];
   const portTexts = open.map(
     ({ hostIp, hostPort, port }) => `${hostIp ?? '0.0.0.0'}:${hostPort} (container port ${port})`,
   );
-  const level = systemByName(recognise(details) ?? '')?.find.trusts?.(details) ? 'bad' : 'warning';
-  const text = `${list(portTexts)} ${open.length === 1 ? 'is' : 'are'} reachable from other machines`;
+  const level = systemByName(recogniseContainerRole(details) ?? '')?.discovery.allowsUnauthenticated?.(details)
+    ? 'bad'
+    : 'warning';
+  const text = `${formatList(portTexts)} ${open.length === 1 ? 'is' : 'are'} reachable from other machines`;
   return [{ level, subject: container.name, text, how: `docker port ${container.name}` }];
 }

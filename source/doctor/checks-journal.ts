@@ -1,16 +1,16 @@
 import { sanitizeLine } from '../base/format.ts';
-import type { Check } from '../systems/kit/check.ts';
+import type { DoctorCheck } from '../systems/kit/check.ts';
 
-export const journalChecks: readonly Check[] = [
+export const journalChecks: readonly DoctorCheck[] = [
   {
     id: 'machine.unhealed',
     area: 'machine',
     what: 'every fault and temporary change is undone',
     why: 'A drill or an action ended without confirming its undo, so the stack may still be affected.',
-    mend: 'paws-top heal',
+    fix: 'paws-top heal',
     source: 'verified by experiment',
-    find: ({ seen }) =>
-      (seen?.snapshot.unhealed ?? []).map(({ what, error }) => ({
+    find: ({ stackState }) =>
+      (stackState?.snapshot.unhealed ?? []).map(({ what, error }) => ({
         level: 'bad',
         subject: null,
         text: `not undone: ${sanitizeLine(what)}`,

@@ -1,17 +1,17 @@
 import { sanitizeLine } from '../base/format.ts';
-import type { Check } from '../systems/kit/check.ts';
-import { listedMembers } from './doctor.ts';
+import type { DoctorCheck } from '../systems/kit/check.ts';
+import { membersListedByAddress } from './doctor.ts';
 
 /** Covers members that are listed by address. The container checks report other members that are down. */
-export const listedMemberCheck: Check = {
+export const listedMemberCheck: DoctorCheck = {
   id: 'machine.listed-member',
   area: 'machine',
   what: 'every member listed by address responds',
   why: 'A member that does not answer cannot be examined, and may be down.',
-  mend: 'Start the member, or correct its address, password or TLS settings in the file that lists it.',
+  fix: 'Start the member, or correct its address, password or TLS settings in the file that lists it.',
   source: 'the members in the --config file or .paws-top.yaml',
   find: (facts) =>
-    listedMembers(facts).flatMap(({ name, reading: { status, problem } }) =>
+    membersListedByAddress(facts).flatMap(({ name, reading: { status, problem } }) =>
       status === 'ok' || problem === null
         ? []
         : [

@@ -1,11 +1,11 @@
-import { bytes, duration, list, plural } from '../base/format.ts';
+import { formatBytes, formatDuration, formatList, plural } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
 import { cidrsOverlap } from '../engine/compose/preflight-network.ts';
-import type { Check, CheckProblem } from '../systems/kit/check.ts';
+import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
 import { MiB } from '../systems/kit/metrics.ts';
 import { isOlderVersion } from '../systems/kit/version.ts';
 import { listedMemberCheck } from './checks-listed.ts';
-import { subnetsOf } from './facts-engine-networks.ts';
+import { subnetsOfContainers } from './facts-engine-networks.ts';
 import type { DoctorFacts, EngineFacts } from './facts-types.ts';
 
 const GiB = 2 ** 30;
@@ -17,25 +17,25 @@ const withEngineFacts =
     facts.engine === null ? [] : find(facts.engine, facts);
 
 /** The checks on the host machine, its container engine, and conflicts with other software on it. */
-export const machineChecks: readonly Check[] = [
+export const machineChecks: readonly DoctorCheck[] = [
   {
     id: 'machine.engine',
     area: 'machine',
     what: 'a container engine is available',
     why: 'The stack runs in containers, so it cannot be started or monitored without an engine.',
-    mend: 'Start Docker or Podman, or select another engine with --host.',
+    fix: 'Start Docker or Podman, or select another engine with --host.',
     source: 'docs.docker.com/engine/install, podman.io/docs/installation',
     find: ({ noEngine }) =>
       noEngine === undefined
         ? []
-        : [{ level: 'bad', subject: null, text: noEngine.said, how: 'GET /version', mend: noEngine.advice }],
+        : [{ level: 'bad', subject: null, text: noEngine.message, how: 'GET /version', fix: noEngine.advice }],
   },
   {
     id: 'machine.engine-version',
     area: 'machine',
     what: 'the engine is new enough',
     why: 'Docker before 20.10 and Podman before 4 lack parts of the API that Compose and paws-top use.',
-    mend: 'Update the engine with your system’s package manager.',
+    fix: 'Update the engine with your system’s package manager.',
     source: 'docs.docker.com/engine/release-notes/20.10, docs.podman.io (compose)',
     find: withEngineFacts(({ version }) => {
       const [, name = '', major = '0', minor = '0'] = /^(\w+) (\d+)\.(\d+)/.exec(version) ?? [];
@@ -50,7 +50,7 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'Docker Compose v2 is installed',
     why: 'Starting, changing or stopping a profile requires Compose.',
-    mend: 'Install Docker Compose v2 with your system’s package manager, or run `paws-top up --install` on Debian and Ubuntu.',
+    fix: 'Install Docker Compose v2 with your system’s package manager, or run `paws-top up --install` on Debian and Ubuntu.',
     source: 'docs.docker.com/compose/install',
     find: withEngineFacts(({ compose }) => {
       const how = 'neither `docker compose version` nor `docker-compose version` reported v2 or newer';
@@ -62,8 +62,8 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'there is enough memory for the profile',
     why: 'When memory runs out, the kernel kills the largest process first, which is usually a database.',
-    mend: 'Free some memory, or run a smaller profile: `paws-top profile minimal`.',
-    elsewhere: 'Free some memory, or run fewer services.',
+    fix: 'Free some memory, or run a smaller profile: `paws-top profile minimal`.',
+    customStackFix: 'Free some memory, or run fewer services.',
     source: 'measured: the services use about a quarter of their limits (full: 0.6 GB of 2.5 GB)',
     find: findLowMemory,
   },
@@ -72,14 +72,14 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'the engine’s data directory has enough free disk space',
     why: 'When the disk is full, PostgreSQL and etcd stop accepting writes, and containers cannot be started.',
-    mend: 'docker system prune',
+    fix: 'docker system prune',
     source: 'docs.docker.com/reference/cli/docker/system/prune; verified by experiment',
     find: withEngineFacts(({ diskFreeBytes: free, diskTotalBytes: total, dataFolder }) => {
       if (free === null) return [];
       const share = total === null ? 1 : free / total;
       // On a large disk, less than 5 % free is still enough.
       if (free >= 2 * GiB && (share >= 0.05 || free >= 20 * GiB)) return [];
-      const text = `only ${bytes(free)}${total === null ? '' : ` of ${bytes(total)}`} of disk space is free`;
+      const text = `only ${formatBytes(free)}${total === null ? '' : ` of ${formatBytes(total)}`} of disk space is free`;
       return [{ level: free < 512 * MiB ? 'bad' : 'warning', subject: dataFolder, text, how: `statfs ${dataFolder}` }];
     }),
   },
@@ -88,7 +88,7 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'the inotify limits are high enough',
     why: 'All containers share these limits. A program that reaches them fails to start or stops noticing file changes.',
-    mend: 'sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=65536',
+    fix: 'sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=65536',
     source: 'man7.org inotify(7), /proc interfaces',
     find: ({ machine: { inotifyInstances: instances, inotifyWatches: watches } }) => [
       ...findLowSysctl('fs.inotify.max_user_instances', instances, 128),
@@ -100,11 +100,11 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'the engine’s clock matches this machine’s clock',
     why: 'After the host sleeps, a virtual machine’s clock can lag: leases appear expired, logs are out of order, and Sentinel enters TILT mode.',
-    mend: 'Restart the engine’s virtual machine (Docker Desktop: Restart; `podman machine stop && podman machine start`).',
+    fix: 'Restart the engine’s virtual machine (Docker Desktop: Restart; `podman machine stop && podman machine start`).',
     source: 'time_namespaces(7): containers share the kernel’s wall clock; docker/for-mac issues on clock drift',
     find: withEngineFacts(({ skewMs }) => {
       if (skewMs === null || Math.abs(skewMs) < 2_000) return [];
-      const text = `the engine’s clock is ${duration(Math.abs(skewMs))} ${skewMs < 0 ? 'behind' : 'ahead'}`;
+      const text = `the engine’s clock is ${formatDuration(Math.abs(skewMs))} ${skewMs < 0 ? 'behind' : 'ahead'}`;
       const level = Math.abs(skewMs) < 30_000 ? 'warning' : 'bad';
       return [{ level, subject: null, text, how: 'SystemTime from GET /info, compared with the local clock' }];
     }),
@@ -114,8 +114,8 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'the stack’s subnet overlaps no other network',
     why: 'If two networks share an address, packets reach only one of them, so either the members or the other network become unreachable.',
-    mend: 'Take the stack down, set PAWS_SUBNET_PREFIX to a different prefix in ./.env, and run `paws-top up`.',
-    elsewhere:
+    fix: 'Take the stack down, set PAWS_SUBNET_PREFIX to a different prefix in ./.env, and run `paws-top up`.',
+    customStackFix:
       'Take the stack down, give its network another subnet in the compose file (networks, ipam, config), and start it again.',
     source: 'docs.docker.com/engine/network/#subnet-allocation',
     find: withEngineFacts(findSubnetOverlaps),
@@ -125,14 +125,14 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'the ports of stopped services are free',
     why: 'A service cannot start while another process listens on a port that it publishes.',
-    mend: 'Stop the process that holds the port, or choose another port in ./.env.',
-    elsewhere: 'Stop the process that holds the port, or publish another port in the compose file.',
+    fix: 'Stop the process that holds the port, or choose another port in ./.env.',
+    customStackFix: 'Stop the process that holds the port, or publish another port in the compose file.',
     source: 'docs.docker.com/engine/network/port-publishing',
     find: withEngineFacts(({ portsHeld }) =>
-      portsHeld.map(({ port, service, by }) => ({
+      portsHeld.map(({ port, service, heldBy }) => ({
         level: 'bad',
         subject: service,
-        text: `port ${port} is already in use by ${by ?? 'another process'}`,
+        text: `port ${port} is already in use by ${heldBy ?? 'another process'}`,
         how: `tried to listen on port ${port} and checked the ports that containers publish`,
       })),
     ),
@@ -142,14 +142,14 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'no NAT rules remain from removed networks',
     why: 'With stale NAT rules, connections appear to come from the gateway, so clients cannot be identified and address-based access rules fail.',
-    mend: 'paws-top up',
-    elsewhere: 'Delete the stale rules (iptables -t nat -D, followed by each rule), or restart the machine.',
+    fix: 'paws-top up',
+    customStackFix: 'Delete the stale rules (iptables -t nat -D, followed by each rule), or restart the machine.',
     source:
       'observed with Docker 20.10: after a restart, the engine leaves these rules behind when it removes the network',
-    find: withEngineFacts(({ staleRules }) => {
-      if (staleRules.length === 0) return [];
-      const text = `removed networks left ${plural(staleRules.length, 'NAT rule')} on the stack’s subnet`;
-      return [{ level: 'warning', subject: null, text, how: `iptables-save -t nat: ${staleRules[0]}` }];
+    find: withEngineFacts(({ staleNatRules }) => {
+      if (staleNatRules.length === 0) return [];
+      const text = `removed networks left ${plural(staleNatRules.length, 'NAT rule')} on the stack’s subnet`;
+      return [{ level: 'warning', subject: null, text, how: `iptables-save -t nat: ${staleNatRules[0]}` }];
     }),
   },
   {
@@ -157,16 +157,16 @@ export const machineChecks: readonly Check[] = [
     area: 'machine',
     what: 'the CPU and memory usage of containers can be read',
     why: 'Without cgroup metrics you cannot see which container overloads the machine, and resource limits may not be enforced.',
-    mend: 'Switch to cgroup v2 (kernel parameter systemd.unified_cgroup_hierarchy=1), or mount the v1 controllers cpu, cpuacct and memory.',
+    fix: 'Switch to cgroup v2 (kernel parameter systemd.unified_cgroup_hierarchy=1), or mount the v1 controllers cpu, cpuacct and memory.',
     source: 'docs.docker.com/engine/containers/runmetrics; kernel.org cgroup-v2',
-    find: withEngineFacts(({ cgroup }, { seen }) => {
-      const rows = seen?.report.containers.filter(({ state }) => state === 'running') ?? [];
+    find: withEngineFacts(({ cgroup }, { stackState }) => {
+      const rows = stackState?.report.containers.filter(({ state }) => state === 'running') ?? [];
       const unresponsive = new Set(
-        seen?.snapshot.containers.filter(({ usage }) => isEngineUnresponsive(usage)).map(({ name }) => name),
+        stackState?.snapshot.containers.filter(({ usage }) => isEngineUnresponsive(usage)).map(({ name }) => name),
       );
       const failed = rows.filter(({ name, reading }) => reading === 'failed' && !unresponsive.has(name));
       if (failed.length === 0) return [];
-      const names = list(failed.map(({ name }) => name));
+      const names = formatList(failed.map(({ name }) => name));
       const error = failed[0]?.error;
       const text = `no CPU or memory metrics for ${names}${cgroup === null ? '' : ` (cgroup v${cgroup})`}`;
       return [{ level: 'warning', subject: null, text, how: error ?? 'the request for metrics returned no data' }];
@@ -186,12 +186,12 @@ function findLowSysctl(setting: string, value: number | null, min: number): read
 }
 
 /** Reports memory that is nearly exhausted, or too little for the profile's services that are not running yet. */
-function findLowMemory({ machine, engine, seen, compose, containers }: DoctorFacts): readonly CheckProblem[] {
+function findLowMemory({ machine, engine, stackState, compose, containers }: DoctorFacts): readonly CheckProblem[] {
   const { availableBytes: available, memoryBytes: total } = machine;
   if (available === null || engine?.local === false) return [];
   const how = 'MemAvailable in /proc/meminfo';
   const running = new Set(containers.filter(({ pid }) => pid !== null).map(({ container }) => container.service));
-  const profile = seen?.snapshot.profile ?? null;
+  const profile = stackState?.snapshot.profile ?? null;
   const services = (containers.length > 0 ? compose?.file.services : undefined) ?? [];
   const notRunning = services.filter(
     ({ name, profiles }) =>
@@ -199,12 +199,17 @@ function findLowMemory({ machine, engine, seen, compose, containers }: DoctorFac
   );
   const need = notRunning.reduce((sum, { memoryLimitBytes }) => sum + (memoryLimitBytes ?? 0), 0) / 4;
   if (need > available) {
-    const text = `starting ${list(notRunning.map(({ name }) => name))} requires about ${bytes(need)} of memory, but only ${bytes(available)} is available`;
+    const text = `starting ${formatList(notRunning.map(({ name }) => name))} requires about ${formatBytes(need)} of memory, but only ${formatBytes(available)} is available`;
     return [{ level: 'bad', subject: null, text, how }];
   }
   if (available >= 256 * MiB || available >= total * 0.05) return [];
   return [
-    { level: 'bad', subject: null, text: `only ${bytes(available)} of ${bytes(total)} of memory is available`, how },
+    {
+      level: 'bad',
+      subject: null,
+      text: `only ${formatBytes(available)} of ${formatBytes(total)} of memory is available`,
+      how,
+    },
   ];
 }
 
@@ -219,7 +224,7 @@ function findSubnetOverlaps({ networks, routes }: EngineFacts, { containers }: D
       .flatMap(({ name, subnets }) => subnets.map((cidr) => ({ cidr, holder: `the container network "${name}"` }))),
     ...routes.map(({ cidr, device }) => ({ cidr, holder: `this machine’s route through ${device}` })),
   ];
-  return subnetsOf(networks, containers).flatMap((subnet) =>
+  return subnetsOfContainers(networks, containers).flatMap((subnet) =>
     others
       .filter(({ cidr }) => cidrsOverlap(cidr, subnet))
       .map(({ cidr, holder }) => ({

@@ -1,39 +1,39 @@
 import { clip, plural } from '../base/format.ts';
 import { withReplicaNames } from '../engine/replicas.ts';
-import type { Check, CheckProblem } from '../systems/kit/check.ts';
+import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
 import { isCrashLooping } from '../systems/kit/facts-logs.ts';
 import { findRestartCause } from '../systems/kit/restart-causes.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 /** Detects containers in a crash loop, and infers the cause from their last log lines. */
-export const restartChecks: readonly Check[] = [
+export const restartChecks: readonly DoctorCheck[] = [
   {
     id: 'containers.restart-loop',
     area: 'containers',
     what: 'no container is in a crash loop',
     why: 'The engine keeps restarting the container, but it never becomes ready, so its cluster is missing a member.',
-    mend: 'Read the container’s log: paws-top logs SERVICE.',
+    fix: 'Read the container’s log: paws-top logs SERVICE.',
     source: 'docs.docker.com/engine/containers/start-containers-automatically',
     find: findRestartLoops,
   },
 ];
 
-/** `lastLines` also covers stopped containers and members that follow no primary; other checks report those. */
-function findRestartLoops({ containers, lastLines, seen }: DoctorFacts): readonly CheckProblem[] {
+/** `lastLogLines` also covers stopped containers and members that follow no primary; other checks report those. */
+function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts): readonly CheckProblem[] {
   return withReplicaNames(containers).flatMap(({ container }) => {
     const { name, service, replica, restarts, startedAt } = container;
-    const lines = lastLines[name];
-    if (lines === undefined || !isCrashLooping(container, seen?.snapshot.at ?? startedAt ?? 0)) return [];
+    const lines = lastLogLines[name];
+    if (lines === undefined || !isCrashLooping(container, stackState?.snapshot.at ?? startedAt ?? 0)) return [];
     const found = findRestartCause(lines ?? []);
-    const polled = seen?.snapshot.containers.find((each) => each.name === name);
+    const polled = stackState?.snapshot.containers.find((each) => each.name === name);
     const cause = found?.cause ?? describeExit(polled?.exitCode ?? container.exitCode);
     const line = found?.line ?? lines?.at(-1);
     const noLogText =
       lines === null ? 'cannot read the container’s log' : 'the container logged nothing before it exited';
     const text = `the container keeps restarting (${plural(restarts, 'restart')})${cause === null ? '' : `: ${cause}`}`;
     const how = line === undefined ? noLogText : `log line: ${clip(line.trim(), 200)}`;
-    const mend = found?.mend ?? `Read the container’s log: paws-top logs ${replica ?? service ?? name}`;
-    return [{ level: 'bad', subject: name, text, how, mend }];
+    const fix = found?.fix ?? `Read the container’s log: paws-top logs ${replica ?? service ?? name}`;
+    return [{ level: 'bad', subject: name, text, how, fix }];
   });
 }
 

@@ -1,4 +1,4 @@
-import type { Check } from '../systems/kit/check.ts';
+import type { DoctorCheck } from '../systems/kit/check.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { journalChecks } from './checks-journal.ts';
@@ -9,4 +9,4 @@ const systemChecks = await Promise.all(
 );
 
 /** The checks based on what the members report, the containers' last log lines, and the fault journal. */
-export const stackChecks: readonly Check[] = [...systemChecks.flat(), ...restartChecks, ...journalChecks];
+export const stackChecks: readonly DoctorCheck[] = [...systemChecks.flat(), ...restartChecks, ...journalChecks];

@@ -3,17 +3,17 @@ import { networkInterfaces } from 'node:os';
 import { hostOf } from '../base/members.ts';
 import { isVerifying } from '../base/ssl-modes.ts';
 import { engineHostOf } from '../engine/address.ts';
-import type { Access, ContainerDetails, Endpoint, Engine } from '../engine/types.ts';
-import { withPort } from '../systems/find/ports.ts';
-import type { Check } from '../systems/kit/check.ts';
+import type { ContainerDetails, Endpoint, Engine, MemberAccess } from '../engine/types.ts';
+import { joinHostPort } from '../systems/find/ports.ts';
+import type { DoctorCheck } from '../systems/kit/check.ts';
 import type { UnverifiedConnection } from './facts-types.ts';
 
-export const tlsCheck: Check = {
+export const unverifiedConnectionCheck: DoctorCheck = {
   id: 'machine.unverified-connection',
   area: 'machine',
   what: 'connections that leave this machine verify the server',
   why: 'Anyone on the network path can pose as the member, receive its password and forge its answers.',
-  mend: 'Enable TLS on the member and pass its CA with --sslrootcert FILE --sslmode verify-full, or with the same keys in .paws-top.yaml. For containers, --host ssh://HOST protects all connections.',
+  fix: 'Enable TLS on the member and pass its CA with --sslrootcert FILE --sslmode verify-full, or with the same keys in .paws-top.yaml. For containers, --host ssh://HOST protects all connections.',
   source: 'https://www.postgresql.org/docs/current/libpq-ssl.html#LIBPQ-SSL-PROTECTION',
   find: ({ unverified = [] }) =>
     unverified.map(({ member, target, address, mode, hasPassword }) => ({
@@ -27,7 +27,7 @@ export const tlsCheck: Check = {
 /** Returns the member connections that cross a network without verifying the server's identity. */
 export function findUnverifiedConnections(
   engine: Engine,
-  access: readonly Access[],
+  access: readonly MemberAccess[],
   containers: readonly ContainerDetails[],
 ): readonly UnverifiedConnection[] {
   return access.flatMap((connection) => {
@@ -48,7 +48,7 @@ export function findUnverifiedConnections(
 }
 
 /** Returns null if the connection stays on this machine, or is tunneled through verified SSH or engine TLS. */
-function remoteAddress(engine: Engine, { member }: Access, { via, host, port }: Endpoint): string | null {
+function remoteAddress(engine: Engine, { member }: MemberAccess, { via, host, port }: Endpoint): string | null {
   if (via === 'ssh') return null;
   if (via === 'exec') {
     const isExposed = engine.address.startsWith('tcp://') && !isThisMachine(engineHostOf(engine.address) ?? '');
@@ -58,7 +58,7 @@ function remoteAddress(engine: Engine, { member }: Access, { via, host, port }: 
   if (isThisMachine(host) || (!isListed && via === 'address' && engine.local)) return null;
   // The aliases of a listed member include the addresses that its host name resolves to.
   const resolved = isListed && isIP(host) === 0 ? member.aliases.map(hostOf).filter((alias) => isIP(alias) !== 0) : [];
-  return resolved.length > 0 && resolved.every(isThisMachine) ? null : withPort(host, port);
+  return resolved.length > 0 && resolved.every(isThisMachine) ? null : joinHostPort(host, port);
 }
 
 const isThisMachine = (host: string): boolean =>

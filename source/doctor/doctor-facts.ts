@@ -1,10 +1,10 @@
 import { StackError, toProblem } from '../base/errors.ts';
 import type { ComposeProject } from '../engine/compose/compose.ts';
-import { engineTools } from '../engine/setup/setup.ts';
+import { createEngineCliRunners } from '../engine/setup/setup.ts';
 import { installInstructions } from '../engine/setup/setup-advice.ts';
-import { readMachine, withSystemPath } from '../engine/setup/setup-machine.ts';
+import { readMachineInfo, withSystemPath } from '../engine/setup/setup-machine.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
-import { survey } from '../systems/find/survey.ts';
+import { runStackDiscovery } from '../systems/find/survey.ts';
 import { readBrokenReplicaLogs } from '../systems/kit/facts-logs.ts';
 import { createReadFailures } from '../systems/kit/read-failures.ts';
 import { findUnverifiedConnections } from './checks-tls.ts';
@@ -21,29 +21,35 @@ export type DoctorFactsDependencies = {
   readonly project: string | null;
   readonly connect: () => Promise<Engine>;
   /** Returns the monitor's current state, or null if it has none yet. */
-  readonly seen: () => Promise<DoctorFacts['seen']>;
+  readonly stackState: () => Promise<DoctorFacts['stackState']>;
   /** Loads these containers' Compose file, or the shipped one if there are none. @throws StackError if it is unknown */
   readonly compose: (containers: readonly ContainerDetails[], project: string | null) => Promise<ComposeProject>;
 };
 
 /** Collects the input of all checks concurrently. If no engine responds, returns only the facts that do not need one. */
 export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Promise<DoctorFacts> {
-  const seen = dependencies.seen().catch(() => null);
+  const seen = dependencies.stackState().catch(() => null);
   const machine = readMachineFacts();
   const blank = { ...emptyMemberFacts, engine: null, containers: [], compose: null };
   const factsWithoutEngine = async (error: unknown): Promise<DoctorFacts> => {
-    const unread = ['the engine and its containers: no container engine is available'];
+    const readFailures = ['the engine and its containers: no container engine is available'];
     const noEngine = describeMissingEngine(error, dependencies.env);
-    return { ...blank, seen: await seen, machine, noEngine, lastLines: {}, unread };
+    return { ...blank, stackState: await seen, machine, noEngine, lastLogLines: {}, readFailures };
   };
   const opened = await dependencies.connect().catch((error: unknown) => error);
   if (!isEngine(opened)) return factsWithoutEngine(opened);
   try {
     const [state, read] = await Promise.all([seen, readAll(opened, dependencies)]);
     const unread = createReadFailures();
-    const more = await readBrokenReplicaLogs(opened, { seen: state, containers: read.containers }, unread);
-    const lastLines = { ...read.lastLines, ...more };
-    return { ...read, lastLines, unread: [...read.unread, ...unread.said()], seen: state, machine };
+    const more = await readBrokenReplicaLogs(opened, { stackState: state, containers: read.containers }, unread);
+    const lastLogLines = { ...read.lastLogLines, ...more };
+    return {
+      ...read,
+      lastLogLines,
+      readFailures: [...read.readFailures, ...unread.messages()],
+      stackState: state,
+      machine,
+    };
   } catch (error) {
     // A `usage` error is a mistake in the project file, not an engine failure.
     if (!(error instanceof StackError) || error.kind === 'usage') throw error;
@@ -53,12 +59,12 @@ export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Pr
   }
 }
 
-type EngineDependentFacts = Omit<DoctorFacts, 'seen' | 'machine' | 'noEngine'>;
+type EngineDependentFacts = Omit<DoctorFacts, 'stackState' | 'machine' | 'noEngine'>;
 
 async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): Promise<EngineDependentFacts> {
   const all = await engine.list();
-  const { topology, access } = await survey(engine, all, dependencies);
-  if (engine.listed !== undefined) {
+  const { topology, access } = await runStackDiscovery(engine, all, dependencies);
+  if (engine.membersFile !== undefined) {
     const system = await readStackFacts({ engine, access, details: [] });
     const unverified = findUnverifiedConnections(engine, access, []);
     return { ...system, engine: null, unverified, containers: [], compose: null };
@@ -71,7 +77,7 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
     unread.push(`the compose file: ${toProblem(error).message}`);
     return null;
   });
-  const tools = engineTools(engine, dependencies);
+  const tools = createEngineCliRunners(engine, dependencies);
   const [engineFacts, system] = await Promise.all([
     readEngineFacts({ engine, ...tools, env: dependencies.env, profile: topology.profile, all, containers, project }),
     readStackFacts({ engine, access, details: containers }),
@@ -81,8 +87,8 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
     engine: engineFacts.engine,
     unverified: findUnverifiedConnections(engine, access, containers),
     containers,
-    compose: project && { file: project.file, ...(project.own ? {} : { again: composeUpCommand(project) }) },
-    unread: [...unread, ...engineFacts.unread, ...system.unread],
+    compose: project && { file: project.file, ...(project.isShipped ? {} : { upCommand: composeUpCommand(project) }) },
+    readFailures: [...unread, ...engineFacts.readFailures, ...system.readFailures],
   };
 }
 
@@ -94,8 +100,11 @@ const isEngine = (opened: unknown): opened is Engine =>
   typeof opened === 'object' && opened !== null && 'inspect' in opened;
 
 function describeMissingEngine(error: unknown, env: NodeJS.ProcessEnv): NonNullable<DoctorFacts['noEngine']> {
-  const said = toProblem(error).message;
+  const message = toProblem(error).message;
   // Socket permission errors already include their remedy, and a wrong explicit address just needs to be replaced.
-  if (error instanceof StackError && error.kind !== 'no-engine') return { said, advice: said };
-  return { said, advice: installInstructions(readMachine(withSystemPath(env)), { engine: true, compose: false }) };
+  if (error instanceof StackError && error.kind !== 'no-engine') return { message, advice: message };
+  return {
+    message,
+    advice: installInstructions(readMachineInfo(withSystemPath(env)), { engine: true, compose: false }),
+  };
 }

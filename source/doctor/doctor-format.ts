@@ -8,7 +8,7 @@ export type FindingLine = {
   readonly level: Finding['level'];
   readonly text: string;
   /** True for a command, which is never wrapped so that it can be copied. */
-  readonly literal: boolean;
+  readonly isCommand: boolean;
 };
 
 /** Formats findings as one block per check. Findings of the same check share its explanation and, if equal, its fix. */
@@ -18,11 +18,11 @@ export function formatFindings(findings: readonly Finding[]): readonly (readonly
     if (first === undefined) return [];
     const shared = group.every(({ mend }) => mend === first.mend);
     const labeledLine = (label: FindingLine['label'], text: string, { level }: Finding = first): FindingLine => {
-      return { label, level, text, literal: false };
+      return { label, level, text, isCommand: false };
     };
     const fixLines = ({ mend, level }: Finding): FindingLine[] =>
       mend.split('\n').map((text, index) => {
-        return { label: index === 0 ? 'fix' : '', level, text: text.trim(), literal: isCommand(text) };
+        return { label: index === 0 ? 'fix' : '', level, text: text.trim(), isCommand: isCommand(text) };
       });
     return [
       ...group.flatMap((finding) => [

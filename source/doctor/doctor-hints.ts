@@ -1,11 +1,11 @@
 import type { ContainerRow, Reason, Report } from '../stack/report.ts';
 import type { Finding } from '../systems/kit/check.ts';
 
-/** `keys` is true if keyboard shortcuts may change the stack. */
-type HintContext = { readonly report: Report; readonly findings: readonly Finding[]; readonly keys: boolean };
+/** `allowsActions` is true if keyboard shortcuts may change the stack. */
+type HintContext = { readonly report: Report; readonly findings: readonly Finding[]; readonly allowsActions: boolean };
 
 /** Suggests a short fix for a verdict reason, from the doctor's findings or else from the container's state. */
-export function hintFor(reason: Reason, { report, findings, keys }: HintContext): string | null {
+export function suggestFixForReason(reason: Reason, { report, findings, allowsActions }: HintContext): string | null {
   if (reason.system === 'engine') return engineRemedy(report.engine);
   const row = containerOf(reason, report);
   const names = new Set([reason.member, row?.name, row?.service].filter((name) => name !== undefined));
@@ -13,7 +13,7 @@ export function hintFor(reason: Reason, { report, findings, keys }: HintContext)
     findings.find(({ subject }) => subject !== null && names.has(subject)) ??
     findings.find(({ subject, area }) => subject === null && area === reason.system && reason.member === undefined);
   if (finding !== undefined) return `${finding.mend.split('\n').at(-1)?.trim()} (D)`;
-  return row === undefined ? null : knownRemedy(row, keys, isShippedStack(report));
+  return row === undefined ? null : knownRemedy(row, allowsActions, isShippedStack(report));
 }
 
 /** A connected engine either runs no stack, or its containers cannot be read. */

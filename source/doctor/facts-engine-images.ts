@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
 import { type ComposeProject, createComposeRunner } from '../engine/compose/compose.ts';
-import { wouldRecreate } from '../engine/compose/compose-drift.ts';
+import { findContainersToRecreate } from '../engine/compose/compose-drift.ts';
 import { profilesOf } from '../engine/compose/compose-file.ts';
 import { imageStates } from '../engine/compose/images.ts';
 import { secretsFile } from '../engine/compose/secrets.ts';
@@ -16,7 +16,7 @@ export async function readStaleImages(
   containers: readonly ContainerDetails[],
 ): Promise<EngineFacts['staleImages']> {
   const used = new Set(containers.map(({ container }) => container.service));
-  const services = project?.own ? project.file.services.filter(({ name }) => used.has(name)) : [];
+  const services = project?.isShipped ? project.file.services.filter(({ name }) => used.has(name)) : [];
   const [states, ids] = await Promise.all([
     project === null ? [] : imageStates({ project, services, cli: (argv) => cli(argv) }),
     imageIds(cli, [...new Set(containers.map(({ container }) => container.image))]),
@@ -98,7 +98,7 @@ async function imageIds(cli: RunSubprocess, names: readonly string[]): Promise<R
 }
 
 /** Returns the containers that the next `up` would recreate. @throws StackError `precondition` if this cannot be determined */
-export async function readDrift(dependencies: {
+export async function findDriftedContainers(dependencies: {
   readonly run: RunSubprocess;
   readonly env: NodeJS.ProcessEnv;
   readonly compose: { readonly command: readonly string[]; readonly version: string } | null;
@@ -118,7 +118,7 @@ export async function readDrift(dependencies: {
   }
   const { requiredVariables } = project.file;
   const missing = requiredVariables.filter((name) => project.variables[name] === undefined);
-  if (project.own && missing.length > 0 && !existsSync(secretsFile(env, project.name))) {
+  if (project.isShipped && missing.length > 0 && !existsSync(secretsFile(env, project.name))) {
     throw new StackError('precondition.secrets-missing', 'the stack’s generated passwords are not on this machine');
   }
   const runCompose = createComposeRunner(run, { ...compose, project, env, profiles: profilesOf(project.file) });
@@ -127,7 +127,7 @@ export async function readDrift(dependencies: {
     service !== null && known.has(service) ? [{ container: name, service }] : [],
   );
   const services = [...new Set(ours.map(({ service }) => service))];
-  const recreated = new Set(await wouldRecreate(runCompose, services));
+  const recreated = new Set(await findContainersToRecreate(runCompose, services));
   return ours.filter(({ container }) => recreated.has(container));
 }
 

@@ -2,15 +2,15 @@ import { statfs } from 'node:fs/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import { outOfMemoryKills } from '../engine/cgroup.ts';
 import { type ComposeProject, findCompose } from '../engine/compose/compose.ts';
-import { servicesOf } from '../engine/compose/compose-file.ts';
-import { canListen, publisherOf } from '../engine/compose/preflight.ts';
-import { listenerOn } from '../engine/compose/preflight-listener.ts';
+import { servicesInProfile } from '../engine/compose/compose-file.ts';
+import { canListen, findContainerPublishingPort } from '../engine/compose/preflight.ts';
+import { findProcessListeningOn } from '../engine/compose/preflight-listener.ts';
 import { type EngineNetwork, hostRoutes, parseNetworks } from '../engine/compose/preflight-network.ts';
 import { lastLines, type RunSubprocess } from '../engine/run.ts';
-import { readStaleRules } from '../engine/stale-rules.ts';
+import { readStaleNatRules } from '../engine/stale-rules.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
-import { readDrift, readStaleImages } from './facts-engine-images.ts';
-import { subnetsOf } from './facts-engine-networks.ts';
+import { findDriftedContainers, readStaleImages } from './facts-engine-images.ts';
+import { subnetsOfContainers } from './facts-engine-networks.ts';
 import type { EngineFacts } from './facts-types.ts';
 
 export type EngineFactsDependencies = {
@@ -38,22 +38,22 @@ const withCommandTimeout =
     throw new StackError('timeout', `no answer within ${(options?.timeoutMs ?? commandTimeoutMs) / 1_000} s`);
   };
 
-/** Reads facts about the engine and its host concurrently. Never throws: failures are listed in `unread`. */
+/** Reads facts about the engine and its host concurrently. Never throws: failures are listed in `readFailures`. */
 export async function readEngineFacts(
   dependencies: EngineFactsDependencies,
-): Promise<{ readonly engine: EngineFacts; readonly unread: readonly string[] }> {
+): Promise<{ readonly engine: EngineFacts; readonly readFailures: readonly string[] }> {
   const { engine, env, project, containers } = dependencies;
   const [run, cli] = [withCommandTimeout(dependencies.run), withCommandTimeout(dependencies.cli)];
-  const unread: string[] = [];
+  const readFailures: string[] = [];
   const readOrDefault = async <T>(what: string, read: Promise<T>, fallback: T): Promise<T> =>
     read.catch((error: unknown) => {
-      unread.push(`${what}: ${toProblem(error).message}`);
+      readFailures.push(`${what}: ${toProblem(error).message}`);
       return fallback;
     });
 
   const compose = findCompose((argv) => run(argv));
   const drift = async () =>
-    project === null ? [] : readDrift({ run, env, compose: await compose, project, containers });
+    project === null ? [] : findDriftedContainers({ run, env, compose: await compose, project, containers });
   const [version, info, skew, networks, portsHeld, staleImages, drifted, found] = await Promise.all([
     readOrDefault('the engine’s version', engine.version(), ''),
     readOrDefault('the engine’s system information', readEngineInfo(cli), unknownInfo),
@@ -64,12 +64,12 @@ export async function readEngineFacts(
     readOrDefault('whether the containers match the compose file', drift(), []),
     readOrDefault('Compose', compose, undefined),
   ]);
-  const stackSubnets = subnetsOf(networks, containers);
+  const stackSubnets = subnetsOfContainers(networks, containers);
   const [disk, rules] = await Promise.all([
     engine.local ? readOrDefault('the engine’s free disk space', readDiskSpace(info.dataFolder), null) : null,
-    engine.local ? readOrDefault('NAT rules', readStaleRules(run, stackSubnets), []) : [],
+    engine.local ? readOrDefault('NAT rules', readStaleNatRules(run, stackSubnets), []) : [],
   ]);
-  if (rules === null) unread.push('NAT rules: reading them with iptables-save requires root');
+  if (rules === null) readFailures.push('NAT rules: reading them with iptables-save requires root');
   const outdated = containers.filter(({ container }) => staleImages.some(({ image }) => image === container.image));
   return {
     engine: {
@@ -88,9 +88,9 @@ export async function readEngineFacts(
       staleImages,
       // A replaced image also makes Compose recreate a container, but that is reported as a stale image.
       drifted: drifted.filter(({ container }) => !outdated.some((one) => one.container.name === container)),
-      staleRules: rules ?? [],
+      staleNatRules: rules ?? [],
     },
-    unread,
+    readFailures,
   };
 }
 
@@ -142,7 +142,7 @@ async function readDiskSpace(folder: string | null): Promise<{ freeBytes: number
 async function findHeldPorts(dependencies: EngineFactsDependencies): Promise<EngineFacts['portsHeld']> {
   const { engine, project, profile, all, containers } = dependencies;
   if (project === null) return [];
-  const services = containers.length === 0 ? project.file.services : servicesOf(project.file, profile);
+  const services = containers.length === 0 ? project.file.services : servicesInProfile(project.file, profile);
   const ours = all.filter(({ container }) => container.project === project.name);
   // Running and restarting containers hold their own ports.
   const starting = ours.filter(({ pid, container }) => pid !== null || container.state === 'restarting');
@@ -151,10 +151,10 @@ async function findHeldPorts(dependencies: EngineFactsDependencies): Promise<Eng
     .filter(({ name }) => !holding.has(name))
     .flatMap(({ name, ports }) => ports.map((port) => ({ ...port, service: name })));
   const held = wanted.map(async ({ hostPort, hostIp, service }) => {
-    const container = publisherOf(all, hostPort);
-    if (container !== null) return [{ port: hostPort, service, by: `container ${container}` }];
+    const container = findContainerPublishingPort(all, hostPort);
+    if (container !== null) return [{ port: hostPort, service, heldBy: `container ${container}` }];
     if (!engine.local || (await canListen(hostIp, hostPort))) return [];
-    return [{ port: hostPort, service, by: listenerOn(hostPort) }];
+    return [{ port: hostPort, service, heldBy: findProcessListeningOn(hostPort) }];
   });
   return (await Promise.all(held)).flat();
 }

@@ -1,5 +1,5 @@
-import { list } from '../base/format.ts';
-import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
+import { formatList } from '../base/format.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { readLastLines } from '../systems/kit/facts-logs.ts';
 import { createReadFailures } from '../systems/kit/read-failures.ts';
@@ -7,11 +7,11 @@ import type { ExaminedMember, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { DoctorFacts, MemberFactsBySystem } from './facts-types.ts';
 
-export type StackFacts = MemberFactsBySystem & Pick<DoctorFacts, 'lastLines' | 'unread'>;
+export type StackFacts = MemberFactsBySystem & Pick<DoctorFacts, 'lastLogLines' | 'readFailures'>;
 
 type StackFactsDependencies = {
   readonly engine: Engine;
-  readonly access: readonly Access[];
+  readonly access: readonly MemberAccess[];
   readonly details: readonly ContainerDetails[];
   /** Returns the current time in epoch ms. */
   readonly now?: () => number;
@@ -22,13 +22,15 @@ export const emptyMemberFacts = Object.fromEntries(
   systemNames.map((name) => [name, []]),
 ) as unknown as MemberFactsBySystem;
 
-/** Queries all running members concurrently for the checks' input. Never throws: failures are listed in `unread`. */
+/** Queries all running members concurrently for the checks' input. Never throws: failures are listed in `readFailures`. */
 export async function readStackFacts(dependencies: StackFactsDependencies): Promise<StackFacts> {
   const { engine, access, details, now = Date.now } = dependencies;
-  const unread = createReadFailures();
+  const readFailures = createReadFailures();
   const listed = access.flatMap(({ member }) => (member.container === '' ? [member.name] : []));
   if (listed.length > 0) {
-    unread.say(`The host, logs and configuration files of ${list(listed)}: unavailable for members listed by address`);
+    readFailures.add(
+      `The host, logs and configuration files of ${formatList(listed)}: unavailable for members listed by address`,
+    );
   }
   const membersOfSystem = (system: string): readonly ExaminedMember[] =>
     access
@@ -39,14 +41,18 @@ export async function readStackFacts(dependencies: StackFactsDependencies): Prom
         return own?.container.state === 'running' ? [{ engine, access: connection, details: own }] : [];
       });
   const examine = async ([name, { doctor }]: [string, System]) => {
-    const among = membersOfSystem(name);
-    const examination = among.length === 0 ? undefined : await doctor?.();
-    const read = among.map((member) => examination?.read?.(member, { among, now: now(), unread }) ?? null);
+    const members = membersOfSystem(name);
+    const examination = members.length === 0 ? undefined : await doctor?.();
+    const read = members.map((member) => examination?.read?.(member, { members, now: now(), readFailures }) ?? null);
     return [name, (await Promise.all(read)).filter((facts) => facts !== null)] as const;
   };
-  const [read, lastLines] = await Promise.all([
+  const [read, lastLogLines] = await Promise.all([
     Promise.all(Object.entries<System>(systems).map(examine)),
-    readLastLines(engine, details, now(), unread),
+    readLastLines(engine, details, now(), readFailures),
   ]);
-  return { ...(Object.fromEntries(read) as unknown as MemberFactsBySystem), lastLines, unread: unread.said() };
+  return {
+    ...(Object.fromEntries(read) as unknown as MemberFactsBySystem),
+    lastLogLines,
+    readFailures: readFailures.messages(),
+  };
 }

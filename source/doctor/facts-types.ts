@@ -7,25 +7,25 @@ import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { TypesBySystem } from '../systems/systems.ts';
 
-/** The input of all doctor checks. Facts that could not be read are null or empty, and are listed in `unread`. */
+/** The input of all doctor checks. Facts that could not be read are null or empty, and are listed in `readFailures`. */
 export type DoctorFacts = {
-  readonly seen: { readonly snapshot: Snapshot; readonly report: Report } | null;
+  readonly stackState: { readonly snapshot: Snapshot; readonly report: Report } | null;
   readonly machine: MachineFacts;
   readonly engine: EngineFacts | null;
   /** Why no engine responds, and how to get one. Absent if an engine responds. */
-  readonly noEngine?: { readonly said: string; readonly advice: string };
+  readonly noEngine?: { readonly message: string; readonly advice: string };
   /** The stack's containers. They contain secrets, which only the password checks read; those report names, never values. */
   readonly containers: readonly ContainerDetails[];
   readonly compose: {
     readonly file: ComposeFile;
     /** The shell command that recreates the containers. Absent for the shipped stack. */
-    readonly again?: string;
+    readonly upCommand?: string;
   } | null;
   /** Last log lines of restarting or exited containers, by container name, oldest first. Null if they could not be read. */
-  readonly lastLines: Readonly<Record<string, readonly string[] | null>>;
+  readonly lastLogLines: Readonly<Record<string, readonly string[] | null>>;
   /** Connections that do not verify the server; absent if the members are unknown. */
   readonly unverified?: readonly UnverifiedConnection[];
-  readonly unread: readonly string[];
+  readonly readFailures: readonly string[];
 } & MemberFactsBySystem;
 
 /** A connection to a member that leaves this machine without verifying the server. */
@@ -39,7 +39,7 @@ export type UnverifiedConnection = {
   readonly hasPassword: boolean;
 };
 
-type MemberFactsOf<S> = S extends { readonly examined: infer One } ? One : never;
+type MemberFactsOf<S> = S extends { readonly doctorFacts: infer One } ? One : never;
 
 /** For each system, the facts of every member that was queried. */
 export type MemberFactsBySystem = { readonly [Kind in SystemName]: readonly MemberFactsOf<TypesBySystem[Kind]>[] };
@@ -72,11 +72,11 @@ export type EngineFacts = {
   /** The number of OOM-killed processes per container since it started. Containers with none are omitted. */
   readonly outOfMemoryKills: Readonly<Record<string, number>>;
   /** Ports that the Compose file publishes but another process or container holds. */
-  readonly portsHeld: readonly { readonly port: number; readonly service: string; readonly by: string | null }[];
+  readonly portsHeld: readonly { readonly port: number; readonly service: string; readonly heldBy: string | null }[];
   /** Images of the stack that were built from outdated files, or replaced after their container was created. */
   readonly staleImages: readonly { readonly image: string; readonly why: string }[];
   /** Containers that differ from what the Compose file and the current variables would create. */
   readonly drifted: readonly { readonly container: string; readonly service: string }[];
   /** NAT rules for bridges that no longer exist, left behind by a killed engine. */
-  readonly staleRules: readonly string[];
+  readonly staleNatRules: readonly string[];
 };

@@ -1,14 +1,14 @@
-import { list } from '../base/format.ts';
-import { type ExpectationOverrides, holdUntilRecovered, newLeader } from '../systems/kit/drills/breakable.ts';
-import { isNetworkFault } from '../systems/kit/drills/fault-kinds.ts';
-import type { Drill, Expectation, MeasuredSystem, TargetSelector } from '../systems/kit/drills/types.ts';
+import { formatList } from '../base/format.ts';
+import { type ExpectationOverrides, expectNewLeader, holdUntilRecovered } from '../systems/kit/drills/breakable.ts';
+import { isNetworkDegradation } from '../systems/kit/drills/fault-kinds.ts';
+import type { Drill, DrillExpectation, MeasuredSystem, TargetSelector } from '../systems/kit/drills/types.ts';
 import { systems, systemTitle } from '../systems/systems.ts';
 import { drillSupportBySystem } from './breakables.ts';
-import { measuredSystems, systemsInOrder, writesOf } from './measured.ts';
+import { measuredSystems, systemsInOrder, writeSupportOf } from './measured.ts';
 
 /** Applies `overrides` to a system's default expectation: recovery within its target, and no data loss if it guarantees that. */
-export function buildExpectation(system: MeasuredSystem, overrides: ExpectationOverrides): Expectation {
-  const { targetMs, loss } = writesOf(system);
+export function buildExpectation(system: MeasuredSystem, overrides: ExpectationOverrides): DrillExpectation {
+  const { targetMs, loss } = writeSupportOf(system);
   const { change, ...rest } = overrides;
   return { targetMs, change, loss, outage: 'expected', ...rest };
 }
@@ -21,7 +21,7 @@ const systemDrills: readonly Drill[] = systemsInOrder().flatMap((name) =>
     ),
   })),
 );
-const isNetworkOnly = ({ breaks }: Drill): boolean => breaks.every(({ fault }) => isNetworkFault(fault));
+const isNetworkOnly = ({ breaks }: Drill): boolean => breaks.every(({ fault }) => isNetworkDegradation(fault));
 
 /** The leader role of each system that accepts writes, in registration order. */
 const leaders = Object.keys(systems).flatMap((system) => {
@@ -31,12 +31,12 @@ const leaders = Object.keys(systems).flatMap((system) => {
 const cascade: Drill = {
   id: 'cascade',
   label: 'all at once',
-  does: `Kills ${list(leaders.map(({ system, role }) => `the ${systemTitle(system)} ${role}`))} at once.`,
+  does: `Kills ${formatList(leaders.map(({ system, role }) => `the ${systemTitle(system)} ${role}`))} at once.`,
   breaks: leaders.map(({ system, role }) => ({
     fault: { kind: 'kill' },
     target: `${system}.${role}` satisfies TargetSelector,
   })),
-  expects: Object.fromEntries(leaders.map(({ system }) => [system, buildExpectation(system, newLeader)])),
+  expects: Object.fromEntries(leaders.map(({ system }) => [system, buildExpectation(system, expectNewLeader)])),
   ...holdUntilRecovered,
 };
 

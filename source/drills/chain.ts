@@ -1,16 +1,16 @@
 import { basename, extname } from 'node:path';
 import type { App } from '../base/app.ts';
 import { type ErrorCode, StackError } from '../base/errors.ts';
-import { suggest } from '../base/nearest.ts';
-import { type Path, parseUserDocument, quote } from '../engine/files/document.ts';
+import { didYouMeanSuffix } from '../base/nearest.ts';
+import { parseUserDocument, quote, type YamlPath } from '../engine/files/document.ts';
 import { validate } from '../engine/files/validate.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type {
   Drill,
-  Expectation,
+  DrillExpectation,
+  DrillLimits,
   Fault,
   FaultInjection,
-  Limits,
   LimitsBySystem,
   MeasuredSystem,
   StackState,
@@ -19,32 +19,36 @@ import type {
 import { buildExpectation, drillCatalogue } from './catalogue.ts';
 import { findDrill } from './choose.ts';
 import { emptyDrillFacts } from './facts.ts';
-import { drillFileSchema, type FaultEntry, type StepEntry, type WaitCondition } from './file/schema.ts';
+import { type DrillFileFault, type DrillFileStep, drillFileSchema, type WaitCondition } from './file/schema.ts';
 import { adaptDrillToStack } from './fit.ts';
 import { measuredSystemOf, measuredSystems, membersOf } from './measured.ts';
 import { findRequestFault } from './requests.ts';
-import { roleOf, roleSelectors, systemOf } from './targets.ts';
+import { resolveRoleSelector, roleSelectors, systemOfMemberName } from './targets.ts';
 
 export type { WaitCondition };
 
 /** `drill` is a built-in id, an id with a member (`slow-network:redis2`), or a drill defined in the file. */
-export type ChainStep =
+export type DrillSequenceStep =
   | { readonly kind: 'drill'; readonly drill: string | Drill; readonly limits: LimitsBySystem }
   | { readonly kind: 'wait'; readonly ms: number }
   | { readonly kind: 'until'; readonly condition: WaitCondition; readonly withinMs: number };
 
-export type Chain = { readonly name: string; readonly steps: readonly ChainStep[]; readonly apps: readonly App[] };
+export type DrillSequence = {
+  readonly name: string;
+  readonly steps: readonly DrillSequenceStep[];
+  readonly apps: readonly App[];
+};
 
 /** The stack that a drill file will run on. `hasApps` is true if flags or the project file configure an application. */
-export type ChainStack = { readonly seen: StackState; readonly hasApps: boolean };
+export type DrillFileContext = { readonly stackState: StackState; readonly hasApps: boolean };
 
 /** `fail` takes a path relative to the step or fault being read. */
 type ParseContext = {
-  readonly stack: ChainStack | undefined;
-  fail(path: Path, problem: string, code?: ErrorCode): never;
+  readonly stack: DrillFileContext | undefined;
+  fail(path: YamlPath, problem: string, code?: ErrorCode): never;
 };
 
-type BreakEntry = Extract<StepEntry, { break: unknown }>;
+type BreakEntry = Extract<DrillFileStep, { break: unknown }>;
 
 const defaultWithinMs = 60_000;
 
@@ -53,7 +57,7 @@ const defaultWithinMs = 60_000;
  * reported before any fault is injected. Without `stack`, the result only serves to validate the file.
  * @throws StackError `usage` with the file, the line and the problem
  */
-export function parseChain(text: string, path: string, stack?: ChainStack): Chain {
+export function parseDrillFile(text: string, path: string, stack?: DrillFileContext): DrillSequence {
   // Treat no-break spaces (common in text copied from web pages) as spaces. Safe, as drill files hold no passwords.
   const document = parseUserDocument(text.replaceAll('\u00A0', ' '), path);
   const [duplicate] = document.duplicates;
@@ -67,17 +71,17 @@ export function parseChain(text: string, path: string, stack?: ChainStack): Chai
   return { name, steps, apps };
 }
 
-const childContext = ({ stack, fail }: ParseContext, ...parent: Path): ParseContext => ({
+const childContext = ({ stack, fail }: ParseContext, ...parent: YamlPath): ParseContext => ({
   stack,
   fail: (path, problem, code) => fail([...parent, ...path], problem, code),
 });
 
-function stepOf(entry: StepEntry, chain: string, number: number, context: ParseContext): ChainStep {
+function stepOf(entry: DrillFileStep, chain: string, number: number, context: ParseContext): DrillSequenceStep {
   const { stack, fail } = context;
   if ('wait' in entry) return { kind: 'wait', ms: entry.wait };
   if ('until' in entry) {
     const system = entry.until.replace(/\.writable$/, '');
-    if (stack !== undefined && system !== 'ok' && membersOf(stack.seen.snapshot, system).length === 0) {
+    if (stack !== undefined && system !== 'ok' && membersOf(stack.stackState.snapshot, system).length === 0) {
       fail(['until'], `cannot wait for ${entry.until}: the stack has no ${system}`);
     }
     return { kind: 'until', condition: entry.until, withinMs: entry.within ?? defaultWithinMs };
@@ -92,24 +96,29 @@ function idOf(typed: string, { fail }: ParseContext): string {
   const [name = '', ...member] = typed.split(':');
   const known = drillCatalogue.map(({ id }) => id);
   if (!known.includes(name.toLowerCase()))
-    fail(['drill'], `unknown drill ${quote(name)}${suggest(name, known)}`, 'usage.unknown-drill');
+    fail(['drill'], `unknown drill ${quote(name)}${didYouMeanSuffix(name, known)}`, 'usage.unknown-drill');
   return [name.toLowerCase(), ...member].join(':');
 }
 
 /** Rejects limits on anything the step does not measure, since they would always fail, and only after the fault. */
-function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainStack, { fail }: ParseContext): void {
-  const { seen, hasApps } = stack;
+function checkLimits(
+  step: string | Drill,
+  limits: LimitsBySystem,
+  stack: DrillFileContext,
+  { fail }: ParseContext,
+): void {
+  const { stackState, hasApps } = stack;
   let drill: Drill;
   try {
-    drill = typeof step === 'string' ? findDrill(step, seen) : step;
+    drill = typeof step === 'string' ? findDrill(step, stackState) : step;
   } catch (error) {
     if (error instanceof StackError) fail(['drill'], error.message, error.code);
     throw error;
   }
-  const measured = Object.keys(adaptDrillToStack(drill, seen, emptyDrillFacts).expects);
+  const measured = Object.keys(adaptDrillToStack(drill, stackState, emptyDrillFacts).expects);
   for (const system of measuredSystems().filter((each) => each in limits && !measured.includes(each))) {
     const reason =
-      membersOf(seen.snapshot, system).length === 0
+      membersOf(stackState.snapshot, system).length === 0
         ? `the stack has no ${system}`
         : `${drill.id} measures only ${Object.keys(drill.expects).join(', ')}`;
     fail(['expect', system], `"expect" has limits for ${system}, but ${reason}`, 'usage.limit-not-measured');
@@ -128,12 +137,14 @@ function customDrill(entry: BreakEntry, chain: string, number: number, context: 
       : entry.break.map((fault, index) => breakOf(fault, childContext(context, 'break', index)));
   const limits = entry.expect ?? {};
   const byRole = breaks.flatMap(({ target }) =>
-    typeof target === 'string' ? [measuredSystemOf(roleOf(target).system)] : [],
+    typeof target === 'string' ? [measuredSystemOf(resolveRoleSelector(target).system)] : [],
   );
   const explicit = measuredSystems().filter((system) => system in limits || byRole.includes(system));
-  const state = context.stack?.seen;
+  const state = context.stack?.stackState;
   const byMember = breaks.flatMap(({ target }) =>
-    typeof target === 'string' || state === undefined ? [] : [measuredSystemOf(systemOf(target.member, state) ?? '')],
+    typeof target === 'string' || state === undefined
+      ? []
+      : [measuredSystemOf(systemOfMemberName(target.member, state) ?? '')],
   );
   const measured = explicit.length > 0 ? explicit : measuredSystems().filter((system) => byMember.includes(system));
   if (measured.length === 0 && state !== undefined) {
@@ -157,14 +168,14 @@ function customDrill(entry: BreakEntry, chain: string, number: number, context: 
 const describeBreak = ({ fault, target, afterMs }: FaultInjection): string =>
   `${fault.kind} of ${typeof target === 'string' ? target : target.member}${afterMs === undefined ? '' : ` after ${afterMs / 1000} s`}`;
 
-const optionsByFault: Readonly<Partial<Record<Fault['kind'], readonly (keyof FaultEntry)[]>>> = {
+const optionsByFault: Readonly<Partial<Record<Fault['kind'], readonly (keyof DrillFileFault)[]>>> = {
   partition: ['from'],
   delay: ['delay', 'jitter'],
   loss: ['percent'],
   rate: ['kbit'],
 };
 
-function breakOf(entry: FaultEntry, context: ParseContext): FaultInjection {
+function breakOf(entry: DrillFileFault, context: ParseContext): FaultInjection {
   const allowed = optionsByFault[entry.fault] ?? [];
   const hint = allowed.length === 0 ? '' : ` (valid: ${allowed.join(', ')})`;
   for (const key of Object.values(optionsByFault).flatMap((keys) => keys ?? [])) {
@@ -175,7 +186,7 @@ function breakOf(entry: FaultEntry, context: ParseContext): FaultInjection {
   return { fault: faultOf(entry, context), target, ...(entry.after ? { afterMs: entry.after } : {}) };
 }
 
-function faultOf(entry: FaultEntry, { fail }: ParseContext): Fault {
+function faultOf(entry: DrillFileFault, { fail }: ParseContext): Fault {
   const required = (key: 'delay' | 'percent' | 'kbit'): number =>
     entry[key] ?? fail([], `"${key}" is missing`, 'usage.missing-key');
   const { fault: kind } = entry;
@@ -198,18 +209,24 @@ function targetOf(target: string, { stack, fail }: ParseContext): TargetSelector
   const role = roleSelectors().find((selector) => selector === target.toLowerCase());
   if (role !== undefined) return role;
   if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(target))) {
-    fail(['target'], `unknown role ${quote(target)}${suggest(target, roleSelectors())}`, 'usage.unknown-role');
+    fail(['target'], `unknown role ${quote(target)}${didYouMeanSuffix(target, roleSelectors())}`, 'usage.unknown-role');
   }
-  if (stack !== undefined && systemOf(target, stack.seen) === null) {
-    const members = systemNames.flatMap((system) => membersOf(stack.seen.snapshot, system).map(({ name }) => name));
-    const hint = suggest(target, [...members, ...roleSelectors()]);
+  if (stack !== undefined && systemOfMemberName(target, stack.stackState) === null) {
+    const members = systemNames.flatMap((system) =>
+      membersOf(stack.stackState.snapshot, system).map(({ name }) => name),
+    );
+    const hint = didYouMeanSuffix(target, [...members, ...roleSelectors()]);
     fail(['target'], `unknown member ${quote(target)}${hint}`, 'usage.unknown-member');
   }
   return { member: target };
 }
 
 /** Uses the recovery target from the file, else the system's default. Any member may be the leader afterwards. */
-function expectationOf(system: MeasuredSystem, { writableMs, lost }: Limits, beyondTolerance: boolean): Expectation {
+function expectationOf(
+  system: MeasuredSystem,
+  { writableMs, lost }: DrillLimits,
+  beyondTolerance: boolean,
+): DrillExpectation {
   const defaults = buildExpectation(system, {
     change: 'either',
     loss: lost === 0 ? 'none' : 'as-configured',

@@ -1,22 +1,22 @@
 import { StackError } from '../base/errors.ts';
-import { isNetworkFault } from '../systems/kit/drills/fault-kinds.ts';
+import { isNetworkDegradation } from '../systems/kit/drills/fault-kinds.ts';
 import type { Drill, StackState } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { buildExpectation, drillCatalogue } from './catalogue.ts';
 import { hostPartitionDrills, isCrossHostMemberPartition } from './host-partition.ts';
 import { measuredSystemOf, membersOf } from './measured.ts';
 import { findRequestFault } from './requests.ts';
-import { roleOf, systemOf } from './targets.ts';
+import { resolveRoleSelector, systemOfMemberName } from './targets.ts';
 
 /** Returns the drills that apply to this stack: it has every system that they inject faults into or measure. */
-export function drillsFor(state: StackState): readonly Drill[] {
+export function applicableDrills(state: StackState): readonly Drill[] {
   const has = (system: string | null) => system === null || membersOf(state.snapshot, system).length > 0;
   return [
     ...drillCatalogue.filter((drill) => !isCrossHostMemberPartition(drill, state)),
     ...hostPartitionDrills(state),
   ].filter((drill) =>
     drill.breaks.every(({ fault, target }) => {
-      const system = typeof target === 'string' ? roleOf(target).system : null;
+      const system = typeof target === 'string' ? resolveRoleSelector(target).system : null;
       const requestSystem = findRequestFault(fault.kind)?.system ?? null;
       return has(requestSystem) && has(system) && (system === null || has(measuredSystemOf(system)));
     }),
@@ -26,7 +26,7 @@ export function drillsFor(state: StackState): readonly Drill[] {
 /** Finds a drill by name; `slow-network:redis2` aims a network drill at that member. @throws StackError `usage` */
 export function findDrill(drillName: string, state: StackState): Drill {
   const [id, name] = drillName.split(':', 2);
-  const drills = drillsFor(state);
+  const drills = applicableDrills(state);
   const exactMatch = drills.find((one) => one.id === drillName);
   if (exactMatch !== undefined) return exactMatch;
   const drill = drills.find((one) => one.id === id) ?? drillCatalogue.find((one) => one.id === id);
@@ -37,12 +37,12 @@ export function findDrill(drillName: string, state: StackState): Drill {
 
 function targetAtMember(drill: Drill, name: string, state: StackState): Drill {
   const [only] = drill.breaks;
-  if (only === undefined || drill.breaks.length > 1 || !isNetworkFault(only.fault)) {
-    const targetable = drillCatalogue.filter((one) => one.breaks.every(({ fault }) => isNetworkFault(fault)));
+  if (only === undefined || drill.breaks.length > 1 || !isNetworkDegradation(only.fault)) {
+    const targetable = drillCatalogue.filter((one) => one.breaks.every(({ fault }) => isNetworkDegradation(fault)));
     const ids = targetable.map((one) => one.id).join(', ');
     throw new StackError('usage.fixed-target', `"${drill.id}" does not accept a member name; these drills do: ${ids}`);
   }
-  const system = systemOf(name, state);
+  const system = systemOfMemberName(name, state);
   const measuredSystem = system === null ? null : measuredSystemOf(system);
   if (measuredSystem === null) {
     const names = Object.keys(systems).flatMap((one) => membersOf(state.snapshot, one).map((member) => member.name));

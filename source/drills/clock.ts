@@ -1,4 +1,4 @@
-import type { Engine, EngineEvent, Skew } from '../engine/types.ts';
+import type { ClockSkew, Engine, EngineEvent } from '../engine/types.ts';
 
 /** Converts epoch ms to monotonic ms by the clocks' current offset. `skewMs` is how far ahead the source clock is. */
 export const toMonotonicMs = (epochMs: number, skewMs = 0): number =>
@@ -24,7 +24,7 @@ export function watchInjection(engine: Pick<Engine, 'events' | 'skew'>): Injecti
   const closing = new AbortController();
   const waiters = new Set<() => void>();
   const events: EngineEvent[] = [];
-  let skew: Skew = { ms: 0, halfTripMs: 0 };
+  let skew: ClockSkew = { ms: 0, halfTripMs: 0 };
 
   const listening = new Promise<void>((onOpen, onError) => {
     const listen = async (): Promise<void> => {

@@ -1,13 +1,13 @@
 import type { App } from '../base/app.ts';
 import { toProblem } from '../base/errors.ts';
 import type { Drill, DrillFacts, DrillPlan, DrillReport, StackState } from '../systems/kit/drills/types.ts';
-import { emptyDrillFacts, readDrillFacts, readNetem } from './facts.ts';
+import { detectNetemSupport, emptyDrillFacts, readDrillFacts } from './facts.ts';
 import { openJournal } from './journal/journal.ts';
 import { planDrill } from './plan.ts';
 import { saveDrillReport } from './report/history.ts';
 import { type DrillRunOptions, runDrill } from './run.ts';
 
-export type DrillRunnerOptions = Pick<DrillRunOptions, 'ground' | 'deadManArgv' | 'ensureNettools'>;
+export type DrillRunnerOptions = Pick<DrillRunOptions, 'context' | 'watchdogArgv' | 'ensureNettools'>;
 
 /** Plans drills for one stack from the known facts, runs them one at a time, and saves each report. */
 export type DrillRunner = {
@@ -24,8 +24,8 @@ export type DrillRunner = {
   ): Promise<DrillReport>;
 };
 
-export function createDrillRunner({ ground, deadManArgv, ensureNettools }: DrillRunnerOptions): DrillRunner {
-  const { env, project, engine } = ground;
+export function createDrillRunner({ context, watchdogArgv, ensureNettools }: DrillRunnerOptions): DrillRunner {
+  const { env, project, engine } = context;
   const journal = openJournal({ env, project });
   let facts: DrillFacts = emptyDrillFacts;
 
@@ -33,19 +33,19 @@ export function createDrillRunner({ ground, deadManArgv, ensureNettools }: Drill
     plan: (drill, state) => planDrill(drill, state, facts),
     facts: () => facts,
     async refresh(network, onStep = () => {}) {
-      facts = await readDrillFacts(ground, journal, facts);
+      facts = await readDrillFacts(context, journal, facts);
       if (!network || facts.netem !== null) return;
       await ensureNettools(onStep);
-      facts = { ...facts, netem: await readNetem(engine, project) };
+      facts = { ...facts, netem: await detectNetemSupport(engine, project) };
     },
     async run(plan, runOptions) {
-      const lookAgain = async () => {
-        facts = await readDrillFacts(ground, journal, facts).catch(() => facts);
+      const refreshFacts = async () => {
+        facts = await readDrillFacts(context, journal, facts).catch(() => facts);
       };
       const replan = (state: StackState, last: Partial<DrillFacts>) =>
         planDrill(plan.drill, state, { ...facts, ...last, running: null });
-      const apps = async () => (runOptions.apps?.length ? runOptions.apps : ground.apps());
-      const dependencies = { lookAgain, replan, ground, journal, deadManArgv, ensureNettools };
+      const apps = async () => (runOptions.apps?.length ? runOptions.apps : context.apps());
+      const dependencies = { refreshFacts, replan, context, journal, watchdogArgv, ensureNettools };
       const report = await runDrill({ ...runOptions, apps, plan, ...dependencies });
       try {
         await saveDrillReport(env, project, report);

@@ -1,31 +1,37 @@
 import type { App } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
 import { createStore } from '../monitor/store.ts';
-import type { DrillPlan, DrillProgress, Drills, JournalEntry, StackState } from '../systems/kit/drills/types.ts';
+import type {
+  DrillController,
+  DrillPlan,
+  DrillProgress,
+  JournalEntry,
+  StackState,
+} from '../systems/kit/drills/types.ts';
 import type { DrillRunner } from './drilling.ts';
 
 /** The lazily loaded dependencies for planning and running drills. */
 export type DrillControllerDependencies = {
-  readonly drilling: DrillRunner;
+  readonly runner: DrillRunner;
   readonly plans: (state: StackState) => readonly DrillPlan[];
   /** Returns the applications to health-check during a drill. */
   readonly apps: () => Promise<readonly App[]>;
   /** Undoes the faults in the journal, and returns messages that describe what was done. */
   readonly heal: () => Promise<readonly string[]>;
   /** Returns the journal entries that no live process is responsible for. */
-  readonly leftBehind: () => Promise<readonly JournalEntry[]>;
+  readonly abandonedEntries: () => Promise<readonly JournalEntry[]>;
 };
 
 /** Creates the TUI's drill controller. Its dependencies are loaded and connected once, on first use. */
-export function createDrills(options: {
+export function createDrillController(options: {
   readonly open: () => Promise<DrillControllerDependencies>;
   /** The journal entries that earlier runs left behind, as found at startup. */
-  readonly left: readonly JournalEntry[];
+  readonly abandonedEntries: readonly JournalEntry[];
   readonly perSecond: number;
-}): Drills {
+}): DrillController {
   let dependencies: DrillControllerDependencies | null = null;
   let opening: Promise<DrillControllerDependencies> | null = null;
-  let left = options.left;
+  let abandonedEntries = options.abandonedEntries;
   let apps: readonly App[] = [];
   let appNames: readonly string[] = [];
   const progress = createStore<DrillProgress>();
@@ -41,13 +47,13 @@ export function createDrills(options: {
       throw error;
     }
   };
-  const refreshFacts = async ({ drilling, leftBehind }: DrillControllerDependencies): Promise<void> => {
-    left = await leftBehind();
+  const refreshFacts = async ({ runner, abandonedEntries: leftBehind }: DrillControllerDependencies): Promise<void> => {
+    abandonedEntries = await leftBehind();
     // Skip this during a drill: its own faults are in the journal, and no other drill could start anyway.
     if (running !== null) return;
-    await drilling.refresh(false);
+    await runner.refresh(false);
     // Not awaited, because it may have to build an image.
-    drilling.refresh(true).catch(() => {});
+    runner.refresh(true).catch(() => {});
   };
 
   return {
@@ -60,14 +66,14 @@ export function createDrills(options: {
       appNames = found.map(redactedAppName);
     },
     progress,
-    asks: () => appNames,
+    appNames: () => appNames,
     start(plan) {
       if (running !== null)
         throw new StackError('precondition.busy', `${progress.get()?.plan.drill.id ?? 'a drill'} is still running`);
       if (dependencies === null) throw new StackError('precondition.not-ready', 'drills are still loading; try again');
       const stop = new AbortController();
       const runOptions = { apps, perSecond: options.perSecond, onProgress: progress.publish, signal: stop.signal };
-      const ended = dependencies.drilling.run(plan, runOptions).finally(() => {
+      const ended = dependencies.runner.run(plan, runOptions).finally(() => {
         running = null;
       });
       running = { stop, ended };
@@ -81,7 +87,7 @@ export function createDrills(options: {
       // A finished drill may still be writing its report to disk.
       if (running === null || progress.get()?.stage === 'done') progress.publish(null);
     },
-    journal: () => left,
+    journal: () => abandonedEntries,
     async heal() {
       const opened = await open();
       const messages = await opened.heal();

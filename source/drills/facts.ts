@@ -1,10 +1,10 @@
 import process from 'node:process';
-import type { Access, Engine } from '../engine/types.ts';
+import type { Engine, MemberAccess } from '../engine/types.ts';
 import type { DrillContext, DrillFacts, DrillPlan, JournalEntry } from '../systems/kit/drills/types.ts';
 import { drillSupportBySystem } from './breakables.ts';
 import { hasNetem } from './faults/fault-network.ts';
-import { isLedgerOnlyEntry, isLeftBehind } from './journal/heal.ts';
-import { isOnEngine, type Journal } from './journal/journal.ts';
+import { isAbandonedEntry, isLedgerOnlyEntry } from './journal/heal.ts';
+import { isEntryOnEngine, type Journal } from './journal/journal.ts';
 
 export const emptyDrillFacts: DrillFacts = { netem: null, remote: null, journal: [], running: null };
 
@@ -14,9 +14,9 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
   const access = await context.survey();
   const [details, listed] = await Promise.all([engine.list(), journal.list()]);
   const entries = listed.entries.filter(
-    (entry) => entry.project === project && isOnEngine(context.env, entry, engine.address),
+    (entry) => entry.project === project && isEntryOnEngine(context.env, entry, engine.address),
   );
-  const isAbandoned = await Promise.all(entries.map((entry) => isLeftBehind(entry, Date.now())));
+  const isAbandoned = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, Date.now())));
   // Ledger rows that this process's earlier drill could not delete do not block a new drill.
   const isOwnLedgerLeftover = (entry: JournalEntry) =>
     entry.undo.length > 0 && isLedgerOnlyEntry(entry) && entry.owner.pid === process.pid;
@@ -35,7 +35,7 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
 }
 
 /** Checks whether the engine's kernel supports netem, using a sidecar of a running member. Needs the helper image. */
-export async function readNetem(engine: Engine, project: string): Promise<boolean | null> {
+export async function detectNetemSupport(engine: Engine, project: string): Promise<boolean | null> {
   const running = (await engine.list()).find(
     ({ container }) =>
       container.project === project &&
@@ -48,8 +48,10 @@ export async function readNetem(engine: Engine, project: string): Promise<boolea
 /** Reads fast-changing facts just before the fault is injected, for the systems that the plan covers. */
 export async function readPreInjectionFacts(
   { predictions }: DrillPlan,
-  access: readonly Access[],
+  access: readonly MemberAccess[],
 ): Promise<Partial<DrillFacts>> {
-  const queries = Object.keys(predictions).map((system) => drillSupportBySystem.get(system)?.lastFacts?.(access));
+  const queries = Object.keys(predictions).map((system) =>
+    drillSupportBySystem.get(system)?.preInjectionFacts?.(access),
+  );
   return Object.assign({}, ...(await Promise.all(queries)));
 }

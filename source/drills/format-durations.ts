@@ -1,10 +1,10 @@
 /** Formats drill measurements for sentences and tables. All functions are pure; null is shown as a dash. */
-import { count, none } from '../base/format.ts';
-import type { Prediction } from '../systems/kit/drills/types.ts';
+import { formatCount, missingValue } from '../base/format.ts';
+import type { DowntimePrediction } from '../systems/kit/drills/types.ts';
 
 /** Formats a duration: `812 ms`, `20.6 s`, `152 s`. A negative duration keeps its sign. */
 export function formatDrillDuration(ms: number | null): string {
-  if (ms === null || !Number.isFinite(ms)) return none;
+  if (ms === null || !Number.isFinite(ms)) return missingValue;
   const size = Math.abs(ms);
   if (size < 999.5) return `${Math.round(ms)} ms`;
   return `${(ms / 1000).toFixed(size < 99_950 ? 1 : 0)} s`;
@@ -14,14 +14,14 @@ export function formatDrillDuration(ms: number | null): string {
 export const formatTimeLimit = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : `${short(ms)} s`);
 
 /** Formats a predicted range: `18–24 s`, `0.2–2.5 s`, `150–400 ms`, or `no downtime`. */
-export function formatPredictedRange({ minMs, maxMs }: Pick<Prediction, 'minMs' | 'maxMs'>): string {
+export function formatPredictedRange({ minMs, maxMs }: Pick<DowntimePrediction, 'minMs' | 'maxMs'>): string {
   if (maxMs === 0) return 'no downtime';
   return maxMs < 1000 ? `${Math.round(minMs)}–${Math.round(maxMs)} ms` : `${short(minMs)}–${short(maxMs)} s`;
 }
 
 /** Formats data loss as the value after a label: `0 writes`, `1 write`, `unknown`. */
 export const formatLostWrites = (lost: number | null): string =>
-  lost === null ? 'unknown' : `${count(lost)} ${lost === 1 ? 'write' : 'writes'}`;
+  lost === null ? 'unknown' : `${formatCount(lost)} ${lost === 1 ? 'write' : 'writes'}`;
 
 /** Formats data loss as a phrase: `no data loss`, `3 writes lost`, `data loss unknown`. */
 export const describeLostWrites = (lost: number | null): string =>

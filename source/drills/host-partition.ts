@@ -1,4 +1,4 @@
-import { withoutHost } from '../base/topology.ts';
+import { withoutHostSuffix } from '../base/topology.ts';
 import { holdUntilRecovered } from '../systems/kit/drills/breakable.ts';
 import type { Drill, StackState } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
@@ -34,4 +34,4 @@ export function hostPartitionDrills({ snapshot, report }: StackState): readonly 
 /** True for a member partition in a multi-host stack, where members share their host's address and rules cannot select one. */
 export const isCrossHostMemberPartition = ({ breaks }: Drill, { snapshot }: StackState): boolean =>
   breaks.some(({ fault }) => fault.kind === 'partition' && fault.host === undefined) &&
-  snapshot.containers.some(({ name }) => withoutHost(name) !== name);
+  snapshot.containers.some(({ name }) => withoutHostSuffix(name) !== name);

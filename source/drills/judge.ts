@@ -1,22 +1,22 @@
-import { count, plural } from '../base/format.ts';
-import type { DrillReason, DrillReport, Expectation, SystemResult } from '../systems/kit/drills/types.ts';
+import { formatCount, plural } from '../base/format.ts';
+import type { DrillExpectation, DrillReason, DrillReport, SystemDrillResult } from '../systems/kit/drills/types.ts';
 import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from './format-durations.ts';
 
 /** A system's measurements and the expectation that they are judged against. */
-export type Measurement = Pick<
-  SystemResult,
+export type SystemMeasurement = Pick<
+  SystemDrillResult,
   'system' | 'predicted' | 'phases' | 'outageMs' | 'twoPrimariesMs' | 'leaderBefore' | 'leaderAfter'
 > & {
-  readonly expects: Expectation;
-  readonly writes: Pick<SystemResult['writes'], 'acked' | 'lost' | 'unexpected' | 'durability'>;
+  readonly expects: DrillExpectation;
+  readonly writes: Pick<SystemDrillResult['writes'], 'acked' | 'lost' | 'unexpected' | 'durability'>;
   /** The acknowledgement times of the writes that survived, in ms since the injection (negative before it). */
   readonly survivedMs: readonly number[];
   /** For a drill that should block all writes until healed: the time by which they must stop, in ms since the injection. */
   readonly stopsByMs: number;
   /** Writes are intermittent and have no single recovery time, so the longest gap is judged instead. */
-  readonly fitful: boolean;
+  readonly isIntermittent: boolean;
   /** The ledger reached its capacity before the drill ended. */
-  readonly full: boolean;
+  readonly isLedgerFull: boolean;
   /** The time since the last acknowledged write when the drill ended. */
   readonly stalledMs?: number;
 };
@@ -25,16 +25,16 @@ export type DrillEvidence = {
   /** The user stopped the drill early. */
   readonly stopped: boolean;
   /** Another process undid the fault early. */
-  readonly meddled: boolean;
+  readonly wasHealedExternally: boolean;
   readonly healed: boolean;
   /** When healing began, in ms since the injection. Null if there was nothing to undo. */
   readonly healingMs: number | null;
-  readonly systems: readonly Measurement[];
+  readonly systems: readonly SystemMeasurement[];
 };
 
-export type Judgement = Pick<DrillReport, 'verdict' | 'why' | 'codes'> & {
+export type DrillJudgement = Pick<DrillReport, 'verdict' | 'why' | 'codes'> & {
   /** In the same order as in the evidence. */
-  readonly systems: readonly Pick<SystemResult, 'system' | 'asPredicted' | 'failures' | 'failureCodes'>[];
+  readonly systems: readonly Pick<SystemDrillResult, 'system' | 'asPredicted' | 'failures' | 'failureCodes'>[];
 };
 
 /** When no outage is expected, gaps between writes up to this long are tolerated, in ms. */
@@ -54,13 +54,17 @@ export const joinSentences = (texts: readonly string[]): string =>
   texts.map((text) => text.replace(/\.?$/, '.')).join(' ');
 
 /** Computes the verdict. A failure outranks missing measurements. A time outside the prediction is not a failure. */
-export function judgeDrill(evidence: DrillEvidence): Judgement {
+export function judgeDrill(evidence: DrillEvidence): DrillJudgement {
   const bySystem = evidence.systems.map((measurement) => failuresOf(measurement, evidence));
   const failures = [...bySystem.flat(), ...(evidence.healed ? [] : [notHealedReason])];
   const reasons = [
     ...failures,
     ...(evidence.stopped ? [stoppedReason] : []),
-    ...reasonIf(evidence.meddled, 'drill.healed-externally', 'Another process undid the fault during the measurement'),
+    ...reasonIf(
+      evidence.wasHealedExternally,
+      'drill.healed-externally',
+      'Another process undid the fault during the measurement',
+    ),
     ...evidence.systems.flatMap((measurement) => inconclusiveReasonsOf(measurement, evidence)),
     ...reasonIf(evidence.systems.length === 0, 'drill.nothing-measured', 'No system was measured'),
   ];
@@ -78,32 +82,46 @@ export function judgeDrill(evidence: DrillEvidence): Judgement {
   };
 }
 
-const hasBaselineWrites = ({ survivedMs, writes }: Measurement): boolean =>
+const hasBaselineWrites = ({ survivedMs, writes }: SystemMeasurement): boolean =>
   survivedMs.some((at) => at < 0) || (writes.lost === null && writes.acked > 0);
 
 /** Timing and leader checks are meaningless if the drill was cut short, was interfered with, or has no baseline. */
-const isTimingValid = (measurement: Measurement, { stopped, meddled }: DrillEvidence): boolean =>
-  !stopped && !meddled && !measurement.full && hasBaselineWrites(measurement);
+const isTimingValid = (measurement: SystemMeasurement, { stopped, wasHealedExternally }: DrillEvidence): boolean =>
+  !stopped && !wasHealedExternally && !measurement.isLedgerFull && hasBaselineWrites(measurement);
 
-function inconclusiveReasonsOf(measurement: Measurement, { stopped, healingMs }: DrillEvidence): DrillReason[] {
-  const { system, expects, writes, phases, leaderBefore, leaderAfter, full, stopsByMs, stalledMs = 0 } = measurement;
+function inconclusiveReasonsOf(measurement: SystemMeasurement, { stopped, healingMs }: DrillEvidence): DrillReason[] {
+  const {
+    system,
+    expects,
+    writes,
+    phases,
+    leaderBefore,
+    leaderAfter,
+    isLedgerFull,
+    stopsByMs,
+    stalledMs = 0,
+  } = measurement;
   if (!hasBaselineWrites(measurement))
     return [{ code: 'drill.no-baseline', text: `${system}: no test write from before the fault was found` }];
   const isHealedEarly = !stopped && expects.outage === 'until-healed' && (healingMs === null || healingMs <= stopsByMs);
   const isLeaderUnknown = expects.change !== 'either' && (leaderBefore === null || leaderAfter === null);
-  const isStalled = phases.writableMs !== null && stalledMs >= stalledAtEndMs && !full;
+  const isStalled = phases.writableMs !== null && stalledMs >= stalledAtEndMs && !isLedgerFull;
   const [stalled, when] = [formatDrillDuration(stalledMs), leaderBefore === null ? 'before' : 'after'];
   return [
     ...reasonIf(isStalled, 'drill.writes-stalled', `writes stopped again ${stalled} before the drill ended`),
     ...reasonIf(writes.lost === null, 'drill.loss-unknown', 'data loss is unknown: the test writes were not read back'),
-    ...reasonIf(full, 'drill.too-many-writes', 'the drill reached its limit of test writes; use a lower --rate'),
+    ...reasonIf(
+      isLedgerFull,
+      'drill.too-many-writes',
+      'the drill reached its limit of test writes; use a lower --rate',
+    ),
     ...reasonIf(isHealedEarly, 'drill.healed-early', 'the fault was undone before writes were expected to stop'),
     ...reasonIf(isLeaderUnknown, 'drill.leader-unknown', `the leader ${when} the fault is unknown`),
   ].map(({ code, text }) => ({ code, text: `${system}: ${text}` }));
 }
 
 /** Returns the expectations that a system definitely violated. */
-function failuresOf(measurement: Measurement, evidence: DrillEvidence): DrillReason[] {
+function failuresOf(measurement: SystemMeasurement, evidence: DrillEvidence): DrillReason[] {
   const { system, expects, writes, outageMs, leaderBefore, leaderAfter } = measurement;
   const { healingMs } = evidence;
   const failures: DrillReason[] = [];
@@ -124,7 +142,8 @@ function failuresOf(measurement: Measurement, evidence: DrillEvidence): DrillRea
   if (tookMs === null && writes.lost !== null) fail('drill.not-writable', 'writes did not resume');
   if (tookMs !== null && tookMs > expects.targetMs)
     fail('drill.slow-recovery', `writes resumed only ${formatDrillDuration(tookMs)} after ${start} ${target}`);
-  if (measurement.fitful && (outageMs ?? 0) > expects.targetMs) fail('drill.long-downtime', `${downtime} ${target}`);
+  if (measurement.isIntermittent && (outageMs ?? 0) > expects.targetMs)
+    fail('drill.long-downtime', `${downtime} ${target}`);
   if (expects.outage === 'none' && (outageMs ?? 0) > maxGapMs)
     fail('drill.unexpected-downtime', `${downtime}, but none was expected (limit ${formatTimeLimit(maxGapMs)})`);
   if (expects.outage === 'until-healed' && healingMs !== null) {
@@ -141,36 +160,36 @@ function failuresOf(measurement: Measurement, evidence: DrillEvidence): DrillRea
 }
 
 /** Returns the recovery time. For a system that is kept down on purpose, it counts from the start of healing. */
-function recoveryMs({ expects, phases }: Measurement, healingMs: number | null): number | null {
+function recoveryMs({ expects, phases }: SystemMeasurement, healingMs: number | null): number | null {
   if (phases.writableMs === null) return null;
   return expects.outage === 'until-healed' ? Math.max(0, phases.writableMs - (healingMs ?? 0)) : phases.writableMs;
 }
 
 /** Whether the measured time is within the prediction. Null if it was not measured. */
-function isAsPredicted(measurement: Measurement, evidence: DrillEvidence): boolean | null {
+function isAsPredicted(measurement: SystemMeasurement, evidence: DrillEvidence): boolean | null {
   if (!isTimingValid(measurement, evidence)) return null;
   const { predicted, outageMs, phases } = measurement;
   if (predicted.maxMs === 0) return outageMs === null ? null : outageMs <= toleratedGapMs;
-  if (measurement.fitful) return outageMs === null ? null : outageMs <= predicted.maxMs;
+  if (measurement.isIntermittent) return outageMs === null ? null : outageMs <= predicted.maxMs;
   const { writableMs } = phases;
   return writableMs === null ? null : writableMs >= predicted.minMs && writableMs <= predicted.maxMs;
 }
 
-function describePass(measurement: Measurement, evidence: DrillEvidence): string {
+function describePass(measurement: SystemMeasurement, evidence: DrillEvidence): string {
   const { system, twoPrimariesMs, writes } = measurement;
   const splitBrain = twoPrimariesMs > 0 ? [`split brain for ${formatDrillDuration(twoPrimariesMs)}`] : [];
   const lost = writes.lost ? describeDataLoss(measurement) : 'no data loss';
   return `${system}: ${[describeRecovery(measurement, evidence), ...splitBrain, lost].join(', ')}`;
 }
 
-function describeRecovery(measurement: Measurement, evidence: DrillEvidence): string {
+function describeRecovery(measurement: SystemMeasurement, evidence: DrillEvidence): string {
   const { expects, predicted, outageMs, phases } = measurement;
   const isMiss = isAsPredicted(measurement, evidence) === false;
   const [gap, range] = [formatDrillDuration(outageMs), formatPredictedRange(predicted)];
   const writable = `writable after ${formatDrillDuration(phases.writableMs)}`;
   if (predicted.maxMs === 0)
     return isMiss ? `downtime ${gap} (none was predicted)` : `no downtime (longest gap ${gap})`;
-  if (measurement.fitful)
+  if (measurement.isIntermittent)
     return `downtime ${gap} (${isMiss ? 'above' : 'within'} the predicted maximum of ${formatTimeLimit(predicted.maxMs)})`;
   if (isMiss) return `${writable} (outside the predicted ${range})`;
   return expects.outage === 'until-healed'
@@ -178,5 +197,5 @@ function describeRecovery(measurement: Measurement, evidence: DrillEvidence): st
     : `${writable} (target ${formatTimeLimit(expects.targetMs)}, predicted ${range})`;
 }
 
-const describeDataLoss = ({ writes }: Measurement): string =>
-  `${count(writes.lost)} of ${count(writes.acked)} acknowledged writes lost (${writes.durability})`;
+const describeDataLoss = ({ writes }: SystemMeasurement): string =>
+  `${formatCount(writes.lost)} of ${formatCount(writes.acked)} acknowledged writes lost (${writes.durability})`;

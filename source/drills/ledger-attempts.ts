@@ -8,7 +8,7 @@ export type AttemptLog = {
   readonly attempts: readonly WriteAttempt[];
   counts(): WriteCounts;
   /** Records a new attempt that is about to be sent. Returns null if the log is full. */
-  note(member: string, viaOld: boolean): MutableAttempt | null;
+  begin(member: string, viaOld: boolean): MutableAttempt | null;
   isFull(): boolean;
   /** Records an attempt's outcome. Later calls for the same attempt are ignored. */
   end(attempt: MutableAttempt, result: { readonly outcome: AttemptOutcome; readonly why?: string }): void;
@@ -27,11 +27,11 @@ export function createAttemptLog(run: string, maxAttempts: number): AttemptLog {
     attempts,
     counts: () => ({ ...counts }),
     isFull: () => attempts.length >= maxAttempts,
-    note(member, viaOld) {
+    begin(member, isToOldPrimary) {
       if (attempts.length >= maxAttempts) return null;
       const id = `${run}-${attempts.length + 1}`;
       const sentAt = performance.now();
-      const attempt: MutableAttempt = { id, member, sentAt, endedAt: null, outcome: null, viaOld, why: null };
+      const attempt: MutableAttempt = { id, member, sentAt, endedAt: null, outcome: null, isToOldPrimary, why: null };
       attempts.push(attempt);
       counts.attempted += 1;
       return attempt;

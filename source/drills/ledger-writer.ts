@@ -16,7 +16,7 @@ export type LedgerWriter = {
   isBusy(): boolean;
   /** Starts a turn (a write or a writability check) unless one is in progress. Returns true if it began with a write attempt. */
   turn(): boolean;
-  insist(): void;
+  forceWrites(): void;
   /** Resolves when no operation is in progress, which takes at most the timeout. */
   stop(): Promise<void>;
   close(): void;
@@ -25,7 +25,7 @@ export type LedgerWriter = {
 type WriterOptions = {
   readonly store: LedgerStore;
   readonly member: string;
-  readonly deadlineMs: number;
+  readonly timeoutMs: number;
   readonly attemptLog: AttemptLog;
 };
 
@@ -33,13 +33,13 @@ type WriterOptions = {
  * Writes to one member over one connection, one operation at a time unless one hangs. Each turn attempts a write if the
  * member is believed to be writable, and otherwise checks whether it has become writable.
  */
-export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: WriterOptions): LedgerWriter {
+export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: WriterOptions): LedgerWriter {
   const stopping = new AbortController();
   const running = new Set<Promise<void>>();
   let current: LedgerConnection | null = null;
   /** The connections that have passed the writability check. */
   const verified = new WeakSet<LedgerConnection>();
-  /** A connection opened while the member was healthy, which `insist` uses for writes without a timeout. */
+  /** A connection opened while the member was healthy, which `forceWrites` uses for writes without a timeout. */
   let spare: { readonly connection: LedgerConnection; readonly ready: Promise<boolean> } | null = null;
   let noTimeoutConnection: LedgerConnection | null = null;
   /** A token for the turn in progress. */
@@ -65,7 +65,7 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
   };
 
   const isBackingOff = () =>
-    hung.consecutive >= store.mostHung &&
+    hung.consecutive >= store.maxHungWrites &&
     performance.now() - hung.at < (attemptLog.isSuperseded(member) ? backoffIntervalMs.old : backoffIntervalMs.primary);
 
   function turn(): boolean {
@@ -75,7 +75,7 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
     if (current?.isDead()) drop();
     // Once another member accepts writes, an unreachable member is no longer assumed to be the primary.
     if (current === null && attemptLog.isSuperseded(member)) writable = false;
-    const attempt = writable || isOldPrimary ? attemptLog.note(member, isOldPrimary) : null;
+    const attempt = writable || isOldPrimary ? attemptLog.begin(member, isOldPrimary) : null;
     if (attempt === null && attemptLog.isFull()) return false;
     const token = {};
     busy = token;
@@ -88,12 +88,12 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
 
   async function turnWithTimeout(initialAttempt: MutableAttempt | null, free: () => void): Promise<void> {
     let attempt = initialAttempt;
-    let deadline = performance.now() + deadlineMs;
+    let deadline = performance.now() + timeoutMs;
     const fresh = current === null;
     const connection = current ?? store.connect(member);
     current = connection;
     if (fresh || attempt === null) {
-      const unblockTimer = store.passes ? scheduleUnblock(connection, free) : undefined;
+      const unblockTimer = store.isProxy ? scheduleUnblock(connection, free) : undefined;
       try {
         writable = await withDeadline(connection.check(), deadline);
       } catch (error) {
@@ -105,28 +105,28 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
       }
       // Keep the first connection that succeeds. Otherwise a slow link would reconnect for every write.
       if (writable) {
-        if (store.passes && (current === null || !verified.has(current))) current = connection;
+        if (store.isProxy && (current === null || !verified.has(current))) current = connection;
         verified.add(connection);
       }
       if (!writable && !isOldPrimary) {
-        if (store.passes) dropReadOnlyConnection(connection);
+        if (store.isProxy) dropReadOnlyConnection(connection);
         if (attempt !== null) attemptLog.end(attempt, { outcome: 'failed', why: 'not sent: read-only member' });
         return;
       }
       if (attempt === null) {
-        if (store.spread || stopping.signal.aborted) {
+        if (store.isMultiWriter || stopping.signal.aborted) {
           if (connection !== current) connection.close();
           return;
         }
-        deadline = performance.now() + deadlineMs;
-        attempt = attemptLog.note(member, isOldPrimary);
+        deadline = performance.now() + timeoutMs;
+        attempt = attemptLog.begin(member, isOldPrimary);
         if (attempt === null) return;
       }
     }
     // Through a proxy, a write hangs on the single backend server, just as it would on a direct connection.
-    const unblockTimer = store.spread && !store.passes ? scheduleUnblock(connection, free) : undefined;
+    const unblockTimer = store.isMultiWriter && !store.isProxy ? scheduleUnblock(connection, free) : undefined;
     const result = await withDeadline(connection.write(attempt.id), deadline).catch(
-      (): WriteOutcome => ({ outcome: 'indeterminate', why: `no answer within ${deadlineMs} ms` }),
+      (): WriteOutcome => ({ outcome: 'indeterminate', why: `no answer within ${timeoutMs} ms` }),
     );
     clearTimeout(unblockTimer);
     settle(attempt, result, connection);
@@ -137,7 +137,7 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
     if (connection !== current) connection.close();
     if (result.outcome === 'acked') {
       hung = { consecutive: 0, at: 0 };
-      if (spare === null && !store.spread) openSpare();
+      if (spare === null && !store.isMultiWriter) openSpare();
       return;
     }
     if (result.outcome === 'indeterminate') {
@@ -145,7 +145,7 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
       drop(connection);
     } else if (result.readOnly) {
       writable = false;
-      if (store.passes) dropReadOnlyConnection(connection);
+      if (store.isProxy) dropReadOnlyConnection(connection);
     }
   }
 
@@ -157,7 +157,7 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
 
   function openSpare() {
     const opened = store.connect(member);
-    const ready = withDeadline(opened.check(), performance.now() + deadlineMs).then(
+    const ready = withDeadline(opened.check(), performance.now() + timeoutMs).then(
       () => true,
       () => {
         opened.close();
@@ -169,7 +169,7 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
   }
 
   async function turnWithoutTimeout(connection: LedgerConnection): Promise<void> {
-    const attempt = connection.isDead() ? null : attemptLog.note(member, true);
+    const attempt = connection.isDead() ? null : attemptLog.begin(member, true);
     isNoTimeoutBusy = true;
     const result = attempt === null ? null : await untilStopped(connection.write(attempt.id), attempt.sentAt);
     if (attempt !== null && result !== null) attemptLog.end(attempt, result);
@@ -185,7 +185,7 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
     return new Promise((resolve) => {
       let stop = () => {};
       const onStop = () => {
-        const left = Math.max(0, sentAt + deadlineMs - performance.now());
+        const left = Math.max(0, sentAt + timeoutMs - performance.now());
         stop = countdown(left, () => resolve({ outcome: 'indeterminate', why: 'no answer before the drill ended' }));
       };
       if (stopping.signal.aborted) onStop();
@@ -202,8 +202,8 @@ export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: Writ
     member,
     isBusy: () => busy !== null,
     turn,
-    insist() {
-      if (isOldPrimary || store.spread) return;
+    forceWrites() {
+      if (isOldPrimary || store.isMultiWriter) return;
       isOldPrimary = true;
       const held = spare === null || spare.connection.isDead() ? openSpare() : spare;
       held.ready.then((ready) => {

@@ -4,14 +4,17 @@ import { createAttemptLog } from './ledger-attempts.ts';
 import { openLedgerWriter } from './ledger-writer.ts';
 
 /** Creates a ledger that writes to the store's members at the given rate. The schedule does not drift, and skips missed ticks. */
-export function createLedger(store: LedgerStore, { access, run, perSecond, deadlineMs, most }: LedgerOptions): Ledger {
-  const attemptLog = createAttemptLog(run, most);
-  const writers = access.map(({ member }) => openLedgerWriter({ store, member: member.name, deadlineMs, attemptLog }));
+export function createLedger(
+  store: LedgerStore,
+  { access, run, perSecond, timeoutMs, maxAttempts }: LedgerOptions,
+): Ledger {
+  const attemptLog = createAttemptLog(run, maxAttempts);
+  const writers = access.map(({ member }) => openLedgerWriter({ store, member: member.name, timeoutMs, attemptLog }));
   let timer: NodeJS.Timeout | null = null;
   let next = 0;
 
   const dispatchWrites = () => {
-    if (!store.spread) {
+    if (!store.isMultiWriter) {
       for (const writer of writers) writer.turn();
       return;
     }
@@ -45,12 +48,12 @@ export function createLedger(store: LedgerStore, { access, run, perSecond, deadl
 
   return {
     system: store.system,
-    spread: store.spread,
+    isMultiWriter: store.isMultiWriter,
     open: store.prepare,
     start() {
       if (timer === null) beginTicking();
     },
-    insist: (member) => writers.find((one) => one.member === member)?.insist(),
+    forceWrites: (member) => writers.find((one) => one.member === member)?.forceWrites(),
     attempts: () => attemptLog.attempts,
     counts: attemptLog.counts,
     onEnd: attemptLog.onEnd,

@@ -1,9 +1,9 @@
 import { StackError } from '../base/errors.ts';
-import type { Access, Engine } from '../engine/types.ts';
+import type { Engine, MemberAccess } from '../engine/types.ts';
 import type { LedgerStore } from '../systems/kit/drills/ledger-store.ts';
 import type { Ledger, LedgerOptions, MeasuredSystem } from '../systems/kit/drills/types.ts';
 import { createLedger } from './ledger.ts';
-import { backendSystemOf, proxyWritesOf, writesOf } from './measured.ts';
+import { backendSystemOf, proxyWriteSupportOf, writeSupportOf } from './measured.ts';
 
 /** Creates a system's ledger, using only that system's members from `access`. Does not connect yet. */
 export async function openLedger(system: MeasuredSystem, options: LedgerOptions): Promise<Ledger> {
@@ -26,20 +26,20 @@ export async function openLedgerThroughProxy(
     const details = containers.find(({ container }) => container.name === access.member.container);
     return access.member.system !== proxy || details === undefined ? [] : [{ engine, access, details }];
   });
-  const access = (await proxyWritesOf(proxy)?.ways(proxies, direct)) ?? [];
+  const access = (await proxyWriteSupportOf(proxy)?.connections(proxies, direct)) ?? [];
   if (access.length === 0) return null;
   const run = ledgerRunIdOf(proxy, options.run);
   const proxyStore = await openStore(proxy, run, access);
   const database = await proxyStore.database?.();
   const backendStore = await openStore(proxy, run, inDatabase(direct, database));
   const ledger = createLedger(
-    { ...backendStore, system: proxy, spread: true, passes: true, connect: proxyStore.connect },
+    { ...backendStore, system: proxy, isMultiWriter: true, isProxy: true, connect: proxyStore.connect },
     { ...options, access },
   );
   return database === undefined ? ledger : { ...ledger, database };
 }
 
-const inDatabase = (access: readonly Access[], database: string | undefined): readonly Access[] =>
+const inDatabase = (access: readonly MemberAccess[], database: string | undefined): readonly MemberAccess[] =>
   access.map((one) =>
     database === undefined || one.postgres === null ? one : { ...one, postgres: { ...one.postgres, database } },
   );
@@ -48,7 +48,7 @@ const inDatabase = (access: readonly Access[], database: string | undefined): re
 export async function cleanLedger(
   system: MeasuredSystem,
   run: string,
-  access: readonly Access[],
+  access: readonly MemberAccess[],
   database?: string,
 ): Promise<void> {
   await (await openStore(system, run, inDatabase(reachableMembersOf(system, access), database))).clean();
@@ -56,16 +56,16 @@ export async function cleanLedger(
 
 /** Returns the run id for a ledger. A proxy gets its own, because its writes are stored alongside the direct ones. */
 export const ledgerRunIdOf = (system: MeasuredSystem, run: string): string =>
-  proxyWritesOf(system) === null ? run : `${run}${system}`.slice(-48);
+  proxyWriteSupportOf(system) === null ? run : `${run}${system}`.slice(-48);
 
-async function openStore(system: MeasuredSystem, run: string, access: readonly Access[]): Promise<LedgerStore> {
+async function openStore(system: MeasuredSystem, run: string, access: readonly MemberAccess[]): Promise<LedgerStore> {
   // The run id may come from a file, and becomes part of keys and table names.
   if (!/^[a-z0-9]{1,48}$/i.test(run)) throw new StackError('internal', `invalid run id "${run}"`);
-  return (await writesOf(system).ledger())(access, run);
+  return (await writeSupportOf(system).ledger())(access, run);
 }
 
 /** Returns the system's reachable members. The others receive no writes. */
-const reachableMembersOf = (system: MeasuredSystem, access: readonly Access[]): readonly Access[] =>
+const reachableMembersOf = (system: MeasuredSystem, access: readonly MemberAccess[]): readonly MemberAccess[] =>
   access.filter(
     (connection) => connection.member.system === system && (connection.postgres ?? connection).endpoint !== null,
   );

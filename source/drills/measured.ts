@@ -2,31 +2,31 @@ import type { Member, SystemName as Name } from '../base/topology.ts';
 import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { MeasuredSystem } from '../systems/kit/drills/types.ts';
-import type { DirectWrites, ProxyWrites, System, SystemTypes } from '../systems/system.ts';
+import type { DirectWriteSupport, ProxyWriteSupport, System, SystemTypes } from '../systems/system.ts';
 import { systemByName, systems, systemTitle } from '../systems/systems.ts';
 
 /** Returns the system that stores the writes: the backend of a proxy, or else the system itself. */
 export const backendSystemOf = (system: MeasuredSystem): MeasuredSystem =>
-  systemByName(system)?.writes?.through ?? system;
+  systemByName(system)?.writes?.backend ?? system;
 
 /** Returns how a proxy forwards writes, or null if the system is not a proxy. */
-export function proxyWritesOf(system: MeasuredSystem): ProxyWrites | null {
+export function proxyWriteSupportOf(system: MeasuredSystem): ProxyWriteSupport | null {
   const writes = systemByName(system)?.writes;
-  return writes?.through === undefined ? null : writes;
+  return writes?.backend === undefined ? null : writes;
 }
 
 /** Returns the write configuration of the system, or of its backend if it is a proxy. */
-export function writesOf(system: MeasuredSystem): DirectWrites {
+export function writeSupportOf(system: MeasuredSystem): DirectWriteSupport {
   const writes = systemByName(backendSystemOf(system))?.writes;
-  if (writes === undefined || writes.through !== undefined) throw new Error(`${system} does not accept writes`);
+  if (writes === undefined || writes.backend !== undefined) throw new Error(`${system} does not accept writes`);
   return writes;
 }
 
 /** Returns the report heading for a measured system, which names the component that receives the writes. */
 export const writeTargetTitleOf = (system: MeasuredSystem): string => {
   const title = systemTitle(system);
-  return proxyWritesOf(system) === null
-    ? (writesOf(system).taker ?? title)
+  return proxyWriteSupportOf(system) === null
+    ? (writeSupportOf(system).writerName ?? title)
     : `${title}, in front of ${systemTitle(backendSystemOf(system))}`;
 };
 
@@ -36,7 +36,7 @@ export const writeTargetTitleOf = (system: MeasuredSystem): string => {
  */
 export function systemsInOrder(): readonly string[] {
   const all = Object.entries<System>(systems);
-  const independenceRank = ([, { standsOn }]: (typeof all)[number]) => Number(standsOn === undefined);
+  const independenceRank = ([, { dependsOn }]: (typeof all)[number]) => Number(dependsOn === undefined);
   const writableSystems = all
     .filter(([, { writes }]) => writes?.ledger !== undefined)
     .toSorted((a, b) => independenceRank(a) - independenceRank(b))
@@ -56,14 +56,14 @@ export const measuredSystems = (): readonly MeasuredSystem[] =>
 export function measuredSystemOf(system: string): MeasuredSystem | null {
   if (systemByName(system)?.writes !== undefined) return backendSystemOf(system);
   const dependent = Object.entries<System>(systems).find(
-    ([, one]) => one.standsOn?.some((name) => name === system) && one.writes?.ledger,
+    ([, one]) => one.dependsOn?.some((name) => name === system) && one.writes?.ledger,
   );
   return dependent?.[0] ?? null;
 }
 
 /** Returns the systems that must be healthy for a failover: this one, its dependencies, and the one measured for it. */
 export function systemsNeededForFailover(system: string): readonly string[] {
-  return [system, ...(systemByName(system)?.standsOn ?? []), measuredSystemOf(system)].filter((one) => one !== null);
+  return [system, ...(systemByName(system)?.dependsOn ?? []), measuredSystemOf(system)].filter((one) => one !== null);
 }
 
 /** Returns a system's members in the snapshot. Empty if the stack does not have the system. */

@@ -5,12 +5,15 @@ import { reasonCodes, reasonIf, reasonTexts } from './judge.ts';
 import { systemReportOf } from './measured.ts';
 import { faultToleranceOf, findUnmetPreconditions } from './precondition.ts';
 import { predictDowntime } from './prediction.ts';
-import { targetsOf } from './targets.ts';
+import { resolveDrillTargets } from './targets.ts';
 
 /** Resolves a drill against the stack's current state: targets, predictions, tolerance and blockers. Has no side effects. */
 export function planDrill(drill: Drill, state: StackState, facts: DrillFacts): DrillPlan {
   const adapted = adaptDrillToStack(drill, state, facts);
-  const breaks = adapted.breaks.map(({ target, ...rest }) => ({ ...rest, targets: targetsOf(target, state) }));
+  const breaks = adapted.breaks.map(({ target, ...rest }) => ({
+    ...rest,
+    targets: resolveDrillTargets(target, state),
+  }));
   const blockers = findUnmetPreconditions(adapted, breaks, state, facts);
   const tolerance = Object.keys(systems).flatMap((system) => {
     const canLose = systemReportOf(state.report, system) === null ? null : faultToleranceOf(system, state.report);

@@ -1,6 +1,6 @@
-import { list, plural } from '../base/format.ts';
+import { formatList, plural } from '../base/format.ts';
 import { ambiguousClusterMessage } from '../stack/clusters.ts';
-import { makesUnavailable } from '../systems/kit/drills/fault-kinds.ts';
+import { makesMemberUnavailable } from '../systems/kit/drills/fault-kinds.ts';
 import type {
   Drill,
   DrillFacts,
@@ -17,7 +17,7 @@ import { isCrossHostMemberPartition } from './host-partition.ts';
 import { reasonIf } from './judge.ts';
 import { membersOf, systemReportOf, systemsNeededForFailover } from './measured.ts';
 import { findRequestFault } from './requests.ts';
-import { roleOf, systemOf } from './targets.ts';
+import { resolveRoleSelector, systemOfMemberName } from './targets.ts';
 
 /** The number of verdict reasons quoted per system. The rest are shown in the TUI anyway. */
 const maxReasons = 2;
@@ -31,7 +31,7 @@ export function findUnmetPreconditions(
 ): readonly DrillReason[] {
   const involved = systemsOf(drill, breaks, state);
   const ambiguity = ambiguousClusterMessage(state.report, involved);
-  const obstacles = involved.flatMap((system) => drillSupportBySystem.get(system)?.obstacles?.(state) ?? []);
+  const obstacles = involved.flatMap((system) => drillSupportBySystem.get(system)?.blockers?.(state) ?? []);
   const blockers = [
     ...reasonIf(state.snapshot.engine.state !== 'connected', 'no-engine', noEngineText),
     ...reasonIf(ambiguity !== null, 'precondition.ambiguous-cluster', ambiguity ?? ''),
@@ -68,7 +68,7 @@ function concurrentRunBlockers({ running: other }: DrillFacts): readonly DrillRe
 
 function journalBlockers({ journal: entries }: DrillFacts): readonly DrillReason[] {
   const subject = entries.length === 1 ? 'an earlier fault has' : `${entries.length} earlier faults have`;
-  const text = `${subject} not been undone (${list(entries.map(({ what }) => what))}); run paws-top heal`;
+  const text = `${subject} not been undone (${formatList(entries.map(({ what }) => what))}); run paws-top heal`;
   return reasonIf(entries.length > 0, 'precondition.unhealed-fault', text);
 }
 
@@ -84,8 +84,9 @@ function verdictBlockers(system: string, { report }: StackState): readonly Drill
 /** A switchover needs a failover candidate. */
 function candidateBlockers(drill: Drill, state: StackState): readonly DrillReason[] {
   return drill.breaks.flatMap(({ fault, target }) => {
-    const system = typeof target === 'string' ? roleOf(target).system : systemOf(target.member, state);
-    if (system === null || findRequestFault(fault.kind)?.request.handsOver !== true) return [];
+    const system =
+      typeof target === 'string' ? resolveRoleSelector(target).system : systemOfMemberName(target.member, state);
+    if (system === null || findRequestFault(fault.kind)?.request.movesLeader !== true) return [];
     const text = `${systemTitle(system)} has no failover candidate; start another member`;
     return reasonIf(faultToleranceOf(system, state.report) === 0, 'precondition.no-candidate', text);
   });
@@ -93,14 +94,17 @@ function candidateBlockers(drill: Drill, state: StackState): readonly DrillReaso
 
 function noTargetBlocker(target: TargetSelector): DrillReason {
   if (typeof target !== 'string') return { code: 'precondition.no-target', text: `unknown member "${target.member}"` };
-  return { code: 'precondition.no-target', text: roleOf(target).role?.missing ?? `unknown role "${target}"` };
+  return {
+    code: 'precondition.no-target',
+    text: resolveRoleSelector(target).role?.missingMessage ?? `unknown role "${target}"`,
+  };
 }
 
 function containerBlockers(target: DrillTarget, { kind }: Fault, { snapshot }: StackState): readonly DrillReason[] {
   if (target.container === '') {
     const request = findRequestFault(kind)?.request;
     const text = `${target.name} is known only by its address; this fault requires access to its container engine`;
-    return reasonIf(request === undefined || request.dated === 'engine', 'precondition.engine-required', text);
+    return reasonIf(request === undefined || request.timestampClock === 'engine', 'precondition.engine-required', text);
   }
   const container = snapshot.containers.find((one) => one.name === target.container);
   const state = container === undefined || container.id === '' ? 'missing' : container.state;
@@ -110,7 +114,7 @@ function containerBlockers(target: DrillTarget, { kind }: Fault, { snapshot }: S
 
 function toleranceBlockers(drill: Drill, breaks: DrillPlan['breaks'], { report }: StackState): readonly DrillReason[] {
   if (drill.beyondTolerance) return [];
-  const removed = breaks.flatMap(({ fault, targets }) => (makesUnavailable(fault) ? targets : []));
+  const removed = breaks.flatMap(({ fault, targets }) => (makesMemberUnavailable(fault) ? targets : []));
   return Object.keys(systems).flatMap((system) => {
     const { size } = new Set(removed.filter((target) => target.system === system).map(({ name }) => name));
     const canLose = faultToleranceOf(system, report);

@@ -1,9 +1,9 @@
-import type { Drill, DrillFacts, DrillPlan, Prediction, StackState } from '../systems/kit/drills/types.ts';
+import type { DowntimePrediction, Drill, DrillFacts, DrillPlan, StackState } from '../systems/kit/drills/types.ts';
 import { drillSupportBySystem } from './breakables.ts';
-import { backendSystemOf, measuredSystems, proxyWritesOf } from './measured.ts';
+import { backendSystemOf, measuredSystems, proxyWriteSupportOf } from './measured.ts';
 
 /** Shifts a prediction for staggered faults: the last fault determines recovery, but times count from the first. */
-function shiftPrediction(prediction: Prediction, lastMs: number): Prediction {
+function shiftPrediction(prediction: DowntimePrediction, lastMs: number): DowntimePrediction {
   if (lastMs === 0 || prediction.maxMs === 0) return prediction;
   const { minMs, maxMs, boundMs } = prediction;
   const why = `the last fault is injected ${lastMs / 1000} s after the first; ${prediction.why}`;
@@ -14,18 +14,20 @@ function shiftPrediction(prediction: Prediction, lastMs: number): Prediction {
 export function predictDowntime(
   drill: Drill,
   breaks: DrillPlan['breaks'],
-  seen: StackState,
+  stackState: StackState,
   facts: DrillFacts,
 ): DrillPlan['predictions'] {
-  const broken = breaks.flatMap(({ fault, targets }) => targets.map(({ name, system }) => ({ fault, name, system })));
-  const input = { broken, hold: drill.hold, seen, facts };
+  const faultedMembers = breaks.flatMap(({ fault, targets }) =>
+    targets.map(({ name, system }) => ({ fault, name, system })),
+  );
+  const input = { faultedMembers, hold: drill.hold, stackState, facts };
   const measured = measuredSystems().filter((system) => drill.expects[system] !== undefined);
   const lastMs = Math.max(0, ...breaks.map(({ afterMs = 0 }) => afterMs));
   return Object.fromEntries(
     measured.flatMap((system) => {
       const direct = drillSupportBySystem.get(backendSystemOf(system))?.predict?.(input);
       if (direct === undefined) return [];
-      const prediction = shiftPrediction(proxyWritesOf(system)?.predict?.(input, direct) ?? direct, lastMs);
+      const prediction = shiftPrediction(proxyWriteSupportOf(system)?.predict?.(input, direct) ?? direct, lastMs);
       return [[system, direct.untilHealed ? { ...prediction, untilHealed: true } : prediction]];
     }),
   );

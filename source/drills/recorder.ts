@@ -1,16 +1,16 @@
 import type {
-  DrillMoment,
   DrillPlan,
   DrillProgress,
   DrillReport,
   DrillStage,
+  DrillTimelineEvent,
   FailoverSignal,
   Ledger,
   MeasuredSystem,
-  Phases,
+  RecoveryPhases,
 } from '../systems/kit/drills/types.ts';
 import { backendSystemOf } from './measured.ts';
-import { laneOf, tallyWrites } from './report/tally.ts';
+import { buildWriteHistogram, tallyWrites } from './report/tally.ts';
 
 const liveSliceMs = 250;
 /** The live chart of writes shows at most the last two minutes. */
@@ -23,7 +23,7 @@ export type DrillRecorder = ReturnType<typeof createDrillRecorder>;
 export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: DrillProgress) => void) {
   const startedAt = Date.now();
   const begunAt = performance.now();
-  const events: DrillMoment[] = [];
+  const events: DrillTimelineEvent[] = [];
   const signals: FailoverSignal[] = [];
   const redundantAt: Record<MeasuredSystem, number> = {};
   let ledgers: readonly Ledger[] = [];
@@ -47,7 +47,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
     at === null || at === undefined || injectedAt === null ? null : Math.max(0, Math.round(at - injectedAt));
 
   /** `writableAt` is the time at which the ledger shows that writes resumed. */
-  function phasesOf(system: MeasuredSystem, writableAt: number | null): Phases {
+  function phasesOf(system: MeasuredSystem, writableAt: number | null): RecoveryPhases {
     return {
       detectedMs: firstOf(backendSystemOf(system), 'detected'),
       electedMs: firstOf(backendSystemOf(system), 'elected'),
@@ -57,7 +57,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
   }
 
   /** Until the final read, assumes that every acknowledged write survived. */
-  function livePhases(ledger: Ledger): Phases {
+  function livePhases(ledger: Ledger): RecoveryPhases {
     if (injectedAt === null) return phasesOf(ledger.system, null);
     const attempts = ledger.attempts();
     const acked = new Set(attempts.flatMap(({ id, outcome }) => (outcome === 'acked' ? [id] : [])));
@@ -85,7 +85,9 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
       injectedAt: injectedAt === null ? null : toEpochMs(injectedAt),
       phases: bySystem(livePhases),
       counts: bySystem((ledger) => ledger.counts()),
-      lanes: bySystem((ledger) => laneOf(ledger.attempts(), { ...liveWindow, injectedAt: injectedAt ?? now })),
+      lanes: bySystem((ledger) =>
+        buildWriteHistogram(ledger.attempts(), { ...liveWindow, injectedAt: injectedAt ?? now }),
+      ),
       timeline: timeline(),
       report,
     };

@@ -14,7 +14,7 @@ import type {
 } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { drillSupportBySystem } from './breakables.ts';
-import { backendSystemOf, measuredSystemOf, proxyWritesOf, systemReportOf } from './measured.ts';
+import { backendSystemOf, measuredSystemOf, proxyWriteSupportOf, systemReportOf } from './measured.ts';
 import type { DrillRecorder } from './recorder.ts';
 import { findRequestFault } from './requests.ts';
 
@@ -22,20 +22,20 @@ import { findRequestFault } from './requests.ts';
 const splitBrainFaults: ReadonlySet<Fault['kind']> = new Set(['pause', 'partition', 'isolate']);
 
 /** Whether the old primary may keep acknowledging writes that will be lost. */
-export const leavesOldPrimary = ({ kind }: Fault): boolean =>
+export const canCauseSplitBrain = ({ kind }: Fault): boolean =>
   splitBrainFaults.has(kind) || findRequestFault(kind)?.request.leavesOldPrimary === true;
 
 /** Returns the leader of the system (or of a proxy's backend) according to the report. Null if unknown. */
 export function leaderOf(report: Report, system: MeasuredSystem): string | null {
   const [leader] = Object.values(drillSupportBySystem.get(backendSystemOf(system))?.roles ?? {});
-  return leader?.of(report)[0] ?? null;
+  return leader?.membersIn(report)[0] ?? null;
 }
 
 /** Whether the verdict is ok for the system, its backend, and the systems that monitor it: all members are back and agree. */
 const isRedundant = ({ report }: StackState, system: MeasuredSystem): boolean =>
   systemReportOf(report, system) !== null &&
   Object.keys(systems).every((one) => {
-    const isMonitor = measuredSystemOf(one) === system && proxyWritesOf(one) === null;
+    const isMonitor = measuredSystemOf(one) === system && proxyWriteSupportOf(one) === null;
     const isInvolved = one === system || one === backendSystemOf(system) || isMonitor;
     return !isInvolved || (systemReportOf(report, one)?.verdict ?? 'ok') === 'ok';
   });
@@ -179,7 +179,7 @@ export async function readBackWrites(
 /** Whether the expected member has been acknowledging writes sent after the last fault for at least `steadyMs`. */
 function hasResumedWrites(ledger: Ledger, { injectedAt, before, plan }: RecoveryContext): boolean {
   const lastAt = injectedAt + Math.max(0, ...plan.drill.breaks.map(({ afterMs = 0 }) => afterMs));
-  const moved = plan.drill.expects[ledger.system]?.change === 'new-leader' && !ledger.spread;
+  const moved = plan.drill.expects[ledger.system]?.change === 'new-leader' && !ledger.isMultiWriter;
   const old = moved ? leaderOf(before.report, ledger.system) : null;
   const acks = acksOf(ledger).filter(({ sentAt, member }) => sentAt >= lastAt && member !== old);
   return spanOf(acks) >= steadyMs;

@@ -1,4 +1,4 @@
-import type { DrillReport, DrillVerdict, MeasuredSystem, SystemResult } from '../systems/kit/drills/types.ts';
+import type { DrillReport, DrillVerdict, MeasuredSystem, SystemDrillResult } from '../systems/kit/drills/types.ts';
 import { median } from './format-durations.ts';
 import { measuredSystems } from './measured.ts';
 
@@ -11,7 +11,7 @@ export const drillMetrics = {
   outageMs: ({ outageMs }) => outageMs,
   twoPrimariesMs: ({ twoPrimariesMs }) => twoPrimariesMs,
   lost: ({ writes }) => writes.lost,
-} as const satisfies Record<string, (result: SystemResult) => number | null>;
+} as const satisfies Record<string, (result: SystemDrillResult) => number | null>;
 export type DrillMetric = keyof typeof drillMetrics;
 
 export const drillMetricLabels: readonly (readonly [DrillMetric, string])[] = [

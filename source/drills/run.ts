@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { App } from '../base/app.ts';
 import { errorCodeOf, toProblem } from '../base/errors.ts';
 import { latencyMultiplier } from '../base/timeout-multiplier.ts';
-import { stackDir, withStateDir } from '../engine/state-dir.ts';
+import { stackStateDir, withStateDir } from '../engine/state-dir.ts';
 import type { Engine } from '../engine/types.ts';
 import { watchdogDelayMs } from '../systems/kit/drills/durations.ts';
 import type {
@@ -20,7 +20,7 @@ import { probeApp, waitForAppRecovery } from './app/probe.ts';
 import { withRemedies } from './app/remedies.ts';
 import { withStrandedClients } from './app/stranded.ts';
 import { readPreInjectionFacts } from './facts.ts';
-import { changesNetwork } from './faults/fault-network.ts';
+import { needsNetworkHelper } from './faults/fault-network.ts';
 import { injectFaults } from './faults/inject-faults.ts';
 import type { Journal } from './journal/journal.ts';
 import { cleanLedgers, journalLedgerCleanup } from './journal/ledger-cleanup.ts';
@@ -41,21 +41,21 @@ import {
   waitForRedundancy,
   waitForSteadyWrites,
 } from './recovery.ts';
-import { withLimits } from './report/expectations.ts';
+import { applyDrillLimits } from './report/expectations.ts';
 import { measureHostLoad } from './report/host-load.ts';
 import { buildAbortedReport, buildDrillReport, buildNotRunReport } from './report/results.ts';
-import { openWatches } from './watches.ts';
+import { openFailoverWatches } from './watches.ts';
 
 export type DrillRunOptions = {
   readonly plan: DrillPlan;
   /** Rechecks for faults left by other processes; concurrent drills are detected by the lock instead. Never rejects. */
-  readonly lookAgain: () => Promise<void>;
+  readonly refreshFacts: () => Promise<void>;
   /** Plans the same drill against the current state, so that roles are up to date before any fault is injected. */
   readonly replan: (state: StackState, last: Partial<DrillFacts>) => DrillPlan;
-  readonly ground: DrillContext;
+  readonly context: DrillContext;
   readonly journal: Journal;
   /** The command line that starts this program as the watchdog. */
-  readonly deadManArgv: readonly string[];
+  readonly watchdogArgv: readonly string[];
   /** Builds the image that network faults need, unless it already exists. */
   readonly ensureNettools: (onStep: (text: string) => void) => Promise<void>;
   readonly perSecond: number;
@@ -81,7 +81,7 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
   const recorder = createDrillRecorder(options.plan, options.onProgress);
   recorder.enter('preparing', 'the preconditions to be checked');
   const opened: OpenResources = { ledgers: [], unmeasured: [], close: [] };
-  const identity = { plan: options.plan, stack: options.ground.project, recorder };
+  const identity = { plan: options.plan, stack: options.context.project, recorder };
   const report = await performDrill(options, recorder, opened).catch((error: unknown) =>
     buildNotRunReport(identity, [abortReasonOf(error, options.signal)]),
   );
@@ -94,7 +94,7 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
     }
   }
   // All outputs, live and stored, get this same report; nothing may change the verdict after this point.
-  const judged = withLimits(
+  const judged = applyDrillLimits(
     { ...report, why: [report.why, ...opened.unmeasured].join(' ') },
     options.plan.drill.limits,
   );
@@ -122,27 +122,27 @@ type OpenResources = {
 };
 
 async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, opened: OpenResources) {
-  const { plan, replan, ground, perSecond, signal } = options;
-  const identity = { plan, stack: ground.project, recorder };
+  const { plan, replan, context, perSecond, signal } = options;
+  const identity = { plan, stack: context.project, recorder };
   const notRun = (code: string, text: string) => buildNotRunReport(identity, [{ code, text }]);
-  await options.lookAgain();
-  const folder = join(stackDir(ground.env, ground.project), 'drilling');
+  await options.refreshFacts();
+  const folder = join(stackStateDir(context.env, context.project), 'drilling');
   const lock = await withStateDir(folder, () => tryLock(folder));
   if (!('release' in lock)) {
     const text = `process ${lock.heldBy.pid} is running a drill or changing the stack; wait for it to finish`;
     return notRun('precondition.busy', text);
   }
   opened.close.push(lock.release);
-  if (plan.breaks.some(({ fault }) => changesNetwork(fault)))
+  if (plan.breaks.some(({ fault }) => needsNetworkHelper(fault)))
     await options.ensureNettools((step) => recorder.enter('preparing', `the helper image (${step})`));
   recorder.enter('preparing', 'connections to the members');
   const run = `${plan.drill.id.replaceAll(/[^a-z0-9]/gi, '')}${recorder.startedAt.toString(36)}`.slice(-40);
-  const access = await ground.survey();
-  const ledgers = await openLedgers(plan, { access, run, perSecond, engine: ground.engine }, recorder, opened);
-  const watch = await ground.openWatch();
+  const access = await context.survey();
+  const ledgers = await openLedgers(plan, { access, run, perSecond, engine: context.engine }, recorder, opened);
+  const watch = await context.openMonitor();
   opened.close.push(() => watch.stop());
   const systems = ledgers.map(({ system }) => system);
-  const watches = await openWatches({ access, systems, onSignal: recorder.signal });
+  const watches = await openFailoverWatches({ access, systems, onSignal: recorder.signal });
   opened.close.push(() => watches.close());
   const safety = await startSafetyNet({ ...options, run, recorder });
   const cleaning = await journalLedgerCleanup(ledgers, run, safety, watchdogDelayMs(plan));
@@ -156,9 +156,9 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     opened.load = measureHostLoad();
     recorder.enter('writing', '2 s of successful test writes');
     await waitForSteadyWrites(ledgers, signal);
-    const probes = startedProbes.filter((probe) => !probe.isFound || probe.trouble() === null);
-    const unhealthy = probes.flatMap(({ name, trouble }) =>
-      reasonIf(trouble() !== null, 'precondition.app-unhealthy', `${name} is unhealthy before the fault: ${trouble()}`),
+    const probes = startedProbes.filter((probe) => !probe.isDiscovered || probe.error() === null);
+    const unhealthy = probes.flatMap(({ name, error }) =>
+      reasonIf(error() !== null, 'precondition.app-unhealthy', `${name} is unhealthy before the fault: ${error()}`),
     );
     if (unhealthy.length > 0) return buildNotRunReport(identity, unhealthy);
 
@@ -175,13 +175,13 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
 
     recorder.enter('breaking', 'the fault to take effect');
     const shared = { ...options, plan: finalPlan, ledgers, recorder };
-    const injection = await injectFaults({ ...shared, access, safety, seen: before });
+    const injection = await injectFaults({ ...shared, access, safety, stackState: before });
     recorder.enter('recovering', 'writes to resume');
     const recovery = { ...shared, watch, before, injectedAt: injection.injectedAt };
     await holdFault(recovery);
 
     recorder.enter('healing', 'the stack to be healthy again');
-    const healingAt = injection.mends ? performance.now() : null;
+    const healingAt = injection.hasUndo ? performance.now() : null;
     const first = await healFaults(safety, recorder);
     const isRedundant = await waitForRedundancy(recovery, redundancy);
     // Retry a failed heal: the engine may be reachable again, or the watchdog may have undone the fault.
@@ -199,19 +199,19 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     // Until all members have recovered, a demoted member may still act as primary, so the read would be unreliable.
     const skipRead = signal.aborted && !isRedundant;
     const reads = await Promise.all(ledgers.map((one) => (skipRead ? null : readBackWrites(one, after, recorder))));
-    const found = ledgers.map((ledger, index) => ({
+    const observations = ledgers.map((ledger, index) => ({
       ledger,
       read: reads[index] ?? null,
       durability: durability[index] ?? '',
       stopsByMs: writesStopByMs(ledger.system, before),
-      full: ledger.attempts().length >= maxAttempts,
+      isLedgerFull: ledger.attempts().length >= maxAttempts,
     }));
     // If the user stopped the drill, do not require all members to have recovered.
     const healed = undone !== 'failed' && (isRedundant || signal.aborted);
-    const ending = { healed, healingAt, stopped: signal.aborted, meddled: undone === 'already-undone' };
-    const measurements = { found, probes, before, after, perSecond, writtenUntil };
+    const ending = { healed, healingAt, stopped: signal.aborted, wasHealedExternally: undone === 'already-undone' };
+    const measurements = { observations, probes, before, after, perSecond, writtenUntil };
     const report = buildDrillReport({ ...identity, plan: finalPlan, ...measurements, ...ending });
-    const clientContext = { ...ground, ways: access, signal, note: recorder.note };
+    const clientContext = { ...context, connections: access, signal, note: recorder.note };
     return await withRemedies(await withStrandedClients(report, after, clientContext));
   } catch (error) {
     // Undo any remaining faults: a measurement error must not leave the stack broken.
@@ -243,8 +243,8 @@ async function openLedgers(
   const systems = measuredSystems().filter((system) => plan.drill.expects[system] !== undefined);
   const options = {
     ...ledgerOptions,
-    deadlineMs: Math.round(attemptTimeoutMs * latencyMultiplier()),
-    most: maxAttempts,
+    timeoutMs: Math.round(attemptTimeoutMs * latencyMultiplier()),
+    maxAttempts: maxAttempts,
   };
   for (const system of systems) {
     const isProxy = backendSystemOf(system) !== system;

@@ -11,18 +11,18 @@ export const roleSelectors = (): readonly Extract<TargetSelector, string>[] =>
   );
 
 /** Resolves a role selector to its system and role definition. */
-export function roleOf(selector: Extract<TargetSelector, string>) {
+export function resolveRoleSelector(selector: Extract<TargetSelector, string>) {
   const [system = '', name = ''] = selector.split('.');
   return { system, role: drillSupportBySystem.get(system)?.roles[name] };
 }
 
 /** Returns the members that match a selector in the current state; empty if no member matches. */
-export function targetsOf(selector: TargetSelector, state: StackState): readonly DrillTarget[] {
+export function resolveDrillTargets(selector: TargetSelector, state: StackState): readonly DrillTarget[] {
   if (typeof selector === 'string') {
-    const { system, role } = roleOf(selector);
-    return toTargets(system, role?.of(state.report) ?? [], state);
+    const { system, role } = resolveRoleSelector(selector);
+    return toTargets(system, role?.membersIn(state.report) ?? [], state);
   }
-  const system = systemOf(selector.member, state);
+  const system = systemOfMemberName(selector.member, state);
   if (system === null) return [];
   const names = membersOf(state.snapshot, system).flatMap((one) =>
     hasName(one, selector.member, state) ? [one.name] : [],
@@ -31,7 +31,7 @@ export function targetsOf(selector: TargetSelector, state: StackState): readonly
 }
 
 /** Returns the system that a member belongs to; null if the member is unknown. */
-export const systemOf = (member: string, state: StackState): string | null =>
+export const systemOfMemberName = (member: string, state: StackState): string | null =>
   Object.keys(systems).find((system) => membersOf(state.snapshot, system).some((one) => hasName(one, member, state))) ??
   null;
 

@@ -1,12 +1,12 @@
 import type { PushNotification } from '../base/push.ts';
-import type { Access } from '../engine/types.ts';
+import type { MemberAccess } from '../engine/types.ts';
 import type { FailoverSignal, MeasuredSystem } from '../systems/kit/drills/types.ts';
 import { systemByName } from '../systems/systems.ts';
 
 type WatchesHandle = { close(): void };
 
-export type WatchesOptions = {
-  readonly access: readonly Access[];
+export type FailoverWatchOptions = {
+  readonly access: readonly MemberAccess[];
   readonly systems: readonly MeasuredSystem[];
   /** The signal's `at` is the time it was received, in monotonic ms. */
   readonly onSignal: (signal: FailoverSignal) => void;
@@ -17,12 +17,16 @@ export type WatchesOptions = {
  * within about 2 s, once each watch is open or has failed once. A failed watch emits a note and is retried. No signal
  * is emitted after `close`. Never rejects.
  */
-export async function openWatches({ access, systems: watched, onSignal }: WatchesOptions): Promise<WatchesHandle> {
+export async function openFailoverWatches({
+  access,
+  systems: watched,
+  onSignal,
+}: FailoverWatchOptions): Promise<WatchesHandle> {
   let closed = false;
   const emit = ({ event: _, ...signal }: PushNotification) => {
     if (!closed) onSignal(signal);
   };
-  const openers = watched.flatMap((system) => systemByName(system)?.clock ?? []);
+  const openers = watched.flatMap((system) => systemByName(system)?.subscribeToFailover ?? []);
   const opened = await Promise.all(openers.map((open) => open(access, emit)));
   return {
     close() {

@@ -11,22 +11,22 @@ export const membersFilePathOf = (address: string | null): string | null =>
 export const projectFileNames = ['.paws-top.yaml', '.paws-top.yml'] as const;
 
 /** Environment variables set at startup: the address of an ssh engine, and the project file that listed the hosts. */
-export const startupEnvVars = { farEngine: 'PAWS_TOP_FAR_ENGINE', hostsFile: 'PAWS_TOP_HOSTS_FILE' } as const;
+export const startupEnvVars = { remoteEngine: 'PAWS_TOP_FAR_ENGINE', hostsFile: 'PAWS_TOP_HOSTS_FILE' } as const;
 
 /** Joins several engine addresses into one string, for places that store a single address, such as the journal. */
-export function joinHosts(hosts: readonly string[]): string {
+export function joinEngineAddresses(hosts: readonly string[]): string {
   const withScheme = (host: string) =>
     host.includes('://') ? host : `${host.startsWith('/') ? 'unix' : 'tcp'}://${host}`;
   return hosts.length === 1 ? hosts.join('') : [...new Set(hosts.map((host) => withScheme(host.trim())))].join(',');
 }
-export const splitHosts = (address: string): readonly string[] => address.split(/,(?=\w+:\/\/)/);
+export const splitEngineAddresses = (address: string): readonly string[] => address.split(/,(?=\w+:\/\/)/);
 
 /** Returns the host name in an address; null for a local socket. */
 export const engineHostOf = (address: string): string | null =>
   /^(unix|npipe):/.test(address) ? null : URL.parse(address)?.hostname.replace(/^\[|\]$/g, '') || null;
 
 /** Parses `ssh://[user@]host[:port][/socket]` into ssh arguments. @throws StackError `usage` */
-export function sshTarget(address: string): { login: readonly string[]; host: string; socket: string | null } {
+export function parseSshAddress(address: string): { login: readonly string[]; host: string; socket: string | null } {
   const form = /^ssh:\/\/(?:(\w[\w.@+-]*)@)?(?:(\w[\w.-]*)|\[([\da-fA-F:.]+)\])(?::(\d{1,5}))?(\/[^:\n]*)?$/;
   const [whole, user, name, ipv6 = '', port, path = '/'] = form.exec(address.replaceAll('%40', '@')) ?? [];
   // The error omits the address because it may contain a password.
@@ -110,7 +110,7 @@ function normalize(text: string, wantsTls: boolean): string {
   if (/^(unix|npipe):\/\/./.test(value)) return value;
   if (value.startsWith('/')) return `unix://${value}`;
   if (value.startsWith('ssh://')) {
-    sshTarget(value);
+    parseSshAddress(value);
     return value;
   }
   const url = URL.parse(value.includes('://') ? value : `tcp://${value}`);

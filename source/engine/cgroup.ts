@@ -2,7 +2,7 @@ import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** A container's cumulative resource usage, read from kernel files. */
-export type RawUsage = {
+export type CumulativeUsage = {
   readonly cpuNs: number;
   readonly memoryBytes: number;
   /** null if the container has no network interface of its own. */
@@ -13,7 +13,7 @@ export type RawUsage = {
 /** A small file that is kept open, so each sample costs one system call instead of five. */
 type OpenFile = { read(): string; close(): void };
 
-export type CgroupFiles = { read(): RawUsage; close(): void };
+export type CgroupFiles = { read(): CumulativeUsage; close(): void };
 
 /**
  * Opens a container's usage files: cgroup v1 or v2, and /proc/PID/net/dev. Returns null if a file is missing or /proc/PID
@@ -72,7 +72,7 @@ function createReader(
   pid: number,
   root: string,
   open: (path: string) => OpenFile,
-): (() => RawUsage) | null {
+): (() => CumulativeUsage) | null {
   const { paths, pathOf } = locateCgroups(pid, root);
   const file = (controller: string, name: string) => open(pathOf(controller, name));
   const net = open(join(root, `proc/${pid}/net/dev`));
@@ -82,7 +82,7 @@ function createReader(
     const [memory, stat] = [file('memory', 'memory.usage_in_bytes'), file('memory', 'memory.stat')];
     return () => ({
       cpuNs: Number(cpu.read()),
-      memoryBytes: withoutCache(Number(memory.read()), parseStatField(stat.read(), 'total_inactive_file')),
+      memoryBytes: memoryExcludingCache(Number(memory.read()), parseStatField(stat.read(), 'total_inactive_file')),
       ...network(),
     });
   }
@@ -90,13 +90,13 @@ function createReader(
   const [cpu, memory, stat] = [file('', 'cpu.stat'), file('', 'memory.current'), file('', 'memory.stat')];
   return () => ({
     cpuNs: (parseStatField(cpu.read(), 'usage_usec') ?? 0) * 1000,
-    memoryBytes: withoutCache(Number(memory.read()), parseStatField(stat.read(), 'inactive_file')),
+    memoryBytes: memoryExcludingCache(Number(memory.read()), parseStatField(stat.read(), 'inactive_file')),
     ...network(),
   });
 }
 
 /** Subtracts the cache like `docker stats` (docker/cli cli/command/container/stats_helpers.go, calculateMemUsageUnixNoCache). */
-export function withoutCache(used: number, inactive: number | null): number {
+export function memoryExcludingCache(used: number, inactive: number | null): number {
   return inactive !== null && inactive < used ? used - inactive : used;
 }
 

@@ -34,7 +34,7 @@ export function createDockerClient({ address, certificates }: EngineCandidate, t
 }
 
 /** Environment that points the docker and podman CLIs at this engine. They reject `https://` and would log in again for ssh. */
-export async function clientEnvironment(
+export async function dockerCliEnvironment(
   { address, certificates }: EngineCandidate,
   tunnel: SshConnection | null,
 ): Promise<Readonly<Record<string, string>>> {

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
 import { recordRoundTrip } from '../base/timeout-multiplier.ts';
-import { type EngineCandidate, engineCandidates, membersFilePathOf, splitHosts } from './address.ts';
-import { clientEnvironment, createDockerClient } from './client.ts';
-import { dockerEngine, toVersion } from './docker.ts';
+import { type EngineCandidate, engineCandidates, membersFilePathOf, splitEngineAddresses } from './address.ts';
+import { createDockerClient, dockerCliEnvironment } from './client.ts';
+import { dockerEngine, formatEngineVersion } from './docker.ts';
 import { type EngineInfoResponse, locateEngine } from './machine.ts';
 import { getBytes, getJson } from './request.ts';
 import { engineSearchContext } from './search-context.ts';
@@ -25,7 +25,7 @@ export async function connectEngine({ host, env }: Options): Promise<Engine> {
   if (path !== null) return (await import('./listed.ts')).openMembersFileEngine(path, env);
   const nodes = new Map<string, Engine>();
   const engine = await connectAll({ host, env }, async (named) => {
-    const one = await connectFirst(engineCandidates(named, engineSearchContext(env)), env);
+    const one = await connectToFirstEngine(engineCandidates(named, engineSearchContext(env)), env);
     if (one.node !== undefined) nodes.set(one.address, one);
     return one;
   });
@@ -33,7 +33,7 @@ export async function connectEngine({ host, env }: Options): Promise<Engine> {
 }
 
 async function connectAll({ host, env }: Options, one: (named: string | null) => Promise<Engine>): Promise<Engine> {
-  const several = splitHosts(host ?? '');
+  const several = splitEngineAddresses(host ?? '');
   if (several.length === 1) return one(host);
   const addresses = several.flatMap((named) =>
     engineCandidates(named, engineSearchContext(env)).map(({ address }) => address),
@@ -42,7 +42,7 @@ async function connectAll({ host, env }: Options, one: (named: string | null) =>
 }
 
 /** Connects to the first candidate that responds; throws like `connectEngine`. */
-export async function connectFirst(
+export async function connectToFirstEngine(
   engineAddresses: readonly EngineCandidate[],
   env: Options['env'] = {},
 ): Promise<Engine> {
@@ -67,10 +67,10 @@ async function connect(candidate: EngineCandidate, env: Options['env']): Promise
   const tunnel = address.startsWith('ssh://')
     ? (await import('./ssh/connection.ts')).getSshConnection(address, env)
     : null;
-  const ssh = tunnel && { line: tunnel, far: (await tunnel.open()).far };
+  const ssh = tunnel && { connection: tunnel, remoteHost: (await tunnel.open()).remoteHost };
   const docker = createDockerClient(candidate, tunnel);
   const requestedAt = performance.now();
-  const deadlineMs = await getBytes(docker, { what: 'ping', path: '/_ping', deadlineMs: pingTimeoutMs }, 1024).then(
+  const timeoutMs = await getBytes(docker, { operation: 'ping', path: '/_ping', timeoutMs: pingTimeoutMs }, 1024).then(
     () => versionTimeoutMs,
     (error: StackError) => {
       if (error.kind === 'rejected') return pingTimeoutMs; // a socket proxy may allow only some API paths
@@ -82,22 +82,22 @@ async function connect(candidate: EngineCandidate, env: Options['env']): Promise
   // The ping took two round trips: one to connect and one for the request.
   const roundTripMs = (performance.now() - requestedAt) / 2;
   const [versionResponse, info] = await Promise.all([
-    getJson(docker, { what: 'version', path: '/version', deadlineMs }),
-    getJson(docker, { what: 'info', path: '/info', deadlineMs }) as Promise<EngineInfoResponse>,
+    getJson(docker, { operation: 'version', path: '/version', timeoutMs }),
+    getJson(docker, { operation: 'info', path: '/info', timeoutMs }) as Promise<EngineInfoResponse>,
   ]);
-  const version = toVersion(versionResponse);
+  const version = formatEngineVersion(versionResponse);
   const location = await locateEngine(docker, address, info, ssh);
   if (!location.local) recordRoundTrip(address, roundTripMs);
   return dockerEngine(docker, {
     address,
     ...location,
     ...(info.Swarm?.NodeID
-      ? { node: { id: info.Swarm.NodeID, manages: info.Swarm.ControlAvailable === true, docker } }
+      ? { node: { id: info.Swarm.NodeID, isManager: info.Swarm.ControlAvailable === true, docker } }
       : {}),
     // Podman 4.3 reports this only in its own `Rootless` field.
     rootless: info.Rootless ?? info.SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
     version: async () => version,
-    clientEnvironment: () => clientEnvironment(candidate, tunnel),
+    clientEnvironment: () => dockerCliEnvironment(candidate, tunnel),
   });
 }
 

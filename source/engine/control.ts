@@ -2,8 +2,8 @@ import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
 import { readFramedOutput } from './demux.ts';
-import { isPodmanInspect, type RawInspect } from './details.ts';
-import { getJson, isNotFound, send, sendForStream, withEngineTimeout } from './request.ts';
+import { type InspectResponse, isPodmanInspect } from './details.ts';
+import { getJson, isNotFound, sendEngineRequest, sendForStream, withEngineTimeout } from './request.ts';
 import type { ContainerControl, NetworkSettings } from './types.ts';
 
 const deadlineMs = 10_000;
@@ -18,24 +18,34 @@ const outputLimit = 1024 * 1024;
 export function dockerControl(docker: Docker): ContainerControl {
   const pathOf = (id: string, rest: string) => `/containers/${encodeURIComponent(id)}${rest}`;
   const inspect = async (id: string) =>
-    (await getJson(docker, { what: 'inspect container', path: pathOf(id, '/json'), deadlineMs })) as RawInspect;
-  const post = async (what: string, path: string, more: { query?: Query; body?: object; deadlineMs?: number } = {}) =>
-    send(docker, { method: 'POST', what, path, deadlineMs, ...more }).catch((error: unknown) => {
-      throw asNotRunning(error, what);
-    });
+    (await getJson(docker, {
+      operation: 'inspect container',
+      path: pathOf(id, '/json'),
+      timeoutMs: deadlineMs,
+    })) as InspectResponse;
+  const post = async (
+    operation: string,
+    path: string,
+    more: { query?: Query; body?: object; timeoutMs?: number } = {},
+  ) =>
+    sendEngineRequest(docker, { method: 'POST', operation, path, timeoutMs: deadlineMs, ...more }).catch(
+      (error: unknown) => {
+        throw asNotRunning(error, operation);
+      },
+    );
 
   /** Stops or restarts a container. The timeout covers the full grace period plus the kill. */
   async function withGrace(what: 'stop' | 'restart', id: string, graceS: number | undefined): Promise<void> {
     const grace = graceS ?? (await inspect(id)).Config?.StopTimeout ?? defaultGraceS;
     const query = graceS === undefined ? {} : { t: graceS };
-    await post(`${what} container`, pathOf(id, `/${what}`), { query, deadlineMs: grace * 1000 + killTimeoutMs });
+    await post(`${what} container`, pathOf(id, `/${what}`), { query, timeoutMs: grace * 1000 + killTimeoutMs });
   }
 
   return {
     kill: async (id, signal = 'SIGKILL') =>
-      void (await post('kill container', pathOf(id, '/kill'), { query: { signal }, deadlineMs: killTimeoutMs })),
+      void (await post('kill container', pathOf(id, '/kill'), { query: { signal }, timeoutMs: killTimeoutMs })),
     stop: (id, graceS) => withGrace('stop', id, graceS),
-    start: async (id) => void (await post('start container', pathOf(id, '/start'), { deadlineMs: killTimeoutMs })),
+    start: async (id) => void (await post('start container', pathOf(id, '/start'), { timeoutMs: killTimeoutMs })),
     restart: (id, graceS) => withGrace('restart', id, graceS),
     pause: async (id) => void (await post('pause container', pathOf(id, '/pause'))),
     unpause: async (id) => void (await post('unpause container', pathOf(id, '/unpause'))),
@@ -49,13 +59,13 @@ export function dockerControl(docker: Docker): ContainerControl {
       await post('connect to network', `/networks/${encodeURIComponent(settings.network)}/connect`, { body });
     },
 
-    runBeside: async (id, { image, argv, project }) => {
+    runSidecar: async (id, { image, argv, project }) => {
       const body = {
         Image: image,
         Entrypoint: [argv[0]],
         Cmd: argv.slice(1),
         User: '0',
-        Labels: { [helperLabel]: project, [createdAtLabel]: String(Date.now()) },
+        Labels: { [helperContainerLabel]: project, [createdAtLabel]: String(Date.now()) },
         Healthcheck: { Test: ['NONE'] },
         HostConfig: {
           NetworkMode: id === 'host' ? id : `container:${id}`,
@@ -69,13 +79,17 @@ export function dockerControl(docker: Docker): ContainerControl {
       const { Id = '' } = (await post('create helper', '/containers/create', { body })) as { Id?: string };
       try {
         const query = { stream: true, stdout: true, stderr: true };
-        const attach = { method: 'POST', what: 'attach to helper', path: pathOf(Id, '/attach'), query } as const;
-        const output = textOf('run helper', await sendForStream(docker, { ...attach, deadlineMs }), helperTimeoutMs);
-        const waitOptions = { query: { condition: 'next-exit' }, deadlineMs: helperTimeoutMs };
+        const attach = { method: 'POST', operation: 'attach to helper', path: pathOf(Id, '/attach'), query } as const;
+        const output = textOf(
+          'run helper',
+          await sendForStream(docker, { ...attach, timeoutMs: deadlineMs }),
+          helperTimeoutMs,
+        );
+        const waitOptions = { query: { condition: 'next-exit' }, timeoutMs: helperTimeoutMs };
         const ended = post('wait for helper', pathOf(Id, '/wait'), waitOptions);
         ended.catch(() => {}); // awaited below, unless the start fails
         output.catch(() => {});
-        await post('start helper', pathOf(Id, '/start'), { deadlineMs: killTimeoutMs });
+        await post('start helper', pathOf(Id, '/start'), { timeoutMs: killTimeoutMs });
         const { StatusCode = -1 } = (await ended) as { StatusCode?: number };
         return { exitCode: StatusCode, output: await output };
       } finally {
@@ -87,15 +101,17 @@ export function dockerControl(docker: Docker): ContainerControl {
     command: async (id, argv, { user } = {}) => {
       const streams = { AttachStdout: true, AttachStderr: true, Tty: false };
       const create = { ...streams, Cmd: argv, ...(user === undefined ? {} : { User: user }) };
-      const what = `run ${argv[0]} in container`;
-      const { Id = '' } = (await post(what, pathOf(id, '/exec'), { body: create })) as { Id?: string };
+      const operation = `run ${argv[0]} in container`;
+      const { Id = '' } = (await post(operation, pathOf(id, '/exec'), { body: create })) as { Id?: string };
       const path = `/exec/${encodeURIComponent(Id)}`;
-      const start = { method: 'POST', what, path: `${path}/start`, body: { Detach: false, Tty: false } } as const;
-      const stream = await sendForStream(docker, { ...start, deadlineMs }).catch((error: unknown) => {
-        throw asNotRunning(error, what);
+      const start = { method: 'POST', operation, path: `${path}/start`, body: { Detach: false, Tty: false } } as const;
+      const stream = await sendForStream(docker, { ...start, timeoutMs: deadlineMs }).catch((error: unknown) => {
+        throw asNotRunning(error, operation);
       });
-      const output = await textOf(what, stream, deadlineMs);
-      const { ExitCode } = (await getJson(docker, { what, path: `${path}/json`, deadlineMs })) as { ExitCode?: number };
+      const output = await textOf(operation, stream, deadlineMs);
+      const { ExitCode } = (await getJson(docker, { operation, path: `${path}/json`, timeoutMs: deadlineMs })) as {
+        ExitCode?: number;
+      };
       return { exitCode: ExitCode ?? -1, output };
     },
   };
@@ -104,14 +120,14 @@ export function dockerControl(docker: Docker): ContainerControl {
 type Query = Readonly<Record<string, string | number | boolean>>;
 
 /** Label on every helper container; its value is the project name. */
-export const helperLabel = 'paws-top.helper';
+export const helperContainerLabel = 'paws-top.helper';
 /** Label with the helper's creation time, in epoch ms on this machine's clock. */
 const createdAtLabel = 'paws-top.made';
 /** A helper that has not started after this long was left by a process that died. */
 const orphanedAfterMs = 1_500;
 
 /** Returns a container's configured network attachments, excluding the `host` and `none` networks. */
-function toNetworkSettings(raw: RawInspect): readonly NetworkSettings[] {
+function toNetworkSettings(raw: InspectResponse): readonly NetworkSettings[] {
   const shortId = (raw.Id ?? '').slice(0, 12);
   // Podman does not report whether an address is static, so the current address is always restored.
   const podmanAddress = (address: string | undefined) => (isPodmanInspect(raw) && address) || null;
@@ -158,16 +174,21 @@ function textOf(what: string, stream: Readable, timeoutMs: number): Promise<stri
 /** Removes a container. It is not an error if the container is already removed or being removed. */
 async function remove(docker: Docker, path: string): Promise<void> {
   const query = { force: true, v: true };
-  const call = { method: 'DELETE', what: 'remove helper', path, query, deadlineMs } as const;
-  await send(docker, call).catch((error: unknown) => {
+  const call = { method: 'DELETE', operation: 'remove helper', path, query, timeoutMs: deadlineMs } as const;
+  await sendEngineRequest(docker, call).catch((error: unknown) => {
     if (!isNotFound(error) && !(error instanceof StackError && error.kind === 'not-running')) throw error;
   });
 }
 
 /** Removes orphaned helpers. The engine auto-removes a helper when it exits, but not one that never started. */
 async function removeOrphanedHelpers(docker: Docker, project: string): Promise<void> {
-  const filters = JSON.stringify({ label: [`${helperLabel}=${project}`], status: ['created'] });
-  const list = { what: 'list helpers', path: '/containers/json', query: { all: 1, filters }, deadlineMs };
+  const filters = JSON.stringify({ label: [`${helperContainerLabel}=${project}`], status: ['created'] });
+  const list = {
+    operation: 'list helpers',
+    path: '/containers/json',
+    query: { all: 1, filters },
+    timeoutMs: deadlineMs,
+  };
   const found = (await getJson(docker, list)) as { Id?: string; Labels?: Readonly<Record<string, string>> | null }[];
   const orphaned = found.filter(({ Labels }) => Date.now() - Number(Labels?.[createdAtLabel]) > orphanedAfterMs);
   for (const { Id = '' } of orphaned) await remove(docker, `/containers/${encodeURIComponent(Id)}`);

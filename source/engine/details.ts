@@ -5,7 +5,7 @@ import type { ContainerDetails } from './types.ts';
  * The fields of an inspect response that are used. Docker and Podman omit or null the fields that do not apply, so all
  * are optional (docs.docker.com/reference/api/engine, ContainerInspect).
  */
-export type RawInspect = Partial<{
+export type InspectResponse = Partial<{
   Id: string;
   Name: string | null;
   Path: string | null;
@@ -54,12 +54,12 @@ type RawNetwork = Partial<{
 }>;
 
 /** Converts an inspect response. Never throws on missing fields; a container without a name gets its short ID. */
-export function toDetails(raw: RawInspect): ContainerDetails {
+export function toContainerDetails(raw: InspectResponse): ContainerDetails {
   const id = raw.Id ?? '';
   const labels = raw.Config?.Labels ?? {};
   const state = toState(raw.State?.Status ?? '');
   const alive = state === 'running' || state === 'paused';
-  const endedBefore = alive ? toTime(raw.State?.FinishedAt) : null;
+  const lastExitAt = alive ? toTime(raw.State?.FinishedAt) : null;
   return {
     container: {
       id,
@@ -85,7 +85,7 @@ export function toDetails(raw: RawInspect): ContainerDetails {
     ...(raw.Config?.Tty ? { tty: true as const } : {}),
     ...(raw.State?.OOMKilled ? { oomKilled: true as const } : {}),
     ...(raw.State?.Error ? { startError: raw.State.Error } : {}),
-    ...(endedBefore === null ? {} : { endedBefore }),
+    ...(lastExitAt === null ? {} : { lastExitAt }),
     ports: toPorts(raw),
     networks: toNetworks(raw),
     ...(raw.Mounts ? { mounts: toMounts(raw.Mounts) } : {}),
@@ -117,15 +117,16 @@ function toState(status: string): ContainerState {
 }
 
 /** Detects Podman, whose response mimics Docker's except for the container's file paths (seen with 4.3 and 5.4). */
-export const isPodmanInspect = (raw: RawInspect): boolean => raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
+export const isPodmanInspect = (raw: InspectResponse): boolean =>
+  raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
 
-const healthOf = (raw: RawInspect): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
+const healthOf = (raw: InspectResponse): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
 
 /** If the first health check is overdue by this long, assume that health checks are not being run. */
 const overdueMs = 10_000;
 
 /** Podman runs health checks through systemd timers. Without systemd none run, and containers stay `starting` forever. */
-function isUnchecked(raw: RawInspect): boolean {
+function isUnchecked(raw: InspectResponse): boolean {
   const { Status, Log } = healthOf(raw);
   if (!isPodmanInspect(raw) || Status !== 'starting') return false;
   const startedAt = toTime(raw.State?.StartedAt) ?? 0;
@@ -158,7 +159,7 @@ function toEnv(lines: readonly string[]): Record<string, string> {
  * Returns the published ports (the configured ones if the container is stopped), plus ports that are only exposed. A
  * running container that was disconnected from its network publishes none, whatever is configured.
  */
-function toPorts(raw: RawInspect): ContainerDetails['ports'] {
+function toPorts(raw: InspectResponse): ContainerDetails['ports'] {
   const bound = new Map<number, { hostIp: string | null; hostPort: number | null }>();
   const alive = raw.State?.Pid ? raw.NetworkSettings?.Ports : null;
   for (const [key, bindings] of Object.entries(alive ?? raw.HostConfig?.PortBindings ?? {})) {
@@ -181,7 +182,7 @@ function tcpPort(key: string): number | null {
 }
 
 /** Uses the current address, or else the static address that the container will get when it runs. */
-function toNetworks(raw: RawInspect): ContainerDetails['networks'] {
+function toNetworks(raw: InspectResponse): ContainerDetails['networks'] {
   const networks = Object.entries(raw.NetworkSettings?.Networks ?? {}).map(([name, network]) => ({
     name,
     address:
@@ -199,7 +200,7 @@ function toNetworks(raw: RawInspect): ContainerDetails['networks'] {
 }
 
 /** Sorted by destination, because the engine's order changes between responses. */
-function toMounts(raw: NonNullable<RawInspect['Mounts']>): NonNullable<ContainerDetails['mounts']> {
+function toMounts(raw: NonNullable<InspectResponse['Mounts']>): NonNullable<ContainerDetails['mounts']> {
   return raw
     .map(({ Destination = '', Type = '', Name }) => ({ destination: Destination, type: Type, name: Name ?? null }))
     .toSorted((a, b) => (a.destination < b.destination ? -1 : 1));

@@ -4,18 +4,25 @@ import { type ProblemKind, StackError } from '../base/errors.ts';
 import { recordRoundTrip } from '../base/timeout-multiplier.ts';
 import { dockerControl } from './control.ts';
 import { demuxExecStream } from './demux.ts';
-import { type RawInspect, toDetails } from './details.ts';
-import { dropRepeatedHealth, parseEngineEvent, readStreamLines, watchedActions } from './events.ts';
+import { type InspectResponse, toContainerDetails } from './details.ts';
+import { createRepeatedHealthFilter, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
 import { openLog } from './logs.ts';
-import { parseListeningPorts, peersIn, processColumns, readProcessTree, socketsOf, toProcesses } from './processes.ts';
+import {
+  parseListeningPorts,
+  parsePeerAddresses,
+  psArguments,
+  readProcessTree,
+  readTcpSocketTables,
+  toProcesses,
+} from './processes.ts';
 import { getBytes, getJson, getStream, isNotFound, withEngineTimeout } from './request.ts';
-import { measureSkew } from './skew.ts';
-import { firstEntry, namesInFolder } from './tar.ts';
+import { measureClockSkew } from './skew.ts';
+import { firstTarEntry, listArchivedFolder } from './tar.ts';
 import { closeTunnels } from './tunnel.ts';
 import type { ContainerDetails, Engine, EngineEvent, ExecOptions, LogRange, LogStream } from './types.ts';
 import { hasCgroup2, unsupportedUsageSampler, usageSampler } from './usage.ts';
 
-const deadlineMs = 5000;
+const timeoutMs = 5000;
 const inspectTimeoutMs = 2000;
 /** An inspect call takes the engine about a millisecond; more concurrent calls would only be queued. */
 const maxConcurrentInspects = 16;
@@ -37,9 +44,9 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
 
   async function inspect(id: string): Promise<ContainerDetails | null> {
     const path = `/containers/${encodeURIComponent(id)}/json`;
-    const call = { what: 'inspect container', path, deadlineMs: inspectTimeoutMs };
+    const call = { operation: 'inspect container', path, timeoutMs: inspectTimeoutMs };
     try {
-      return toDetails((await getJson(docker, call)) as RawInspect);
+      return toContainerDetails((await getJson(docker, call)) as InspectResponse);
     } catch (error) {
       if (isNotFound(error)) return null;
       throw error;
@@ -63,7 +70,7 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
   }
 
   async function list(): Promise<readonly ContainerDetails[]> {
-    const call = { what: 'list containers', path: '/containers/json', query: { all: 1 }, deadlineMs };
+    const call = { operation: 'list containers', path: '/containers/json', query: { all: 1 }, timeoutMs };
     const summaries = await getJson(docker, call);
     if (!Array.isArray(summaries)) throw new StackError('garbage', 'the engine sent an invalid container list');
     const waiting = (summaries as Summary[]).values();
@@ -79,13 +86,13 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
     return found;
   }
 
-  const filters = JSON.stringify({ type: ['container', 'network'], event: watchedActions });
+  const filters = JSON.stringify({ type: ['container', 'network'], event: watchedEventActions });
   const nameOf = (id: string) => known.get(id)?.container.name ?? '';
 
-  async function happened(since: number, until: number): Promise<readonly EngineEvent[]> {
+  async function pastEvents(since: number, until: number): Promise<readonly EngineEvent[]> {
     const query = { filters, since: toApiTimestamp(since), until: toApiTimestamp(until) };
-    const body = await getBytes(docker, { what: 'read events', path: '/events', query, deadlineMs }, eventsLimit);
-    const isNew = dropRepeatedHealth();
+    const body = await getBytes(docker, { operation: 'read events', path: '/events', query, timeoutMs }, eventsLimit);
+    const isNew = createRepeatedHealthFilter();
     return body
       .toString()
       .split('\n')
@@ -94,11 +101,11 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
   }
 
   async function* events(signal: AbortSignal, opened: () => void): AsyncGenerator<EngineEvent> {
-    const what = 'watch events';
+    const operation = 'watch events';
     try {
-      const stream = await getStream(docker, { what, path: '/events', query: { filters }, deadlineMs }, signal);
+      const stream = await getStream(docker, { operation, path: '/events', query: { filters }, timeoutMs }, signal);
       opened();
-      const isNew = dropRepeatedHealth();
+      const isNew = createRepeatedHealthFilter();
       for await (const line of readStreamLines(stream)) {
         const event = parseEngineEvent(line, nameOf);
         if (event !== null && isNew(event)) yield event;
@@ -121,15 +128,15 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
 
   function exec(id: string, argv: readonly string[], options: ExecOptions = {}): Promise<Duplex> {
     const { env = {}, onStderr, onExit } = options;
-    const what = `run ${argv[0]} in container`;
-    return withEngineTimeout(what, deadlineMs, async (abortSignal) => {
+    const operation = `run ${argv[0]} in container`;
+    return withEngineTimeout(operation, timeoutMs, async (abortSignal) => {
       const Env = Object.entries(env).map(([name, value]) => `${name}=${value}`);
       const streams = { AttachStdin: true, AttachStdout: true, AttachStderr: onStderr !== undefined, Tty: false };
       const process = await docker.getContainer(id).exec({ Cmd: [...argv], Env, ...streams, abortSignal });
       const connection = await process.start({ hijack: true, stdin: true, Tty: false });
       const path = `/exec/${encodeURIComponent(process.id)}/json`;
       const ended = async () => {
-        const { ExitCode } = (await getJson(docker, { what, path, deadlineMs })) as { ExitCode?: number | null };
+        const { ExitCode } = (await getJson(docker, { operation, path, timeoutMs })) as { ExitCode?: number | null };
         onExit?.(ExitCode ?? -1);
       };
       return demuxExecStream(connection, { ...(onStderr && { onStderr }), ...(onExit && { ended }) });
@@ -139,8 +146,8 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
   async function readFile(id: string, path: string): Promise<string> {
     let wanted = path;
     for (let links = 0; links < 4; links++) {
-      const call = { what: 'read file', path: `/containers/${id}/archive`, query: { path: wanted }, deadlineMs };
-      const entry = firstEntry(await getBytes(docker, call, fileLimit + 8 * 512));
+      const call = { operation: 'read file', path: `/containers/${id}/archive`, query: { path: wanted }, timeoutMs };
+      const entry = firstTarEntry(await getBytes(docker, call, fileLimit + 8 * 512));
       if (entry === null) throw new StackError('rejected.not-a-file', `${path} in the container is not a file`);
       if (entry.kind === 'file') {
         if (entry.size > fileLimit) throw tooLargeError(path);
@@ -154,10 +161,10 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
   async function listFolder(id: string, path: string): Promise<readonly string[]> {
     // The trailing slash follows a link to the folder.
     const query = { path: path.replace(/\/*$/, '/') };
-    const call = { what: 'list folder', path: `/containers/${id}/archive`, query, deadlineMs };
+    const call = { operation: 'list folder', path: `/containers/${id}/archive`, query, timeoutMs };
     const archive = await getBytes(docker, call, fileLimit);
     if (archive.length >= fileLimit) throw tooLargeError(path);
-    return namesInFolder(archive);
+    return listArchivedFolder(archive);
   }
 
   const control = dockerControl(docker);
@@ -166,32 +173,34 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
     skew: async () =>
       local
         ? { ms: 0, halfTripMs: 0 }
-        : measureSkew(async () => toTime(await getJson(docker, { what: 'info', path: '/info', deadlineMs }))),
+        : measureClockSkew(async () => toTime(await getJson(docker, { operation: 'info', path: '/info', timeoutMs }))),
     ping: async () => {
       const requestedAt = performance.now();
-      await getBytes(docker, { what: 'ping', path: '/_ping', deadlineMs: 1500 }, 1024);
+      await getBytes(docker, { operation: 'ping', path: '/_ping', timeoutMs: 1500 }, 1024);
       if (!local) recordRoundTrip(address, performance.now() - requestedAt);
     },
     list,
     hasVolumes: async (project) => {
       const query = { filters: JSON.stringify({ label: [`com.docker.compose.project=${project}`] }) };
-      const response = await getJson(docker, { what: 'list volumes', path: '/volumes', query, deadlineMs });
+      const response = await getJson(docker, { operation: 'list volumes', path: '/volumes', query, timeoutMs });
       return ((response as { Volumes?: readonly unknown[] | null }).Volumes ?? []).length > 0;
     },
     inspect,
     events,
-    happened,
+    pastEvents,
     exec,
     processes: async ({ id, pid }) => {
       // With a rootless engine, user IDs on the host differ from those in the container.
       const known = local && !rootless && pid !== null ? await readProcessTree(pid) : null;
       if (known !== null) return known;
       const path = `/containers/${encodeURIComponent(id)}/top`;
-      const query = { ps_args: processColumns };
-      return toProcesses(await getJson(docker, { what: 'list processes', path, query, deadlineMs }));
+      const query = { ps_args: psArguments };
+      return toProcesses(await getJson(docker, { operation: 'list processes', path, query, timeoutMs }));
     },
-    listening: async (container) => parseListeningPorts(await socketsOf(container, local ? null : control.command)),
-    peers: async (container) => peersIn(await socketsOf(container, local ? null : control.command)),
+    listeningPorts: async (container) =>
+      parseListeningPorts(await readTcpSocketTables(container, local ? null : control.command)),
+    peers: async (container) =>
+      parsePeerAddresses(await readTcpSocketTables(container, local ? null : control.command)),
     readFile,
     listFolder,
     logs,
@@ -229,7 +238,12 @@ type Summary = {
 
 /** Builds partial details from a container's entry in the list response. */
 function fromSummary({ Id = '', Names, Image = '', State = '', Labels }: Summary): ContainerDetails {
-  return toDetails({ Id, Name: Names?.[0] ?? '', State: { Status: State }, Config: { Image, Labels: Labels ?? {} } });
+  return toContainerDetails({
+    Id,
+    Name: Names?.[0] ?? '',
+    State: { Status: State },
+    Config: { Image, Labels: Labels ?? {} },
+  });
 }
 
 /** Parses the engine's time (`2026-11-23T18:31:04.123456789Z`) from GET /info into epoch ms. */
@@ -240,7 +254,7 @@ function toTime(response: unknown): number {
 }
 
 /** Formats the response of GET /version as `Docker 20.10.24` or `Podman 5.2.1`. */
-export function toVersion(response: unknown): string {
+export function formatEngineVersion(response: unknown): string {
   const { Version, Components } = (response ?? {}) as { Version?: unknown; Components?: { Name?: string }[] | null };
   if (typeof Version !== 'string') throw new StackError('garbage', 'the server is not a container engine');
   const podman = Components?.some(({ Name }) => Name?.startsWith('Podman')) ?? false;

@@ -1,6 +1,6 @@
 import { StackError } from '../base/errors.ts';
-import { interpolate, type Variables } from './compose/compose-variables.ts';
-import { decode, maxFileBytes, readBytes } from './text-file.ts';
+import { interpolateVariables, type Variables } from './compose/compose-variables.ts';
+import { decodeText, maxFileBytes, readBytes } from './text-file.ts';
 
 /**
  * Reads an `.env` file with Compose's rules, which Node's parser lacks: `NAME: value`, `$OTHER` interpolation and `#`
@@ -19,7 +19,7 @@ export async function readEnvFile(path: string, given: Variables): Promise<Recor
 
 /** The entries whose names start with `prefix`, from a file that may belong to another program and follow other rules. */
 export async function readEnvEntries(path: string, given: Variables, prefix: string): Promise<readonly EnvEntry[]> {
-  const text = decode(await readBytes(path)).replace(/\r\n?/g, '\n');
+  const text = decodeText(await readBytes(path)).replace(/\r\n?/g, '\n');
   return text.includes(prefix) ? [...envEntries(text, given)].filter(({ name }) => name.startsWith(prefix)) : [];
 }
 
@@ -73,7 +73,7 @@ const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', $
 
 function readValue(quote: string, text: string, variables: Variables): string {
   if (quote === "'") return text.replaceAll("\\'", "'");
-  if (quote === '') return interpolate(text.replace(/ #[^\n]*/, '').trimEnd(), variables);
+  if (quote === '') return interpolateVariables(text.replace(/ #[^\n]*/, '').trimEnd(), variables);
   const unescaped = text.replace(/\\([nrt$"\\])/g, (_, letter: string) => escapes[letter] ?? letter);
-  return interpolate(unescaped, variables);
+  return interpolateVariables(unescaped, variables);
 }

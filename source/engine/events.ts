@@ -5,7 +5,7 @@ import type { EngineEvent } from './types.ts';
  * The event actions to subscribe to. The engine filters them, because otherwise every health check would send three
  * `exec_*` events (moby daemon/events/filter.go matches `health_status` by prefix).
  */
-export const watchedActions = [
+export const watchedEventActions = [
   ...['create', 'start', 'restart', 'stop', 'kill', 'die', 'oom', 'pause', 'unpause', 'destroy', 'rename', 'update'],
   ...['health_status', 'connect', 'disconnect'],
   ...['died', 'remove'], // Podman
@@ -60,7 +60,7 @@ function toAction(action: string, health: string): string | null {
   if (action === 'remove') return 'destroy';
   if (action === 'health_status') return `health_status: ${health}`.trimEnd();
   const baseAction = action.split(':', 1)[0] ?? '';
-  return (watchedActions as readonly string[]).includes(baseAction) ? action : null;
+  return (watchedEventActions as readonly string[]).includes(baseAction) ? action : null;
 }
 
 /** Splits a byte stream into lines, even if a chunk ends in the middle of a line or character. */
@@ -79,7 +79,7 @@ export async function* readStreamLines(chunks: AsyncIterable<Uint8Array>): Async
  * Returns a filter that drops repeated health events, which Podman sends on every check. After any other event they are
  * kept: a pause silently makes a container unhealthy, and Docker reports only the next pass (moby container/health.go).
  */
-export function dropRepeatedHealth(): (event: EngineEvent) => boolean {
+export function createRepeatedHealthFilter(): (event: EngineEvent) => boolean {
   const last = new Map<string, string>();
   return ({ containerId, action }) => {
     const repeated = action.startsWith('health_status') && last.get(containerId) === action;

@@ -6,21 +6,21 @@ import type { Engine } from './types.ts';
 
 /** Returns a stub engine for members listed by address: it has no containers to control. @throws StackError `usage` */
 export async function openMembersFileEngine(path: string, env: Readonly<NodeJS.ProcessEnv>): Promise<Engine> {
-  const listed = parseProjectFile(await readText(path), path, env);
-  if (listed.hosts !== undefined) {
+  const membersFile = parseProjectFile(await readText(path), path, env);
+  if (membersFile.hosts !== undefined) {
     const hint = 'name the file .paws-top.yaml and run paws-top in its folder without --config';
     throw new StackError('usage.hosts-in-config', `${path}: "hosts" cannot be used with --config; ${hint}`);
   }
   const unsupported = async (): Promise<never> => {
-    const message = `this operation requires a container engine, but ${listed.stack} is configured by member addresses only`;
+    const message = `this operation requires a container engine, but ${membersFile.stack} is configured by member addresses only`;
     throw new StackError('precondition.engine-required', message);
   };
   return {
     address: toMembersFileAddress(path),
     local: false,
-    machine: { name: listed.stack, addresses: [], door: null, reach: async () => null },
+    machine: { name: membersFile.stack, addresses: [], controlPort: null, resolveEndpoint: async () => null },
     clientEnvironment: async () => ({}),
-    listed,
+    membersFile,
     version: async () => 'no container engine',
     skew: async () => ({ ms: 0, halfTripMs: 0 }),
     ping: async () => {},
@@ -30,9 +30,9 @@ export async function openMembersFileEngine(path: string, env: Readonly<NodeJS.P
       opened();
       await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
     },
-    happened: async () => [],
+    pastEvents: async () => [],
     processes: async () => [],
-    listening: async () => [],
+    listeningPorts: async () => [],
     peers: async () => [],
     exec: unsupported,
     readFile: unsupported,
@@ -41,7 +41,7 @@ export async function openMembersFileEngine(path: string, env: Readonly<NodeJS.P
     control: {
       ...{ kill: unsupported, stop: unsupported, start: unsupported, restart: unsupported },
       ...{ pause: unsupported, unpause: unsupported, networksOf: unsupported },
-      ...{ disconnect: unsupported, connect: unsupported, runBeside: unsupported, command: unsupported },
+      ...{ disconnect: unsupported, connect: unsupported, runSidecar: unsupported, command: unsupported },
     },
     close: () => {},
   };

@@ -4,7 +4,7 @@ import { StackError } from '../base/errors.ts';
 import { getStream } from './request.ts';
 import type { LogRange, LogStream } from './types.ts';
 
-const deadlineMs = 5000;
+const timeoutMs = 5000;
 
 /** Opens a container's stdout and stderr log with timestamps. The timeout applies only until the stream starts. */
 export async function openLog(
@@ -14,11 +14,11 @@ export async function openLog(
   signal: AbortSignal,
 ): Promise<LogStream> {
   const path = `/containers/${encodeURIComponent(id)}/logs`;
-  const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, follow: range.follow === true ? 1 : 0 };
-  const call = { what: 'read logs', path, query, deadlineMs };
+  const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, afterIntent: range.afterIntent === true ? 1 : 0 };
+  const call = { operation: 'read logs', path, query, timeoutMs };
   const stream = (await getStream(docker, call, signal).catch(rethrowLogError)) as IncomingMessage;
   // Framing is inferred from the TTY: the content type shows it only if both sides use API 1.42 or newer.
-  return { stream, framed: !tty, stampsParts: stream.headers['libpod-api-version'] !== undefined };
+  return { stream, framed: !tty, timestampsEachPart: stream.headers['libpod-api-version'] !== undefined };
 }
 
 function rethrowLogError(error: StackError): never {

@@ -16,9 +16,9 @@ export type EngineMachine = {
   /** The machine's addresses on its network, as far as they can be determined from here. */
   readonly addresses: readonly string[];
   /** The TCP port through which paws-top connects to the machine; faults must never block it. */
-  readonly door: number | null;
+  readonly controlPort: number | null;
   /** Translates an endpoint on that machine into one reachable from here; null if it is reachable only through the engine. */
-  reach(there: Endpoint): Promise<Endpoint | null>;
+  resolveEndpoint(there: Endpoint): Promise<Endpoint | null>;
 };
 
 /** Fields of the GET /info response. */
@@ -37,28 +37,40 @@ export async function locateEngine(
   docker: Docker,
   address: string,
   info: EngineInfoResponse,
-  ssh: { readonly line: SshConnection; readonly far: RemoteHostInfo } | null,
+  ssh: { readonly connection: SshConnection; readonly remoteHost: RemoteHostInfo } | null,
 ): Promise<EngineLocation> {
   const host = engineHostOf(address);
   const name = sanitizeLine(info.Name ?? '').trim() || (host ?? address);
   if (ssh !== null) {
-    const reach = async (there: Endpoint): Promise<Endpoint> => {
-      const port = await ssh.line.forward(resolveWildcard(there.host, '127.0.0.1'), there.port);
-      return { via: 'ssh', host: '127.0.0.1', port, there };
+    const resolveEndpoint = async (remote: Endpoint): Promise<Endpoint> => {
+      const port = await ssh.connection.forward(resolveWildcard(remote.host, '127.0.0.1'), remote.port);
+      return { via: 'ssh', host: '127.0.0.1', port, remote };
     };
-    return { local: false, machine: { name, addresses: ssh.far.addresses, door: ssh.far.port, reach } };
+    return {
+      local: false,
+      machine: { name, addresses: ssh.remoteHost.addresses, controlPort: ssh.remoteHost.port, resolveEndpoint },
+    };
   }
-  const door = host === null ? null : Number(new URL(address).port || 443);
+  const controlPort = host === null ? null : Number(new URL(address).port || 443);
   if (host !== null && !isLoopback(host)) {
     const addresses = (await lookup(host, { all: true })).map((found) => found.address);
-    return { local: false, machine: { name, addresses: [host, ...addresses], door, reach: reachPublishedAt(host) } };
+    return {
+      local: false,
+      machine: {
+        name,
+        addresses: [host, ...addresses],
+        controlPort,
+        resolveEndpoint: createPublishedPortResolver(host),
+      },
+    };
   }
   const hasSameHostname = process.platform === 'linux' && info.Name === hostname();
   if (hasSameHostname && defaultSocketPattern.test(address)) return { local: true, machine: thisMachine() };
   const shares = hasSameHostname ? await detectSharedNamespace(docker) : 'nothing';
   if (shares === 'processes') return { local: true, machine: thisMachine() };
-  const reach = shares === 'network' || isDesktop(address, info) ? reachPublishedAt('127.0.0.1') : async () => null;
-  return { local: false, machine: { name, addresses: [], door, reach } };
+  const reach =
+    shares === 'network' || isDesktop(address, info) ? createPublishedPortResolver('127.0.0.1') : async () => null;
+  return { local: false, machine: { name, addresses: [], controlPort, resolveEndpoint: reach } };
 }
 
 export const thisMachine = (): EngineMachine => ({
@@ -71,13 +83,13 @@ export const thisMachine = (): EngineMachine => ({
         : addresses.filter(({ internal }) => !internal).map(({ address }) => address),
     );
   },
-  door: null,
-  reach: async (there) => ({ ...there, host: resolveWildcard(there.host, '127.0.0.1') }),
+  controlPort: null,
+  resolveEndpoint: async (there) => ({ ...there, host: resolveWildcard(there.host, '127.0.0.1') }),
 });
 
 /** Reaches the published ports of a machine at `host`, except those bound to a remote machine's loopback. */
-export const reachPublishedAt =
-  (host: string): EngineMachine['reach'] =>
+export const createPublishedPortResolver =
+  (host: string): EngineMachine['resolveEndpoint'] =>
   async (there) =>
     there.via !== 'published' || (isLoopback(there.host) && !isLoopback(host))
       ? null
@@ -99,7 +111,7 @@ const defaultSocketPattern = /^unix:\/\/(\/var)?\/run\/(user\/\d+\/)?(docker|pod
  * bridges here. With no running containers there is nothing to confuse, so the engine counts as local.
  */
 async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'network' | 'nothing'> {
-  const query = (path: string) => getJson(docker, { what: 'inspect containers', path, deadlineMs: 15_000 });
+  const query = (path: string) => getJson(docker, { operation: 'inspect containers', path, timeoutMs: 15_000 });
   type Running = { Id: string; NetworkSettings?: { Networks?: Record<string, { NetworkID?: string }> | null } };
   const running = (await query('/containers/json')) as readonly Running[];
   if (running.length === 0) return 'processes';

@@ -1,15 +1,15 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StackError } from '../base/errors.ts';
-import { baseKind, ensureBaseImage } from './compose/base-image.ts';
+import { baseImageCacheKey, ensureBaseImage } from './compose/base-image.ts';
 import { findCompose, openComposeProject } from './compose/compose.ts';
-import { classicBuilder, imageLabelsOf } from './compose/images.ts';
-import { contextHash, onlyStages } from './compose/images-context.ts';
+import { classicBuilderEnv, imageLabelsOf } from './compose/images.ts';
+import { hashBuildContext, stripUnusedStages } from './compose/images-context.ts';
 import { parseBuildStep } from './compose/images-progress.ts';
-import { contextLabel } from './compose/shipped.ts';
+import { buildContextHashLabel } from './compose/shipped.ts';
 import { lastLines, type RunResult, type RunSubprocess, type SubprocessOptions } from './run.ts';
-import { type EngineSetup, engineTools } from './setup/setup.ts';
-import { readMachine } from './setup/setup-machine.ts';
+import { createEngineCliRunners, type EngineSetup } from './setup/setup.ts';
+import { readMachineInfo } from './setup/setup-machine.ts';
 import { stateDir } from './state-dir.ts';
 import type { Engine } from './types.ts';
 
@@ -38,16 +38,24 @@ export async function ensureNettools(options: NettoolsOptions): Promise<void> {
     for (const one of await engine.hosts.all()) await ensureNettools({ ...options, engine: one });
     return;
   }
-  const { cli, run } = options.tools ?? engineTools(engine, options);
+  const { cli, run } = options.tools ?? createEngineCliRunners(engine, options);
   // Always use the shipped files, even if the stack has its own compose file.
   const { folder, variables } = await openComposeProject({ project, composeFile: null, env });
-  const wanted = variables.PAWS_BASE_IMAGE;
-  const hash = await contextHash(folder, target, baseKind(wanted));
-  if ((await imageLabelsOf(cli, [nettoolsImage])).get(nettoolsImage)?.[contextLabel] === hash) return;
+  const configuredImage = variables.PAWS_BASE_IMAGE;
+  const hash = await hashBuildContext(folder, target, baseImageCacheKey(configuredImage));
+  if ((await imageLabelsOf(cli, [nettoolsImage])).get(nettoolsImage)?.[buildContextHashLabel] === hash) return;
   const workFolder = stateDir(env, project);
-  const base = await ensureBaseImage({ wanted, cli, run, machine: readMachine(env), workFolder, say: onStep, signal });
+  const base = await ensureBaseImage({
+    configuredImage,
+    cli,
+    run,
+    machine: readMachineInfo(env),
+    workFolder,
+    log: onStep,
+    signal,
+  });
   onStep(`building ${nettoolsImage}`);
-  const builder = (await cli(['version'], { signal })).stdout.includes('Podman') ? classicBuilder : {};
+  const builder = (await cli(['version'], { signal })).stdout.includes('Podman') ? classicBuilderEnv : {};
   const onLine = (line: string) => {
     const step = parseBuildStep(line);
     if (step !== null) onStep(step);
@@ -68,14 +76,14 @@ function buildWithCompose(
   command: readonly string[],
   { folder, base, hash, options }: BuildInput,
 ): Promise<RunResult> {
-  const build = { context: folder, target, args: { BASE_IMAGE: base }, labels: { [contextLabel]: hash } };
+  const build = { context: folder, target, args: { BASE_IMAGE: base }, labels: { [buildContextHashLabel]: hash } };
   const input = JSON.stringify({ services: { [target]: { image: nettoolsImage, build } } });
   return run([...command, '--project-name', 'paws-top-nettools', '--file', '-', 'build'], { ...options, input });
 }
 
 async function buildWithCli(cli: RunSubprocess, { folder, base, hash, options }: BuildInput): Promise<RunResult> {
-  const named = ['--target', target, '--tag', nettoolsImage, '--label', `${contextLabel}=${hash}`];
+  const named = ['--target', target, '--tag', nettoolsImage, '--label', `${buildContextHashLabel}=${hash}`];
   // Docker's classic builder would also build every stage that precedes the target.
-  const input = onlyStages(await readFile(join(folder, 'Dockerfile'), 'utf8'), target);
+  const input = stripUnusedStages(await readFile(join(folder, 'Dockerfile'), 'utf8'), target);
   return cli(['build', '--file', '-', ...named, '--build-arg', `BASE_IMAGE=${base}`, folder], { ...options, input });
 }

@@ -33,13 +33,13 @@ export async function readProcessTree(pid: number | string): Promise<readonly Pr
 }
 
 /** The `ps` arguments for `top`. IDs are numeric, because names would be resolved on the engine's machine. */
-export const processColumns = '-eo pid,uid,gid,args';
+export const psArguments = '-eo pid,uid,gid,args';
 
 /**
  * Reads the actual environment of a process, including variables set by an entrypoint; null if it cannot be read. Runs
  * as the process's own user, because in a container even root cannot read another user's environment.
  */
-export async function environmentOf(
+export async function readProcessEnvironment(
   { control }: Engine,
   id: string,
   { argv, owner }: Process,
@@ -53,7 +53,7 @@ export async function environmentOf(
 }
 
 /** Reads a container's TCP socket tables: from /proc if the process is local, else by running a command in it. */
-export async function socketsOf(
+export async function readTcpSocketTables(
   { id, pid }: { readonly id: string; readonly pid: number | null },
   command: Engine['control']['command'] | null,
 ): Promise<string> {
@@ -76,7 +76,7 @@ export function parseListeningPorts(text: string): readonly number[] {
 const openStates = new Set(['01', '02', '08']);
 
 /** One end of a TCP connection: its local port, peer address, owning user and socket inode. */
-export type Socket = {
+export type TcpConnectionEnd = {
   readonly port: number;
   readonly peer: string;
   readonly uid: number;
@@ -85,7 +85,7 @@ export type Socket = {
 };
 
 /** Parses the connections in /proc/net/tcp whose local end is still open. */
-export function connectionsIn(text: string): readonly Socket[] {
+export function parseTcpConnections(text: string): readonly TcpConnectionEnd[] {
   const lines = text.matchAll(/^ *\d+: \w+:(\w{4}) (\w+):(\w{4}) (\w\w) \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm);
   return [...lines].flatMap(([, own = '', address = '', port = '', state = '', uid, inode = '']) => {
     // Each 32-bit group is in host byte order. For IPv6, only loopback and IPv4-mapped addresses are supported.
@@ -97,4 +97,5 @@ export function connectionsIn(text: string): readonly Socket[] {
 }
 
 /** Returns the peer address of each connection, such as `172.28.2.1:5432`. */
-export const peersIn = (text: string): readonly string[] => connectionsIn(text).map(({ peer }) => peer);
+export const parsePeerAddresses = (text: string): readonly string[] =>
+  parseTcpConnections(text).map(({ peer }) => peer);

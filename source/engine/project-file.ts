@@ -3,9 +3,9 @@ import type { App } from '../base/app.ts';
 import type { SslMode } from '../base/ssl-modes.ts';
 import type { SystemName } from '../base/topology.ts';
 import { warnOnce } from '../base/warnings.ts';
-import { isMapping, type Path, parseUserDocument, type UserDocument } from './files/document.ts';
+import { isMapping, parseUserDocument, type YamlDocument, type YamlPath } from './files/document.ts';
 import { projectSchema, systemSchemas } from './files/project-schema.ts';
-import { findProblems, nameOf, validate } from './files/validate.ts';
+import { findProblems, formatYamlPath, validate } from './files/validate.ts';
 
 /** Configuration for what auto-discovery cannot determine: member addresses, and the system that each service runs. */
 export type ProjectFile = {
@@ -106,7 +106,7 @@ export const mergeProjectFiles = (base: ProjectFile, over: ProjectFile): Project
 });
 
 /** A setting without a value counts as absent. Members and services are names, not settings, and need a value. */
-function withoutBlanks(value: unknown, path: Path): unknown {
+function withoutBlanks(value: unknown, path: YamlPath): unknown {
   if (!isMapping(value) || path[0] === 'app' || (path[0] !== 'services' && path[1] === 'members')) return value;
   const isOptional = (key: string): boolean =>
     path.length === 0 ? key in projectSchema.shape : path.length > 1 || path[0] !== 'services';
@@ -118,7 +118,7 @@ function withoutBlanks(value: unknown, path: Path): unknown {
 }
 
 /** Replaces `$NAME`, `${NAME}` and `$$` in every text value. */
-function expand(value: unknown, path: Path, env: Env, document: UserDocument): unknown {
+function expand(value: unknown, path: YamlPath, env: Env, document: YamlDocument): unknown {
   const inside = (entry: unknown, key: PropertyKey): unknown => expand(entry, [...path, key], env, document);
   if (Array.isArray(value)) return value.map(inside);
   if (isMapping(value)) return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, inside(one, key)]));
@@ -129,7 +129,11 @@ function expand(value: unknown, path: Path, env: Env, document: UserDocument): u
       dollar ??
       env[braced ?? bare ?? ''] ??
       // The name of the variable is not shown: it may be the rest of a password.
-      document.fail(path, `${nameOf(path)} uses an unset variable; write $$ for a literal $`, 'usage.unset-variable'),
+      document.fail(
+        path,
+        `${formatYamlPath(path)} uses an unset variable; write $$ for a literal $`,
+        'usage.unset-variable',
+      ),
   );
 }
 

@@ -1,4 +1,4 @@
-import { replicaNamer } from '../base/replicas.ts';
+import { createReplicaNamer } from '../base/replicas.ts';
 import type { ContainerDetails } from './types.ts';
 
 /** Whether `compose run` created the container. Such a console or job is not part of the stack. */
@@ -9,7 +9,7 @@ export const isOneOff = (labels: Readonly<Record<string, string>>): boolean =>
 export function withReplicaNames(all: readonly ContainerDetails[]): readonly ContainerDetails[] {
   const longRunning = all.flatMap(({ container, labels }) => (isOneOff(labels) ? [] : [container]));
   const projects = Map.groupBy(longRunning, ({ project }) => project);
-  const namers = new Map([...projects].map(([project, containers]) => [project, replicaNamer(containers)]));
+  const namers = new Map([...projects].map(([project, containers]) => [project, createReplicaNamer(containers)]));
   return all.map((details) => {
     const named = namers.get(details.container.project)?.(details.container);
     return named?.replica === undefined ? details : { ...details, container: { ...details.container, ...named } };

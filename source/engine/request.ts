@@ -4,12 +4,12 @@ import { countdown } from '../base/countdown.ts';
 import { StackError } from '../base/errors.ts';
 import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
 
-/** An engine API request. `what` names it in messages, such as `list containers`. */
+/** An engine API request. `operation` names it in messages, such as `list containers`. */
 type Call = {
-  readonly what: string;
+  readonly operation: string;
   readonly path: string;
   readonly query?: Readonly<Record<string, string | number | boolean>>;
-  readonly deadlineMs: number;
+  readonly timeoutMs: number;
 };
 
 /**
@@ -41,26 +41,26 @@ export async function withEngineTimeout<T>(
 }
 
 export function getJson(docker: Docker, call: Call): Promise<unknown> {
-  return withEngineTimeout(call.what, call.deadlineMs, async (signal) => {
+  return withEngineTimeout(call.operation, call.timeoutMs, async (signal) => {
     const text = (await readAll(await openStream(docker, call, signal), Number.POSITIVE_INFINITY)).toString();
     try {
       return JSON.parse(text) as unknown;
     } catch (cause) {
-      throw new StackError('garbage', `the engine sent invalid JSON (${call.what})`, { cause });
+      throw new StackError('garbage', `the engine sent invalid JSON (${call.operation})`, { cause });
     }
   });
 }
 
 /** Sends a GET request and returns the body; stops reading once `limit` bytes have arrived. */
 export function getBytes(docker: Docker, call: Call, limit: number): Promise<Buffer> {
-  return withEngineTimeout(call.what, call.deadlineMs, async (signal) =>
+  return withEngineTimeout(call.operation, call.timeoutMs, async (signal) =>
     readAll(await openStream(docker, call, signal), limit),
   );
 }
 
 /** Sends a GET request for a stream. The timeout applies only until the stream starts; `signal` ends it. */
 export async function getStream(docker: Docker, call: Call, signal: AbortSignal): Promise<Readable> {
-  return withEngineTimeout(call.what, call.deadlineMs, (expired) =>
+  return withEngineTimeout(call.operation, call.timeoutMs, (expired) =>
     openStream(docker, call, AbortSignal.any([signal, expired])),
   );
 }
@@ -69,8 +69,8 @@ export async function getStream(docker: Docker, call: Call, signal: AbortSignal)
 type MutatingCall = Call & { readonly method: 'POST' | 'DELETE'; readonly body?: object };
 
 /** Sends a POST or DELETE and returns the JSON response, or null if it is empty. 304 (not modified) is not an error. */
-export async function send(docker: Docker, command: MutatingCall): Promise<unknown> {
-  return withEngineTimeout(command.what, command.deadlineMs, async (signal) => {
+export async function sendEngineRequest(docker: Docker, command: MutatingCall): Promise<unknown> {
+  return withEngineTimeout(command.operation, command.timeoutMs, async (signal) => {
     const response = await dial(docker, { ...toModemOptions(command), abortSignal: signal });
     return Buffer.isBuffer(response) ? null : response;
   });
@@ -78,7 +78,7 @@ export async function send(docker: Docker, command: MutatingCall): Promise<unkno
 
 /** Sends a POST that returns a stream. The stream must start within the timeout; the caller closes it. */
 export function sendForStream(docker: Docker, command: MutatingCall): Promise<Readable> {
-  return withEngineTimeout(command.what, command.deadlineMs, async (signal) => {
+  return withEngineTimeout(command.operation, command.timeoutMs, async (signal) => {
     return (await dial(docker, { ...toModemOptions(command), isStream: true, abortSignal: signal })) as Readable;
   });
 }

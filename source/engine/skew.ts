@@ -1,10 +1,10 @@
-import type { Skew } from './types.ts';
+import type { ClockSkew } from './types.ts';
 
 const sampleCount = 3;
 
 /** Measures clock skew at the midpoint of the fastest of three requests. `time` fetches the remote clock in epoch ms. */
-export async function measureSkew(time: () => Promise<number>): Promise<Skew> {
-  let best: Skew = { ms: 0, halfTripMs: Number.POSITIVE_INFINITY };
+export async function measureClockSkew(time: () => Promise<number>): Promise<ClockSkew> {
+  let best: ClockSkew = { ms: 0, halfTripMs: Number.POSITIVE_INFINITY };
   for (let attempt = 0; attempt < sampleCount; attempt++) {
     const sentAt = Date.now();
     const startedAt = performance.now();

@@ -11,7 +11,7 @@ const staleRule = /^-A (POSTROUTING -s (\S+) ! -o (br-[0-9a-f]{12}) -j MASQUERAD
  * root and iptables). A restarted engine leaves them behind when it removes a network (tested on Docker 20.10), and
  * members of a new network on the same subnet then see each other under the gateway's address.
  */
-export async function readStaleRules(
+export async function readStaleNatRules(
   run: RunSubprocess,
   subnets: readonly string[],
   root = '/',
@@ -20,10 +20,10 @@ export async function readStaleRules(
   if (readTextOrNull(join(root, 'proc/sys/net/bridge/bridge-nf-call-iptables'))?.trim() !== '1') return [];
   if (process.getuid?.() !== 0) return null;
   const saved = await run(['iptables-save', '-t', 'nat'], { timeoutMs: 2_000 });
-  return saved.exitCode === 0 ? findStaleRules(saved.stdout, subnets, root) : null;
+  return saved.exitCode === 0 ? findStaleNatRules(saved.stdout, subnets, root) : null;
 }
 
-export function findStaleRules(saved: string, subnets: readonly string[], root: string): readonly string[] {
+export function findStaleNatRules(saved: string, subnets: readonly string[], root: string): readonly string[] {
   // Read this process's network namespace, which /sys may not show, so that rules of bridges in use are kept.
   const links = readTextOrNull(join(root, 'proc/self/net/dev'));
   if (links === null) return [];
@@ -35,7 +35,7 @@ export function findStaleRules(saved: string, subnets: readonly string[], root: 
 }
 
 /** Deletes the rules. Returns the error message of the first one that fails, or null if all were deleted. */
-export async function removeStaleRules(run: RunSubprocess, rules: readonly string[]): Promise<string | null> {
+export async function removeStaleNatRules(run: RunSubprocess, rules: readonly string[]): Promise<string | null> {
   for (const rule of rules) {
     const argv = ['iptables', '-w', '5', '-t', 'nat', '-D', ...rule.split(' ')];
     const removed = await run(argv, { timeoutMs: 10_000 });

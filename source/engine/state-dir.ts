@@ -4,7 +4,7 @@ import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { StackError } from '../base/errors.ts';
-import { membersFilePathOf, splitHosts } from './address.ts';
+import { membersFilePathOf, splitEngineAddresses } from './address.ts';
 
 /** Returns a project's persistent state directory: `$XDG_STATE_HOME/paws-top/<project>` (XDG base directories). */
 export function stateDir(env: NodeJS.ProcessEnv, project: string): string {
@@ -13,20 +13,20 @@ export function stateDir(env: NodeJS.ProcessEnv, project: string): string {
 }
 
 /** The directory for the state of one stack: a project on the engine that this process was started for. */
-export const stackDir = (env: NodeJS.ProcessEnv, project: string, address = selectedEngine(env)): string =>
-  join(stateDir(env, project), 'engines', engineKey(address));
+export const stackStateDir = (env: NodeJS.ProcessEnv, project: string, address = selectedEngine(env)): string =>
+  join(stateDir(env, project), 'engines', engineDirName(address));
 
 /** Set at startup to the selected engine's address, so that its state can be found even while the engine is down. */
-export const engineVariable = 'PAWS_TOP_ENGINE';
-const selectedEngine = (env: NodeJS.ProcessEnv): string => env[engineVariable] || 'unix:///var/run/docker.sock';
+export const selectedEngineEnvVar = 'PAWS_TOP_ENGINE';
+const selectedEngine = (env: NodeJS.ProcessEnv): string => env[selectedEngineEnvVar] || 'unix:///var/run/docker.sock';
 
 /** Whether two engine addresses are the same; the second defaults to the engine that this process was started for. */
 export const isSameEngine = (env: NodeJS.ProcessEnv, address: string, other = selectedEngine(env)): boolean =>
-  engineKey(address) === engineKey(other);
+  engineDirName(address) === engineDirName(other);
 
 /** Converts an engine address to a file name. Symbolic links to a socket and the order of hosts do not affect it. */
-export function engineKey(address: string): string {
-  const canonical = splitHosts(address).map(withRealPath).toSorted().join(',');
+export function engineDirName(address: string): string {
+  const canonical = splitEngineAddresses(address).map(withRealPath).toSorted().join(',');
   const label = canonical
     .replace(/^\w+:\/*/, '')
     .replaceAll(/[^\w@-]+/g, '_')
@@ -63,7 +63,7 @@ export async function withStateDir<T>(folder: string, write: () => Promise<T>): 
 }
 
 /** Atomically writes a file that only its owner can read, and syncs it to disk before returning. */
-export async function writePrivately(path: string, text: string): Promise<void> {
+export async function writePrivateFile(path: string, text: string): Promise<void> {
   const folder = dirname(path);
   const partial = `${path}.${process.pid}.new`;
   await withStateDir(folder, async () => {

@@ -5,7 +5,7 @@ export type TarEntry =
 const block = 512;
 
 /** Returns the first file or symbolic link (POSIX ustar), or null. A truncated archive gives incomplete content. */
-export function firstEntry(archive: Buffer): TarEntry | null {
+export function firstTarEntry(archive: Buffer): TarEntry | null {
   for (const { header, type, size, at } of headersOf(archive)) {
     if (type === '2') return { kind: 'link', target: text(header, 157, 100) };
     if (type === '0' || type === '\0') return { kind: 'file', content: archive.subarray(at, at + size), size };
@@ -14,7 +14,7 @@ export function firstEntry(archive: Buffer): TarEntry | null {
 }
 
 /** The files and links directly inside the folder that was archived. */
-export const namesInFolder = (archive: Buffer): readonly string[] =>
+export const listArchivedFolder = (archive: Buffer): readonly string[] =>
   [...headersOf(archive)].flatMap(({ header, type }) =>
     ['0', '\0', '1', '2'].includes(type) ? (/^[^/]+\/([^/]+)$/.exec(text(header, 0, 100))?.[1] ?? []) : [],
   );

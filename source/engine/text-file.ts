@@ -17,14 +17,14 @@ const pipeTimeoutMs = 30_000;
  */
 export async function readText(path: string, maxBytes = maxFileBytes): Promise<string> {
   const bytes = await readBytes(path, maxBytes);
-  const text = decode(bytes);
+  const text = decodeText(bytes);
   if (utf16Of(bytes) !== undefined || (isUtf8(bytes) && !text.includes('\0'))) return text;
   const line = text.split('\n').findIndex((each) => /[\0\uFFFD]/.test(each)) + 1;
   throw new StackError('usage.invalid-encoding', `${path}, line ${line}: invalid UTF-8; save the file as UTF-8`);
 }
 
 /** Decodes by the byte-order mark, else as UTF-8. Invalid bytes become U+FFFD. */
-export const decode = (bytes: Buffer): string => new TextDecoder(utf16Of(bytes) ?? 'utf-8').decode(bytes);
+export const decodeText = (bytes: Buffer): string => new TextDecoder(utf16Of(bytes) ?? 'utf-8').decode(bytes);
 
 const encodingByMark: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' };
 const utf16Of = (bytes: Buffer): string | undefined => encodingByMark[bytes.toString('hex', 0, 2)];

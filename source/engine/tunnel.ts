@@ -18,7 +18,7 @@ export async function tunnelTo(
   engine: Engine,
   containerId: string,
   port: number,
-  dial = () => engine.exec(containerId, forwardCommand(port)),
+  dial = () => engine.exec(containerId, portForwardCommand(port)),
 ): Promise<number> {
   const open = tunnels.get(engine) ?? new Map<string, Promise<Tunnel>>();
   tunnels.set(engine, open);
@@ -115,7 +115,7 @@ function connectBoth(socket: Socket, sent: Readable, stream: Duplex): void {
  * the main process reads from the server, so the exec ends when the server closes; a background helper kills it when
  * stdin ends. The helper must not hold stdout or stderr open, or the engine waits 2 s for it.
  */
-export function forwardCommand(port: number, address = '127.0.0.1'): string[] {
+export function portForwardCommand(port: number, address = '127.0.0.1'): string[] {
   const viaBash = `exec 3<>/dev/tcp/${address}/${port} 4<&0 || exit 1; (cat <&4 >&3; kill $$) >/dev/null 2>&1 & exec cat <&3 4<&-`;
   return [
     'sh',

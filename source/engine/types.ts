@@ -2,7 +2,7 @@ import type { Duplex, Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import type { Problem } from '../base/errors.ts';
 import type { SslMode } from '../base/ssl-modes.ts';
-import type { Container, Member, Topology, Via } from '../base/topology.ts';
+import type { ConnectionRoute, Container, Member, Topology } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
 import type { EngineMachine } from './machine.ts';
 import type { ProjectFile } from './project-file.ts';
@@ -28,7 +28,7 @@ export type ContainerDetails = {
   /** The engine's error from a failed start, such as a port in use or a missing file. */
   readonly startError?: string;
   /** When the container last exited, in epoch ms; present only if it has been started again since. */
-  readonly endedBefore?: number;
+  readonly lastExitAt?: number;
   /** Container ports, published or only exposed; TCP only. */
   readonly ports: readonly Readonly<{ port: number; hostIp: string | null; hostPort: number | null }>[];
   readonly networks: readonly {
@@ -66,11 +66,11 @@ export type EngineEvent = {
 
 /** The address for reaching a member's port from this machine. For `exec`, it is a local tunnel into the container. */
 export type Endpoint = {
-  readonly via: Via;
+  readonly via: ConnectionRoute;
   readonly host: string;
   readonly port: number;
   /** For `ssh`: the target endpoint on the remote machine. */
-  readonly there?: Endpoint;
+  readonly remote?: Endpoint;
   /** If absent, TLS is used when the member supports it, without verification. */
   readonly ssl?: SslPolicy;
 };
@@ -98,7 +98,7 @@ export type Certificate = {
 export type Tls = boolean | Certificate;
 
 /** Connection settings for one member. Holds secrets. Can be compared as JSON to detect changes. */
-export type Access = {
+export type MemberAccess = {
   readonly member: Member;
   /** The etcd client API, Patroni REST, Redis or Sentinel port; null if no route to it is known. */
   readonly endpoint: Endpoint | null;
@@ -118,21 +118,21 @@ export type Access = {
   /** The URL path, for systems that are queried over HTTP at a configurable path. */
   readonly path?: string;
   /** System-specific settings that are in the member's configuration but not in its responses. */
-  readonly told?: object;
+  readonly configured?: object;
 };
 
-export type Discovered = {
+export type DiscoveredStack = {
   readonly topology: Topology;
-  readonly access: readonly Access[];
+  readonly access: readonly MemberAccess[];
   /** True for the stack that ships with paws-top. */
   readonly shipped?: true;
   /** The delay before repeating discovery, because a member may still appear in a container that has just started. */
-  readonly againMs?: number;
+  readonly rediscoverAfterMs?: number;
 };
 
 export type UsageSampler = {
   /** The minimum interval between samples, if sampling is expensive. */
-  readonly everyMs?: number;
+  readonly intervalMs?: number;
   /** Samples these containers; rates are relative to the previous sample. Never throws: failures are Error values. */
   sample(
     containers: readonly { readonly id: string; readonly pid: number | null }[],
@@ -172,7 +172,7 @@ export type ContainerControl = {
    * Runs a command in a temporary helper container in the network namespace of container `id` (`host` means the
    * machine's), with only the NET_ADMIN and NET_RAW capabilities. The helper is always removed afterwards.
    */
-  runBeside(
+  runSidecar(
     id: string,
     helper: { readonly image: string; readonly argv: readonly string[]; readonly project: string },
   ): Promise<CommandOutput>;
@@ -184,7 +184,7 @@ type CommandOutput = { readonly exitCode: number; readonly output: string };
 /** Selects log lines. `since` and `until` are inclusive, in `SECONDS.NANOSECONDS` since the epoch. */
 export type LogRange = {
   /** Keep streaming until the container exits. */
-  readonly follow?: boolean;
+  readonly afterIntent?: boolean;
   readonly since?: string;
   readonly until?: string;
   /** The number of lines from the end (default: all). Applied before `since`. */
@@ -197,7 +197,7 @@ export type LogStream = {
   /** True if the stream has frames that separate stdout from stderr; false if the container has a TTY. */
   readonly framed: boolean;
   /** True if each part of a long line has its own timestamp (Podman) instead of repeating the first. */
-  readonly stampsParts: boolean;
+  readonly timestampsEachPart: boolean;
 };
 
 export type ExecOptions = {
@@ -210,14 +210,14 @@ export type ExecOptions = {
 };
 
 /** How far a remote clock is ahead of the local one, and the margin of error (half the round trip), both in ms. */
-export type Skew = { readonly ms: number; readonly halfTripMs: number };
+export type ClockSkew = { readonly ms: number; readonly halfTripMs: number };
 
 /** A host's status: why it is unreachable (null if it is up), and since when it has been in this state, in epoch ms. */
-export type HostView = { readonly name: string; readonly since: number; readonly problem: Problem | null };
+export type HostStatus = { readonly name: string; readonly since: number; readonly problem: Problem | null };
 
 /** The individual engines behind a multi-host engine. */
-export type Hosts = {
-  views(): readonly HostView[];
+export type EngineHosts = {
+  statuses(): readonly HostStatus[];
   /** Returns the engine that owns a listed container, even if that engine is currently unreachable. */
   of(containerId: string): Engine | null;
   /** @throws StackError if any engine does not respond */
@@ -226,7 +226,7 @@ export type Hosts = {
 };
 
 /** Special handling for containers that are Swarm tasks. */
-export type Swarm = {
+export type SwarmSupport = {
   has(containerId: string): boolean;
   /** Returns why this kind of fault cannot be injected into the container or undone; null if it can. */
   refusal(containerId: string, action: string): string | null;
@@ -241,20 +241,20 @@ export type Engine = {
   /** Whether the containers' processes and cgroups are on this machine. */
   readonly local: boolean;
   readonly machine: EngineMachine;
-  readonly hosts?: Hosts;
+  readonly hosts?: EngineHosts;
   /** Present only for a single engine in swarm mode. */
-  readonly node?: { readonly id: string; readonly manages: boolean; readonly docker: Docker };
-  readonly swarm?: Swarm;
+  readonly node?: { readonly id: string; readonly isManager: boolean; readonly docker: Docker };
+  readonly swarm?: SwarmSupport;
   /** Returns environment variables that point the docker and podman CLIs at this engine. */
   clientEnvironment(): Promise<Readonly<Record<string, string>>>;
   /** The members file, if members are configured by address instead of discovered. There are then no containers. */
-  readonly listed?: ProjectFile;
+  readonly membersFile?: ProjectFile;
   /** With a rootless engine, container addresses are in a separate network namespace and unreachable from here. */
   readonly rootless?: boolean;
   /** Returns the product and version, such as `Docker 20.10.24`. */
   version(): Promise<string>;
   /** Measures the skew of the engine's clock, which timestamps events and containers; 0 for a local engine. */
-  skew(): Promise<Skew>;
+  skew(): Promise<ClockSkew>;
   /** A cheap liveness check that detects an engine that hangs without closing its socket. */
   ping(): Promise<void>;
   /** Lists all containers, running or not. */
@@ -269,12 +269,12 @@ export type Engine = {
    */
   events(signal: AbortSignal, opened: () => void): AsyncIterable<EngineEvent>;
   /** Returns the past events between two epoch ms times that the engine retains (Docker: 256, including health checks). */
-  happened(since: number, until: number): Promise<readonly EngineEvent[]>;
+  pastEvents(since: number, until: number): Promise<readonly EngineEvent[]>;
   /** Starts a process in the container and returns its stdio as one stream. */
   exec(id: string, argv: readonly string[], options?: ExecOptions): Promise<Duplex>;
   processes(container: { readonly id: string; readonly pid: number | null }): Promise<readonly Process[]>;
   /** Returns the container's listening TCP ports, excluding loopback; empty if they cannot be read. */
-  listening(container: { readonly id: string; readonly pid: number | null }): Promise<readonly number[]>;
+  listeningPorts(container: { readonly id: string; readonly pid: number | null }): Promise<readonly number[]>;
   /** Returns the peer address of each TCP connection, such as `172.28.2.1:5432`; empty if they cannot be read. */
   peers(container: { readonly id: string; readonly pid: number | null }): Promise<readonly string[]>;
   /** Reads a text file of at most 1 MiB from the container. */

@@ -2,17 +2,17 @@ import { existsSync } from 'node:fs';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
-import { type CgroupFiles, openCgroup, type RawUsage, withoutCache } from './cgroup.ts';
+import { type CgroupFiles, type CumulativeUsage, memoryExcludingCache, openCgroup } from './cgroup.ts';
 import { getJson } from './request.ts';
 import type { UsageSampler } from './types.ts';
 
 type SampleTarget = { readonly id: string; readonly pid: number | null };
-type Sample = RawUsage & { readonly atMs: number };
+type Sample = CumulativeUsage & { readonly atMs: number };
 
 /** The state kept for one container between samples. */
 type Watched = { readonly pid: number; readonly files: CgroupFiles | null; last: Sample | null };
 
-const deadlineMs = 3000;
+const timeoutMs = 3000;
 /** The sampling interval for remote engines. Sampling every second would cost half as much as the rest of the screen. */
 export const remoteSampleIntervalMs = 5000;
 
@@ -54,7 +54,7 @@ export function usageSampler(
   }
 
   return {
-    everyMs: local ? 0 : remoteSampleIntervalMs,
+    intervalMs: local ? 0 : remoteSampleIntervalMs,
     sample: async (targets) => {
       forgetAllBut(targets);
       const entryOf = async (one: SampleTarget) =>
@@ -78,7 +78,7 @@ export const unsupportedUsageSampler: UsageSampler = {
   },
 };
 
-function readFiles(files: CgroupFiles): RawUsage {
+function readFiles(files: CgroupFiles): CumulativeUsage {
   try {
     return files.read();
   } catch (cause) {
@@ -113,12 +113,12 @@ type Stats = Partial<{
 /** With `one-shot` (API 1.41), the engine does not wait a second to take a second sample. */
 async function fetchEngineSample(docker: Docker, id: string): Promise<Sample> {
   const query = { stream: 0, 'one-shot': 1 };
-  const call = { what: 'read container stats', path: `/containers/${id}/stats`, query, deadlineMs };
-  return fromStats((await getJson(docker, call)) as Stats, performance.now());
+  const call = { operation: 'read container stats', path: `/containers/${id}/stats`, query, timeoutMs };
+  return statsToUsageSample((await getJson(docker, call)) as Stats, performance.now());
 }
 
 /** Converts a stats response to a sample. Uses the engine's timestamp, because the response may have been delayed. */
-export function fromStats(stats: Stats, fallbackMs: number): Sample {
+export function statsToUsageSample(stats: Stats, fallbackMs: number): Sample {
   const usage = stats.memory_stats?.usage;
   const cpuNs = stats.cpu_stats?.cpu_usage?.total_usage;
   if (usage === undefined || cpuNs === undefined) throw new StackError('not-running', 'the container is not running');
@@ -129,7 +129,7 @@ export function fromStats(stats: Stats, fallbackMs: number): Sample {
   const atMs = Date.parse(stats.read ?? '');
   return {
     cpuNs,
-    memoryBytes: withoutCache(usage, detail.total_inactive_file ?? detail.inactive_file ?? null),
+    memoryBytes: memoryExcludingCache(usage, detail.total_inactive_file ?? detail.inactive_file ?? null),
     received: sum('rx_bytes'),
     sent: sum('tx_bytes'),
     atMs: atMs > 0 ? atMs : fallbackMs,

@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
 import type { EventInput } from '../base/events.ts';
-import { elapsed, sanitizeLine } from '../base/format.ts';
+import { formatElapsed, sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
-import { isAlive, thisProcess } from '../drills/journal/owner.ts';
-import type { Access } from '../engine/types.ts';
+import { currentProcessIdentity, isProcessAlive } from '../drills/journal/owner.ts';
+import type { MemberAccess } from '../engine/types.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -14,7 +14,7 @@ const remoteExpiryMs = 86_400_000;
 
 export type Heartbeat = {
   /** Sets the members to write to. With an empty list, the heartbeat pauses. */
-  follow(access: readonly Access[]): void;
+  setMembers(access: readonly MemberAccess[]): void;
   /** Returns the current state per system, with times in epoch ms. */
   read(): NonNullable<Snapshot['heartbeat']>;
   close(): Promise<void>;
@@ -22,18 +22,18 @@ export type Heartbeat = {
 
 /** Overwrites one value in each system once per second, and emits events when writes stop and resume. */
 export async function openHeartbeat(emit: (event: EventInput) => void): Promise<Heartbeat> {
-  const owner = await thisProcess();
+  const owner = await currentProcessIdentity();
   const heartbeatName = `${hostname()}/${owner.pid}/${owner.startedAt}`;
   const writers = new Map<string, HeartbeatWriter>();
   for (const [system, { writes }] of Object.entries<System>(systems)) {
-    const open = await writes?.beat?.();
+    const open = await writes?.heartbeat?.();
     if (open === undefined) continue;
     const onNotice = (notice: HeartbeatNotice) => emit(eventOf(system as SystemName, notice));
     writers.set(system, startHeartbeatWriter(open, heartbeatName, isAbandoned, onNotice));
   }
   return {
-    follow(access) {
-      for (const [system, writer] of writers) writer.follow(access.filter((one) => isReachableMember(system, one)));
+    setMembers(access) {
+      for (const [system, writer] of writers) writer.setMembers(access.filter((one) => isReachableMember(system, one)));
     },
     read: () =>
       Object.fromEntries(
@@ -51,7 +51,7 @@ export async function openHeartbeat(emit: (event: EventInput) => void): Promise<
 }
 
 /** Whether the member belongs to the system and has an endpoint. For Patroni, the PostgreSQL endpoint is used. */
-const isReachableMember = (system: string, memberAccess: Access): boolean =>
+const isReachableMember = (system: string, memberAccess: MemberAccess): boolean =>
   memberAccess.member.system === system && (memberAccess.postgres ?? memberAccess).endpoint !== null;
 
 const epochOf = (at: number): number => Math.round(Date.now() - performance.now() + at);
@@ -60,7 +60,7 @@ const epochOf = (at: number): number => Math.round(Date.now() - performance.now(
 async function isAbandoned(name: string, value: number): Promise<boolean> {
   const [host, pid, startedAt = ''] = name.split('/');
   if (host !== hostname()) return Date.now() - value > remoteExpiryMs;
-  return !(await isAlive({ pid: Number(pid), startedAt }));
+  return !(await isProcessAlive({ pid: Number(pid), startedAt }));
 }
 
 function eventOf(system: SystemName, notice: HeartbeatNotice): EventInput {
@@ -76,14 +76,14 @@ function eventOf(system: SystemName, notice: HeartbeatNotice): EventInput {
     return { ...common, code: `${system}.not-writable`, level: 'bad', text, fact: { topic, value: 'no' } };
   }
   const { outageMs, lostMs } = notice;
-  const loss = lostMs === 0 ? 'no data loss' : `data loss: ${elapsed(lostMs)} of acknowledged writes`;
+  const loss = lostMs === 0 ? 'no data loss' : `data loss: ${formatElapsed(lostMs)} of acknowledged writes`;
   return {
     ...common,
     code: `${system}.writable`,
     level: lostMs === 0 ? 'good' : 'bad',
-    text: `${member} accepts writes again after ${elapsed(outageMs)}; ${loss}`,
+    text: `${member} accepts writes again after ${formatElapsed(outageMs)}; ${loss}`,
     fact: { topic, value: 'yes' },
-    again: true,
+    isRepeatable: true,
     lostMs,
   };
 }

@@ -1,6 +1,6 @@
 import { countdown } from '../base/countdown.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
-import type { Access } from '../engine/types.ts';
+import type { MemberAccess } from '../engine/types.ts';
 import type { WriteOutcome } from '../systems/kit/drills/ledger-store.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -13,8 +13,8 @@ type Write = { readonly since: number; readonly answer: Promise<WriteOutcome> };
 const pending = new Map<string, Write>();
 
 /** Sends a test write that leaves no data behind. null means it could not be sent, not that other clients' writes fail. */
-export async function sendTestWrite(access: Access): Promise<HeartbeatState | null> {
-  const open = await (systems[access.member.system] as System).writes?.prove?.();
+export async function sendTestWrite(access: MemberAccess): Promise<HeartbeatState | null> {
+  const open = await (systems[access.member.system] as System).writes?.testWrite?.();
   if (open === undefined || (access.postgres ?? access).endpoint === null) return null;
   const member = access.member.name;
   const key = `${access.member.system} ${member}`;

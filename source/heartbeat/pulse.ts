@@ -1,5 +1,5 @@
 import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
-import type { Access } from '../engine/types.ts';
+import type { MemberAccess } from '../engine/types.ts';
 import { withMemberTimeout } from '../systems/kit/deadline.ts';
 import { messageOf } from '../systems/kit/failures.ts';
 import type { HeartbeatConnection, OpenHeartbeatConnection } from '../systems/kit/heartbeat.ts';
@@ -35,7 +35,7 @@ export type HeartbeatNotice =
     };
 
 export type HeartbeatWriter = {
-  follow(access: readonly Access[]): void;
+  setMembers(access: readonly MemberAccess[]): void;
   /** Returns null until the first write is acknowledged. */
   state(): { readonly member: string; readonly stoppedAt: number | null; readonly why: string | null } | null;
   /** Stops writing and removes the written value, if that can be done quickly. */
@@ -46,7 +46,7 @@ export type HeartbeatWriter = {
 type Outage = { readonly since: number; readonly why: string; readonly silent: boolean; isReported: boolean };
 
 type WriteTarget = {
-  readonly access: Access;
+  readonly access: MemberAccess;
   connection: HeartbeatConnection | null;
   /** True if the member confirmed on this connection that it accepts writes. */
   isWritable: boolean;
@@ -208,7 +208,7 @@ export function startHeartbeatWriter(
   }
 
   return {
-    follow(access) {
+    setMembers(access) {
       if (isClosed) return;
       const wanted = new Map(access.map((one) => [JSON.stringify(one), one]));
       const idle = { connection: null, isWritable: false, writeCount: 0, requestedAt: null };

@@ -69,7 +69,7 @@ const displayNames: Record<string, readonly [unicode: string, ascii: string]> = 
 };
 
 /** Formats a chord for display: `^R`, `↑`, `⇧Tab`. */
-export function showChord(chord: string, ascii = false): string {
+export function formatChord(chord: string, ascii = false): string {
   const pair = displayNames[chord];
   if (pair !== undefined) return pair[ascii ? 1 : 0];
   return chord.startsWith('ctrl+') ? `^${chord.slice(5).toUpperCase()}` : chord;

@@ -6,9 +6,9 @@ export type TerminalInputParser = {
   /** Parses new data. A possibly incomplete escape sequence is buffered until the rest arrives. */
   push(data: string): readonly InputChunk[];
   /** Returns how long to wait for the rest of a sequence, in ms; null if there is nothing to wait for. */
-  patience(): number | null;
+  pendingTimeoutMs(): number | null;
   /** Flushes the buffer after that timeout: a lone Esc becomes a key, and any other partial sequence is discarded. */
-  giveUp(): readonly InputChunk[];
+  flush(): readonly InputChunk[];
 };
 
 const esc = '\x1b';
@@ -108,12 +108,12 @@ export function createTerminalInputParser(): TerminalInputParser {
       return chunks;
     },
 
-    patience() {
+    pendingTimeoutMs() {
       if (buffered === '' || pasting) return null;
       return isEsc(buffered) ? escTimeoutMs : sequenceTimeoutMs;
     },
 
-    giveUp() {
+    flush() {
       const keys = isEsc(buffered) ? escKey.repeat(buffered.length) : '';
       buffered = '';
       mayLackEsc = keys !== '';

@@ -1,7 +1,7 @@
-import { showChord } from './chord.ts';
+import { formatChord } from './chord.ts';
 import { mouseHelp } from './mouse.ts';
-import { bindingsIn } from './resolve.ts';
-import { type Binding, type KeyScope, scopes } from './types.ts';
+import { bindingsInScope } from './resolve.ts';
+import { type KeyBinding, type KeyScope, keyScopes } from './types.ts';
 
 /** The heading of each scope in the help and the README. */
 const scopeTitles: Record<KeyScope, string> = {
@@ -16,36 +16,36 @@ const scopeTitles: Record<KeyScope, string> = {
 };
 
 /** Whether a binding applies only when logs are available. */
-export const isLogBinding = ({ scope, intent }: Binding): boolean =>
+export const isLogBinding = ({ scope, intent }: KeyBinding): boolean =>
   scope === 'log' || intent.ui.startsWith('log') || intent.ui === 'toggle' || intent.ui === 'all';
 
 /** Groups the bindings that pass `isIncluded` by scope, omitting empty scopes. */
-export function keyGroups(
-  isIncluded: (binding: Binding) => boolean = () => true,
-): readonly { readonly scope: KeyScope; readonly title: string; readonly bindings: readonly Binding[] }[] {
-  return scopes
-    .map((scope) => ({ scope, title: scopeTitles[scope], bindings: bindingsIn(scope).filter(isIncluded) }))
+export function groupBindingsByScope(
+  isIncluded: (binding: KeyBinding) => boolean = () => true,
+): readonly { readonly scope: KeyScope; readonly title: string; readonly bindings: readonly KeyBinding[] }[] {
+  return keyScopes
+    .map((scope) => ({ scope, title: scopeTitles[scope], bindings: bindingsInScope(scope).filter(isIncluded) }))
     .filter((group) => group.bindings.length > 0);
 }
 
 /** Formats all chords of a binding for display: `↓ j`. */
-export function showChords(binding: Binding, ascii = false): string {
-  return binding.chords.map((chord) => showChord(chord, ascii)).join(' ');
+export function formatBindingKeys(binding: KeyBinding, ascii = false): string {
+  return binding.chords.map((chord) => formatChord(chord, ascii)).join(' ');
 }
 
 /** Returns the help entries for the keys available in every stack, followed by those for the mouse. */
 const helpGroups = () => [
-  ...keyGroups(({ further }) => further !== true).map(({ title, bindings }) => ({
+  ...groupBindingsByScope(({ isOptionalPane }) => isOptionalPane !== true).map(({ title, bindings }) => ({
     title,
-    deeds: bindings.map((binding) => ({ keys: showChords(binding), help: binding.help })),
+    entries: bindings.map((binding) => ({ keys: formatBindingKeys(binding), help: binding.help })),
   })),
   mouseHelp,
 ];
 
 /** Formats the key table as Markdown for the documentation. */
-export function keysMarkdown(): string {
-  const rows = helpGroups().flatMap(({ title, deeds }) =>
-    deeds.map(({ keys, help }) => {
+export function formatKeysAsMarkdown(): string {
+  const rows = helpGroups().flatMap(({ title, entries }) =>
+    entries.map(({ keys, help }) => {
       const each = keys.split(' ').map((key) => `\`${key}\``);
       return `| ${title} | ${each.join(' ')} | ${help.replaceAll('|', '\\|')} |`;
     }),
@@ -54,9 +54,9 @@ export function keysMarkdown(): string {
 }
 
 /** The key table as plain text, for `paws-top keys`. */
-export function keysText(): string {
-  const blocks = helpGroups().map(({ title, deeds }) =>
-    [title, ...deeds.map(({ keys, help }) => `  ${keys.padEnd(16)}${help}`)].join('\n'),
+export function formatKeysAsText(): string {
+  const blocks = helpGroups().map(({ title, entries }) =>
+    [title, ...entries.map(({ keys, help }) => `  ${keys.padEnd(16)}${help}`)].join('\n'),
   );
   return `${blocks.join('\n\n')}\n`;
 }

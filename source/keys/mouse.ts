@@ -1,11 +1,11 @@
-/** A mouse event at a cell (0-based row and column). `turns` is the number of wheel steps (negative is up); 0 is a click. */
-export type MouseAction = { readonly row: number; readonly column: number; readonly turns: number };
+/** A mouse event at a cell (0-based row and column). `wheelSteps` is the number of wheel steps (negative is up); 0 is a click. */
+export type MouseAction = { readonly row: number; readonly column: number; readonly wheelSteps: number };
 
 /** Parses an SGR mouse report; null for other reports and for ignored events such as a button release. */
 export function parseMouseAction(report: string, times = 1): MouseAction | null {
   const [, button, column, row] = /\[<(\d+);(\d+);(\d+)M$/.exec(report) ?? [];
   const turn = turns[button ?? ''];
-  return turn === undefined ? null : { row: Number(row) - 1, column: Number(column) - 1, turns: turn * times };
+  return turn === undefined ? null : { row: Number(row) - 1, column: Number(column) - 1, wheelSteps: turn * times };
 }
 /** Wheel steps by button code. With Shift, Alt or Ctrl the codes differ, and those are left to the terminal. */
 const turns: Readonly<Record<string, number>> = { 0: 0, 64: -1, 65: 1 };
@@ -13,7 +13,7 @@ const turns: Readonly<Record<string, number>> = { 0: 0, 64: -1, 65: 1 };
 /** Help entries for the mouse, in the same shape as the key entries that they are shown with. */
 export const mouseHelp = {
   title: 'Mouse',
-  deeds: [
+  entries: [
     { keys: 'click', help: 'Select a row, pane or menu item; a click never runs an action' },
     { keys: 'wheel', help: 'Scroll the pane or list under the pointer' },
     { keys: 'Shift+drag', help: 'Select text (iTerm2: Option+drag; macOS Terminal: Fn+drag; --no-mouse: drag)' },

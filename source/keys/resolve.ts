@@ -1,8 +1,8 @@
 import { printableCharOf } from './chord.ts';
-import { bindings } from './table.ts';
-import type { Binding, Intent, KeyScope } from './types.ts';
+import { keyBindings } from './table.ts';
+import type { KeyBinding, KeyIntent, KeyScope } from './types.ts';
 
-export type ResolvedChord = { readonly binding: Binding } | { readonly text: string };
+export type ResolvedChord = { readonly binding: KeyBinding } | { readonly text: string };
 
 /**
  * Resolves a chord against the active scopes, innermost first. If the innermost is `text`, every printable character is
@@ -11,20 +11,21 @@ export type ResolvedChord = { readonly binding: Binding } | { readonly text: str
 export function resolveChord(
   chord: string,
   activeScopes: readonly KeyScope[],
-  enabled: (binding: Binding) => boolean = () => true,
+  enabled: (binding: KeyBinding) => boolean = () => true,
 ): ResolvedChord | null {
   const typed = activeScopes[0] === 'text' ? printableCharOf(chord) : null;
   if (typed !== null) return { text: typed };
   for (const scope of activeScopes) {
-    const binding = bindingsIn(scope).find((candidate) => candidate.chords.includes(chord));
+    const binding = bindingsInScope(scope).find((candidate) => candidate.chords.includes(chord));
     if (binding !== undefined && enabled(binding)) return { binding };
   }
   return null;
 }
 
-export const bindingsIn = (scope: KeyScope): readonly Binding[] => bindings.filter((each) => each.scope === scope);
+export const bindingsInScope = (scope: KeyScope): readonly KeyBinding[] =>
+  keyBindings.filter((each) => each.scope === scope);
 
-export const changesStack = ({ ui }: Intent): boolean => stackChangingIntents.has(ui);
-const stackChangingIntents: ReadonlySet<Intent['ui']> = new Set(
-  bindings.filter(({ changes }) => changes === true).map(({ intent }) => intent.ui),
+export const isStackChangingIntent = ({ ui }: KeyIntent): boolean => stackChangingIntents.has(ui);
+const stackChangingIntents: ReadonlySet<KeyIntent['ui']> = new Set(
+  keyBindings.filter(({ changesStack }) => changesStack === true).map(({ intent }) => intent.ui),
 );

@@ -1,9 +1,9 @@
-import { isOptionalPane, type NumberedPane, systemPanes, timelineNumber } from './panes.ts';
-import type { Binding } from './types.ts';
+import { isOptionalPane, type NumberedPane, systemPanes, timelinePaneNumber } from './panes.ts';
+import type { KeyBinding } from './types.ts';
 
 /** The single source of key bindings for the footer, `?`, palette, README and tests. A chord is unique within its scope. */
 // biome-ignore format: keep each binding on two lines
-export const bindings: readonly Binding[] = [
+export const keyBindings: readonly KeyBinding[] = [
   { id: 'list.down', chords: ['down', 'j'], scope: 'list', intent: { ui: 'move', by: 1 },
     label: 'down', help: 'Select the next row', hint: { priority: 60, keys: ['up', 'down'], label: 'move' } },
   { id: 'list.up', chords: ['up', 'k'], scope: 'list', intent: { ui: 'move', by: -1 },
@@ -40,15 +40,15 @@ export const bindings: readonly Binding[] = [
 
   { id: 'list.mark', chords: ['space'], scope: 'list', intent: { ui: 'mark' },
     label: 'mark', help: 'Mark or unmark the row, to act on several rows at once; Esc clears all marks', hint: { priority: 42 } },
-  { id: 'list.actions', chords: ['x'], scope: 'list', intent: { ui: 'actions' }, changes: true,
+  { id: 'list.actions', chords: ['x'], scope: 'list', intent: { ui: 'actions' }, changesStack: true,
     label: 'actions', help: 'Show the actions for the selected row or the marked rows', hint: { priority: 72 } },
-  { id: 'list.restart', chords: ['r'], scope: 'list', intent: { ui: 'act', actions: ['container.restart'] }, changes: true,
+  { id: 'list.restart', chords: ['r'], scope: 'list', intent: { ui: 'act', actions: ['container.restart'] }, changesStack: true,
     label: 'restart', help: 'Restart the container (asks for confirmation)', hint: { priority: 47 } },
-  { id: 'list.stop', chords: ['S'], scope: 'list', intent: { ui: 'act', actions: ['container.stop', 'container.start', 'container.unpause'] }, changes: true,
+  { id: 'list.stop', chords: ['S'], scope: 'list', intent: { ui: 'act', actions: ['container.stop', 'container.start', 'container.unpause'] }, changesStack: true,
     label: 'stop or start', help: 'Stop a running container or start a stopped one (asks for confirmation)', hint: { priority: 46, label: 'stop/start' } },
-  { id: 'list.shell', chords: ['e'], scope: 'list', intent: { ui: 'console', of: 'shell' }, changes: true,
+  { id: 'list.shell', chords: ['e'], scope: 'list', intent: { ui: 'console', of: 'shell' }, changesStack: true,
     label: 'shell', help: 'Open a shell in the container; exit the shell to return to paws-top', hint: { priority: 58 } },
-  { id: 'list.console', chords: ['E'], scope: 'list', intent: { ui: 'console', of: 'client' }, changes: true,
+  { id: 'list.console', chords: ['E'], scope: 'list', intent: { ui: 'console', of: 'client' }, changesStack: true,
     label: 'console', help: 'Open psql, redis-cli or etcdctl on the member, or patronictl on a Patroni container', hint: { priority: 57 } },
 
   { id: 'log.close', chords: ['l', 'm'], scope: 'log', intent: { ui: 'logs' },
@@ -120,7 +120,7 @@ export const bindings: readonly Binding[] = [
   { id: 'pane.containers', chords: ['1'], scope: 'global', intent: { ui: 'pane', to: 'containers' },
     label: 'containers', help: 'Go to the containers pane' },
   ...systemPanes.filter((pane) => !isOptionalPane(pane)).map(paneBindingOf),
-  { id: 'pane.timeline', chords: [String(timelineNumber)], scope: 'global', intent: { ui: 'pane', to: 'timeline' },
+  { id: 'pane.timeline', chords: [String(timelinePaneNumber)], scope: 'global', intent: { ui: 'pane', to: 'timeline' },
     label: 'timeline', help: 'Go to the timeline pane' },
   ...systemPanes.filter(isOptionalPane).map(paneBindingOf),
   { id: 'pane.zoom', chords: ['z', '+', '_'], scope: 'global', intent: { ui: 'zoom' },
@@ -131,11 +131,11 @@ export const bindings: readonly Binding[] = [
     label: 'refresh', help: 'Poll all members now', hint: { priority: 10 } },
   { id: 'screen.events', chords: ['v'], scope: 'global', intent: { ui: 'events' },
     label: 'events', help: 'Show all events and incidents, and the reasons for the verdict', hint: { priority: 55 } },
-  { id: 'drill.menu', chords: ['!'], scope: 'global', intent: { ui: 'break' }, changes: true,
+  { id: 'drill.menu', chords: ['!'], scope: 'global', intent: { ui: 'break' }, changesStack: true,
     label: 'drills', help: 'Choose a failure drill to run, or show the running drill', hint: { priority: 65 } },
-  { id: 'drill.heal', chords: ['H'], scope: 'global', intent: { ui: 'heal' }, changes: true,
+  { id: 'drill.heal', chords: ['H'], scope: 'global', intent: { ui: 'heal' }, changesStack: true,
     label: 'heal now', help: 'Undo all remaining faults and stop any running drill (asks for confirmation)' },
-  { id: 'stack.profiles', chords: ['P'], scope: 'global', intent: { ui: 'profiles' }, changes: true,
+  { id: 'stack.profiles', chords: ['P'], scope: 'global', intent: { ui: 'profiles' }, changesStack: true,
     label: 'profiles', help: 'Switch to a profile with more or fewer members; data is kept', hint: { priority: 64, label: 'profile' } },
   { id: 'stack.connections', chords: ['o'], scope: 'global', intent: { ui: 'connections' },
     label: 'connection strings', help: 'Show connection strings that follow the leader after a failover', hint: { priority: 33, label: 'connect' } },
@@ -183,7 +183,7 @@ export const bindings: readonly Binding[] = [
   { id: 'past.faster', chords: ['}'], scope: 'past', intent: { ui: 'speed', by: 1 },
     label: 'faster', help: 'Double the replay speed' },
 
-  { id: 'drill.choose', chords: ['enter'], scope: 'drill', intent: { ui: 'choose' }, changes: true,
+  { id: 'drill.choose', chords: ['enter'], scope: 'drill', intent: { ui: 'choose' }, changesStack: true,
     label: 'choose', help: 'Run the selected drill (asks for confirmation), or show why it cannot run', hint: { priority: 90 } },
 
   { id: 'dialog.down', chords: ['down'], scope: 'dialog', intent: { ui: 'move', by: 1 },
@@ -195,7 +195,7 @@ export const bindings: readonly Binding[] = [
     hint: { priority: 94 } },
   { id: 'dialog.all', chords: ['a'], scope: 'dialog', intent: { ui: 'all' },
     label: 'all', help: 'Show all services or levels', hint: { priority: 80 } },
-  { id: 'dialog.stop', chords: ['S'], scope: 'dialog', intent: { ui: 'action-stop' }, changes: true,
+  { id: 'dialog.stop', chords: ['S'], scope: 'dialog', intent: { ui: 'action-stop' }, changesStack: true,
     label: 'stop action', help: 'Stop the running action at its next safe point', hint: { priority: 70 } },
   { id: 'dialog.accept', chords: ['enter', 'y'], scope: 'dialog', intent: { ui: 'accept' },
     label: 'confirm', help: 'Confirm the selected item', hint: { priority: 90 } },
@@ -215,8 +215,8 @@ export const bindings: readonly Binding[] = [
     label: 'clear', help: 'Delete all typed text', hint: { priority: 20 } },
 ];
 
-function paneBindingOf({ id, number, key }: NumberedPane): Binding {
+function paneBindingOf({ id, number, key }: NumberedPane): KeyBinding {
   const intent = { ui: 'pane', to: id } as const;
   const bound = { id: `pane.${id}`, chords: [String(number)], scope: 'global', intent, ...key } as const;
-  return isOptionalPane({ number }) ? { ...bound, further: true } : bound;
+  return isOptionalPane({ number }) ? { ...bound, isOptionalPane: true } : bound;
 }

@@ -2,15 +2,15 @@ import type { PaneId } from '../systems/kit/pane.ts';
 import type { ActionIntent } from '../ui/actions/action-types.ts';
 import type { DrillIntent } from '../ui/drills/state-drills.ts';
 import type { LogIntent } from '../ui/logs/log-types.ts';
-import type { PastIntent } from '../ui/past/state-past.ts';
+import type { HistoryIntent } from '../ui/past/state-past.ts';
 import type { SessionIntent } from '../ui/sessions/feature.ts';
 
 /** The contexts in which keys are active. The active scopes, innermost first, determine which binding a chord triggers. */
-export const scopes = ['global', 'list', 'log', 'sessions', 'dialog', 'drill', 'past', 'text'] as const;
-export type KeyScope = (typeof scopes)[number];
+export const keyScopes = ['global', 'list', 'log', 'sessions', 'dialog', 'drill', 'past', 'text'] as const;
+export type KeyScope = (typeof keyScopes)[number];
 
 /** The action that a key requests, as data. Each feature defines its own intents. */
-export type Intent =
+export type KeyIntent =
   | { readonly ui: 'move'; readonly by: number }
   | { readonly ui: 'page'; readonly by: number }
   | { readonly ui: 'jump'; readonly to: 'first' | 'last' }
@@ -23,23 +23,23 @@ export type Intent =
   | LogIntent
   | ActionIntent
   | SessionIntent
-  | PastIntent;
+  | HistoryIntent;
 
-export type Binding = {
+export type KeyBinding = {
   /** A unique dotted ID, used by tests, logs and the palette. */
   readonly id: string;
   /** The first chord is shown in the footer. */
   readonly chords: readonly string[];
   readonly scope: KeyScope;
-  readonly intent: Intent;
+  readonly intent: KeyIntent;
   /** One to three words, for footer and palette. */
   readonly label: string;
   /** One line, for `?` and the README. */
   readonly help: string;
   /** The binding changes the stack and is unavailable with --read-only. */
-  readonly changes?: true;
+  readonly changesStack?: true;
   /** The binding opens an optional system's pane and is unavailable if the stack lacks that system. */
-  readonly further?: true;
+  readonly isOptionalPane?: true;
   /** The footer hint. Higher priorities stay visible in narrow terminals. `keys` and `label` can cover a pair of bindings. */
   readonly hint?: { readonly priority: number; readonly keys?: readonly string[]; readonly label?: string };
 };

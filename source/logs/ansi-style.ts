@@ -24,7 +24,7 @@ const transitionCache = new Map<string, string>();
  * Applies an escape sequence to the style `sgr` and returns the new style as normalized SGR parameters (relative to a
  * reset; '' for none). Returns `sgr` unchanged if the sequence is not SGR or is too long.
  */
-export function sgrAfter(sgr: string, sequence: string): string {
+export function applySgrSequence(sgr: string, sequence: string): string {
   if (sequence.length > maxSequenceLength) return sgr;
   const transition = sgr + sequence;
   let after = transitionCache.get(transition);

@@ -1,4 +1,4 @@
-import { sgrAfter } from './ansi-style.ts';
+import { applySgrSequence } from './ansi-style.ts';
 
 /** A run of text in one style. `sgr` holds the parameters that set the style after a reset (`1;31`); '' for none. */
 export type AnsiSpan = { readonly text: string; readonly sgr: string };
@@ -27,7 +27,7 @@ export function parseAnsiSpans(text: string, keep: boolean, maxLength = Number.P
     if (start === text.length) break;
     at = sequenceEnd(text, start);
     if (!keep || text[at - 1] !== 'm') continue;
-    const next = sgrAfter(sgr, text.slice(start, at));
+    const next = applySgrSequence(sgr, text.slice(start, at));
     if (next === sgr) continue;
     if (spanText !== '') pieces.push({ text: spanText, sgr });
     spanText = '';

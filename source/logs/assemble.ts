@@ -1,5 +1,5 @@
 import { createFrameReader, type EngineMessageCallback } from './frames.ts';
-import { createTtyStreamReader, dockerPartBytes } from './frames-plain.ts';
+import { createTtyStreamReader, dockerLogMessageBytes } from './frames-plain.ts';
 import { createTimestampReader } from './timestamp.ts';
 import type { LogTimestamp } from './types.ts';
 
@@ -19,8 +19,8 @@ type Options = {
   /** Whether the stream is multiplexed into frames. False for a container with a TTY. */
   readonly framed: boolean;
   /** True for Podman, which timestamps each part of a line separately and terminates a line even if its process died. */
-  readonly stampsParts: boolean;
-  readonly written: LogLineCallback;
+  readonly timestampsEachPart: boolean;
+  readonly onLine: LogLineCallback;
   /** Current time in epoch ms, used for text that precedes the first timestamp. */
   readonly now: () => number;
 };
@@ -40,7 +40,7 @@ type PartialLine = {
  * 16 KiB into parts that all carry the first part's timestamp (moby daemon/logger/copier.go). A shorter part without a
  * newline is the last output of a process.
  */
-export function createLineAssembler({ framed, stampsParts, written, now }: Options): LineAssembler {
+export function createLineAssembler({ framed, timestampsEachPart, onLine, now }: Options): LineAssembler {
   const stamp = createTimestampReader();
   const open = { out: createPartialLine(), err: createPartialLine() };
   let last: LogTimestamp = { ms: now(), ns: 0 };
@@ -52,7 +52,7 @@ export function createLineAssembler({ framed, stampsParts, written, now }: Optio
     if (text >= 0 && (stamp.ms !== last.ms || stamp.ns !== last.ns)) last = { ms: stamp.ms, ns: stamp.ns };
     const begun = open[kind];
     if (begun.at !== null) {
-      const continues = stampsParts || text < 0 || (begun.at.ms === stamp.ms && begun.at.ns === stamp.ns);
+      const continues = timestampsEachPart || text < 0 || (begun.at.ms === stamp.ms && begun.at.ns === stamp.ns);
       if (!continues) close(kind);
     }
     let start = text < 0 ? from : text;
@@ -60,7 +60,7 @@ export function createLineAssembler({ framed, stampsParts, written, now }: Optio
       let newline = bytes.indexOf(10, start);
       while (newline >= 0 && newline < to) {
         if (begun.at === null) {
-          written(kind, last, bytes.subarray(start, withoutReturns(bytes, start, newline)), 0);
+          onLine(kind, last, bytes.subarray(start, withoutReturns(bytes, start, newline)), 0);
         } else {
           append(begun, bytes, start, newline);
           close(kind);
@@ -74,7 +74,7 @@ export function createLineAssembler({ framed, stampsParts, written, now }: Optio
     append(begun, bytes, start, to);
     begun.cut += skipped;
     // Docker sends unterminated text only when it fills a whole part or when the process has died.
-    const isLast = !stampsParts && text >= 0 && to - text < dockerPartBytes;
+    const isLast = !timestampsEachPart && text >= 0 && to - text < dockerLogMessageBytes;
     if (skipped > 0 || isLast) close(kind);
   }
 
@@ -86,7 +86,7 @@ export function createLineAssembler({ framed, stampsParts, written, now }: Optio
     line.length = 0;
     line.cut = 0;
     line.returns = 0;
-    written(kind, at, bytes.subarray(0, length - Math.max(0, returns - cut)), Math.max(0, cut - returns));
+    onLine(kind, at, bytes.subarray(0, length - Math.max(0, returns - cut)), Math.max(0, cut - returns));
   }
 
   return {

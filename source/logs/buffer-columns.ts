@@ -1,7 +1,7 @@
-import type { SharedLines } from './types.ts';
+import type { SharedLogMemory } from './types.ts';
 
 /** Per-line metadata of the log buffer: one typed array per field, indexed by slot. */
-export type LogColumns = Omit<SharedLines, 'chunks'> & {
+export type LogColumns = Omit<SharedLogMemory, 'chunks'> & {
   readonly ms: Float64Array;
   readonly ns: Int32Array;
   readonly entryMs: Float64Array;
@@ -42,16 +42,16 @@ export function createLogColumns(slots: number): LogColumns {
 /** Orders lines by their entry's timestamp, then by source, then by arrival. */
 export function createSlotComparator({ entryMs, entryNs, source, seq }: LogColumns): SlotComparator {
   return (a, b) => {
-    const byMs = at(entryMs, a) - at(entryMs, b);
+    const byMs = readColumn(entryMs, a) - readColumn(entryMs, b);
     if (byMs !== 0) return byMs < 0;
-    const byNs = at(entryNs, a) - at(entryNs, b);
+    const byNs = readColumn(entryNs, a) - readColumn(entryNs, b);
     if (byNs !== 0) return byNs < 0;
-    const bySource = at(source, a) - at(source, b);
-    return bySource !== 0 ? bySource < 0 : at(seq, a) < at(seq, b);
+    const bySource = readColumn(source, a) - readColumn(source, b);
+    return bySource !== 0 ? bySource < 0 : readColumn(seq, a) < readColumn(seq, b);
   };
 }
 
 /** Reads an element whose index is known to be in range. */
-export function at(column: Float64Array | Int32Array | Uint8Array, index: number): number {
+export function readColumn(column: Float64Array | Int32Array | Uint8Array, index: number): number {
   return column[index] as number;
 }

@@ -1,4 +1,4 @@
-import { at, type LogColumns, type SlotComparator } from './buffer-columns.ts';
+import { type LogColumns, readColumn, type SlotComparator } from './buffer-columns.ts';
 import type { SlotOrder } from './order.ts';
 import { type LogLevel, logLevels } from './types.ts';
 
@@ -27,27 +27,29 @@ export function createBufferLevels(
   let head = -1;
 
   const sameEntry = (a: number, b: number) =>
-    at(entryMs, a) === at(entryMs, b) && at(entryNs, a) === at(entryNs, b) && at(source, a) === at(source, b);
+    readColumn(entryMs, a) === readColumn(entryMs, b) &&
+    readColumn(entryNs, a) === readColumn(entryNs, b) &&
+    readColumn(source, a) === readColumn(source, b);
   /** Level code of an entry's first buffered line. A continuation line here has lost its first line, so it has no level. */
   const first = (slot: number) => {
-    const known = at(level, slot);
+    const known = readColumn(level, slot);
     if (known !== unknown) return known;
-    const found = at(continues, slot) === 1 ? null : parseOwnLevel(slot);
+    const found = readColumn(continues, slot) === 1 ? null : parseOwnLevel(slot);
     const code = found === null ? none : logLevels.indexOf(found) + firstLevelCode;
     level[slot] = code;
     return code;
   };
   /** Caches the entry's level on all its lines up to this one, so that a long stack trace is traversed only once. */
   const entry = (slot: number) => {
-    let code = at(level, slot);
-    if (code !== unknown || at(continues, slot) === 0) return first(slot);
+    let code = readColumn(level, slot);
+    if (code !== unknown || readColumn(continues, slot) === 0) return first(slot);
     const position = order.search((other) => before(other, slot));
     let walked = position;
     while (code === unknown) {
       const previous = walked > 0 ? order.slotAt(walked - 1) : -1;
       if (previous === -1 || !sameEntry(previous, slot)) break;
       walked -= 1;
-      code = at(continues, previous) === 1 ? at(level, previous) : first(previous);
+      code = readColumn(continues, previous) === 1 ? readColumn(level, previous) : first(previous);
     }
     if (code === unknown) code = none;
     for (; walked <= position; walked += 1) level[order.slotAt(walked)] = code;
@@ -57,11 +59,11 @@ export function createBufferLevels(
   return {
     of: (slot) => logLevels[entry(slot) - firstLevelCode] ?? null,
     dropped(slot) {
-      if (last === -1 || at(continues, slot) === 0 || !sameEntry(last, slot)) head = slot;
+      if (last === -1 || readColumn(continues, slot) === 0 || !sameEntry(last, slot)) head = slot;
       last = slot;
     },
     oldest(slot) {
-      if (last !== -1 && at(continues, slot) === 1 && sameEntry(last, slot)) level[slot] = first(head);
+      if (last !== -1 && readColumn(continues, slot) === 1 && sameEntry(last, slot)) level[slot] = first(head);
       last = -1;
     },
   };

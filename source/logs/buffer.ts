@@ -1,4 +1,4 @@
-import { at, createLogColumns, createSlotComparator } from './buffer-columns.ts';
+import { createLogColumns, createSlotComparator, readColumn } from './buffer-columns.ts';
 import { createBufferLevels } from './buffer-levels.ts';
 import { chunkBytes, createTextChunks } from './chunks.ts';
 import { parseLogLevel as levelOfText } from './levels.ts';
@@ -71,7 +71,7 @@ export function createLogBuffer(
   };
   const add = (line: LogLine) => {
     const text = line.text.length > chunkBytes ? line.text.subarray(0, chunkBytes) : line.text;
-    const slot = free > 0 ? at(unused, --free) : untouched++;
+    const slot = free > 0 ? readColumn(unused, --free) : untouched++;
     ms[slot] = line.at.ms;
     ns[slot] = line.at.ns;
     entryMs[slot] = line.entry.ms;
@@ -96,17 +96,18 @@ export function createLogBuffer(
     let fresh = 0;
     let kept = order.size + waiting;
     let bytes = keptBytes + waitingBytes;
-    const isFresh = () => fresh < waiting && (old === order.size || before(at(pending, fresh), order.slotAt(old)));
+    const isFresh = () =>
+      fresh < waiting && (old === order.size || before(readColumn(pending, fresh), order.slotAt(old)));
     while (kept > bounds.lines || bytes > bounds.bytes) {
-      const slot = isFresh() ? at(pending, fresh++) : order.slotAt(old++);
+      const slot = isFresh() ? readColumn(pending, fresh++) : order.slotAt(old++);
       levels.dropped(slot);
       kept -= 1;
-      bytes -= at(length, slot);
+      bytes -= readColumn(length, slot);
       chunks.free(slot);
       seq[slot] = 0;
       unused[free++] = slot;
     }
-    if (kept > 0) levels.oldest(isFresh() ? at(pending, fresh) : order.slotAt(old));
+    if (kept > 0) levels.oldest(isFresh() ? readColumn(pending, fresh) : order.slotAt(old));
     order.drop(old);
     lost += old + fresh;
     keptBytes = bytes;
@@ -133,11 +134,11 @@ export function createLogBuffer(
     let count = 0;
     for (let position = 0; position < order.size; position += 1) {
       const slot = order.slotAt(position);
-      if (at(seq, slot) > since) all[count++] = slot;
+      if (readColumn(seq, slot) > since) all[count++] = slot;
     }
     return all.slice(0, count);
   };
-  const holds = (line: LogLineId) => line.seq > 0 && seq[line.slot] === line.seq;
+  const contains = (line: LogLineId) => line.seq > 0 && seq[line.slot] === line.seq;
 
   return {
     bounds,
@@ -147,16 +148,16 @@ export function createLogBuffer(
       return order.size;
     },
     slotAt: order.slotAt,
-    positionOf: (line) => (holds(line) ? order.search((slot) => before(slot, line.slot)) : null),
-    positionAt: (moment) => order.search((slot) => at(entryMs, slot) < moment),
-    idOf: (slot) => ({ slot, seq: at(seq, slot) }),
-    holds,
-    ms: (slot) => at(ms, slot),
-    ns: (slot) => at(ns, slot),
-    source: (slot) => at(source, slot),
-    kind: (slot) => lineKinds[at(kind, slot)] ?? 'out',
-    cut: (slot) => at(cut, slot),
-    continues: (slot) => at(continues, slot) === 1,
+    positionOf: (line) => (contains(line) ? order.search((slot) => before(slot, line.slot)) : null),
+    positionAt: (moment) => order.search((slot) => readColumn(entryMs, slot) < moment),
+    idOf: (slot) => ({ slot, seq: readColumn(seq, slot) }),
+    contains,
+    ms: (slot) => readColumn(ms, slot),
+    ns: (slot) => readColumn(ns, slot),
+    source: (slot) => readColumn(source, slot),
+    kind: (slot) => lineKinds[readColumn(kind, slot)] ?? 'out',
+    cut: (slot) => readColumn(cut, slot),
+    continues: (slot) => readColumn(continues, slot) === 1,
     level: levels.of,
     bytes: chunks.bytes,
     text: chunks.text,

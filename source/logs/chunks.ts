@@ -1,4 +1,4 @@
-import { at, type LogColumns } from './buffer-columns.ts';
+import { type LogColumns, readColumn } from './buffer-columns.ts';
 
 /** The chunk size, which also limits a text's length. It is many times the longest line, so little space is wasted. */
 export const chunkBytes = 1024 * 1024;
@@ -58,10 +58,10 @@ export function createTextChunks({ chunk, offset, length, seq }: LogColumns): Te
     else unused.push(index);
   };
   const move = (slot: number) => {
-    const size = at(length, slot);
+    const size = readColumn(length, slot);
     if (!fits(size)) begin();
-    const from = at(chunk, slot);
-    const start = at(offset, slot);
+    const from = readColumn(chunk, slot);
+    const start = readColumn(offset, slot);
     buffers[from]?.copy(buffers[current] as Buffer, filled, start, start + size);
     Atomics.store(offset, slot, -1);
     Atomics.store(chunk, slot, current);
@@ -74,7 +74,7 @@ export function createTextChunks({ chunk, offset, length, seq }: LogColumns): Te
     bytesSinceCompaction = 0;
     const sparse = bytes.map((size, index) => index !== current && size < 0.8 * chunkBytes);
     for (let slot = 0; slot < seq.length; slot += 1)
-      if (at(seq, slot) !== 0 && sparse[at(chunk, slot)] === true) move(slot);
+      if (readColumn(seq, slot) !== 0 && sparse[readColumn(chunk, slot)] === true) move(slot);
   };
   const isFragmented = () =>
     (all.length - unused.length - slack) * chunkBytes > 1.2 * kept &&
@@ -94,14 +94,14 @@ export function createTextChunks({ chunk, offset, length, seq }: LogColumns): Te
       bytesSinceCompaction += size;
       count(current, 1, size);
     },
-    free: (slot) => forget(at(chunk, slot), at(length, slot)),
+    free: (slot) => forget(readColumn(chunk, slot), readColumn(length, slot)),
     bytes(slot) {
-      const start = at(offset, slot);
-      return (buffers[at(chunk, slot)] as Buffer).subarray(start, start + at(length, slot));
+      const start = readColumn(offset, slot);
+      return (buffers[readColumn(chunk, slot)] as Buffer).subarray(start, start + readColumn(length, slot));
     },
     text(slot) {
-      const start = at(offset, slot);
-      return (buffers[at(chunk, slot)] as Buffer).toString('utf8', start, start + at(length, slot));
+      const start = readColumn(offset, slot);
+      return (buffers[readColumn(chunk, slot)] as Buffer).toString('utf8', start, start + readColumn(length, slot));
     },
     clear() {
       lines.fill(0);

@@ -2,7 +2,7 @@ import type { EngineMessageCallback } from './frames.ts';
 import { createTimestampReader } from './timestamp.ts';
 
 /** Docker splits longer lines into parts of this many bytes (moby daemon/logger/copier.go, defaultBufSize). */
-export const dockerPartBytes = 16 * 1024;
+export const dockerLogMessageBytes = 16 * 1024;
 const maxTimestampLength = 40;
 /** Offset of the last fractional digit in a timestamp; engines write nine digits. */
 const lastFractionDigit = 28;
@@ -16,12 +16,12 @@ const lastFractionDigit = 28;
  */
 export function createTtyStreamReader(message: EngineMessageCallback): { push(chunk: Uint8Array): void; end(): void } {
   const stamp = createTimestampReader();
-  const carry = new Uint8Array(dockerPartBytes + maxTimestampLength);
+  const carry = new Uint8Array(dockerLogMessageBytes + maxTimestampLength);
   let carryLength = 0;
 
   /** Maximum length of a message that starts at `from`, including its timestamp. */
   const maxMessageLength = (bytes: Uint8Array, from: number, to: number) =>
-    Math.max(0, stamp.read(bytes, from, Math.min(to, from + maxTimestampLength)) - from) + dockerPartBytes;
+    Math.max(0, stamp.read(bytes, from, Math.min(to, from + maxTimestampLength)) - from) + dockerLogMessageBytes;
 
   function flush(): void {
     if (carryLength > 0) message('out', carry, 0, carryLength, 0);

@@ -1,6 +1,6 @@
 import { createLogBuffer, defaultLogBufferBounds } from './buffer.ts';
 import { createLogFinder } from './finder/finder.ts';
-import { isBefore } from './follow/follow-bookmark.ts';
+import { isEarlierTimestamp } from './follow/follow-bookmark.ts';
 import { createStackLogFollower, type StackLogFollowerOptions } from './follow/following.ts';
 import type { LogBufferBounds, LogLine, LogPipeline, LogSink, LogTimestamp, StackLogFollower } from './types.ts';
 
@@ -49,7 +49,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
   };
   const add = (line: LogLine) => {
     buffer.add(line);
-    if (isBefore(newest, line.entry)) newest = line.entry;
+    if (isEarlierTimestamp(newest, line.entry)) newest = line.entry;
     scheduleNotification();
   };
   const computeLevelsBefore = (position: number) => {
@@ -71,18 +71,18 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     settledVersion = buffer.version;
     return isNew;
   };
-  const following =
-    follow?.(add) ?? createStackLogFollower({ connect, project, sink: add, bound: bounds.lines, now, after });
-  const unsubscribers = [finder.subscribe(markChanged), following.subscribe(markChanged)];
+  const follower =
+    follow?.(add) ?? createStackLogFollower({ connect, project, sink: add, maxLines: bounds.lines, now, after });
+  const unsubscribers = [finder.subscribe(markChanged), follower.subscribe(markChanged)];
 
   return {
     buffer,
     finder,
-    following,
+    follower,
     mark(text) {
       // The engine's clock may be ahead of ours, but a marker must sort after all existing lines.
       const here = timestampOf(now());
-      const at = isBefore(newest, here) ? here : next(newest);
+      const at = isEarlierTimestamp(newest, here) ? here : next(newest);
       add({ source: -1, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
     },
     findLevels() {
@@ -95,7 +95,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     },
     close() {
       for (const end of unsubscribers) end();
-      following.stop();
+      follower.stop();
       finder.close();
       listeners.clear();
       cancel?.();

@@ -1,13 +1,13 @@
-/** A binary min-heap whose items are mutated in place. After changing an item, call `risen` or `sunk`. */
+/** A binary min-heap whose items are mutated in place. After changing an item, call `siftUp` or `siftDown`. */
 export type Heap<T> = {
   /** The first item is the top of the heap; the rest are in no particular order. */
   readonly items: readonly T[];
   push(item: T): void;
   pop(): void;
   /** Restores the heap after `item` has changed to sort earlier. */
-  risen(item: T): void;
+  siftUp(item: T): void;
   /** Restores the heap after the top item has changed to sort later. */
-  sunk(): void;
+  siftDown(): void;
 };
 
 /** `before` returns whether `a` sorts before `b`. */
@@ -55,7 +55,7 @@ export function createHeap<T>(before: (a: T, b: T) => boolean): Heap<T> {
       items[0] = last;
       siftDown();
     },
-    risen: (item) => siftUp(items.indexOf(item)),
-    sunk: siftDown,
+    siftUp: (item) => siftUp(items.indexOf(item)),
+    siftDown: siftDown,
   };
 }

@@ -13,7 +13,7 @@ export type QueuedLogLine = {
   readonly start: number;
   readonly end: number;
   /** Arrival time according to the merge's `clock`. */
-  readonly came: number;
+  readonly arrivedAt: number;
   /** Not used by the merge; the consumer may store the level here. */
   level: LogLevel | null;
 };
@@ -28,7 +28,7 @@ export type LogMergeInput = {
 };
 
 export type LogMergeOptions = {
-  /** Receives the next line. Return false for backpressure, and call `flow` to resume. */
+  /** Receives the next line. Return false for backpressure, and call `emitReady` to resume. */
   readonly out: (line: QueuedLogLine) => boolean;
   /**
    * How long a live line waits for earlier lines from other sources. While any source is still reading history, a line
@@ -45,7 +45,7 @@ export type LogMerge = {
   /** Adds a source. The merge calls `pause(true)` when the source is too far ahead and `pause(false)` to resume it. */
   open(source: number, pause: (on: boolean) => void): LogMergeInput;
   /** Emits the lines that are ready. Call it after lines arrive and whenever the window may have expired. */
-  flow(): void;
+  emitReady(): void;
   /** Emits all queued lines, oldest first, until `out` signals backpressure. */
   flush(): void;
   readonly size: number;
@@ -93,7 +93,7 @@ export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: L
     const start = used;
     chunk.set(text, start);
     used += text.length;
-    return { source, kind, at, entry, cut, chunk, start, end: used, came: clock(), level: null };
+    return { source, kind, at, entry, cut, chunk, start, end: used, arrivedAt: clock(), level: null };
   }
 
   function add(queue: Queue, line: LogLine): void {
@@ -110,7 +110,7 @@ export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: L
     waiting += 1;
     if (compareTimestamps(queue.high, kept.entry) < 0) queue.high = kept.entry;
     if (lines.length - queue.head === 1) heap.push(queue);
-    else if (index === queue.head) heap.risen(queue);
+    else if (index === queue.head) heap.siftUp(queue);
     if (!queue.paused && !queue.ended && isFull(queue)) {
       queue.paused = true;
       queue.pause(true);
@@ -134,7 +134,7 @@ export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: L
     let latest: Key | null = null;
     for (const { lines, head, paused, high, source } of heap.items) {
       let next = head;
-      while (next < lines.length && (lines[next] as QueuedLogLine).came <= before) next += 1;
+      while (next < lines.length && (lines[next] as QueuedLogLine).arrivedAt <= before) next += 1;
       if (next === head && !paused) continue;
       const key = { entry: paused ? high : (lines[next - 1] as QueuedLogLine).entry, source };
       if (latest === null || compareKeys(key, latest) > 0) latest = key;
@@ -159,7 +159,7 @@ export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: L
           queue.lines = queue.lines.slice(queue.head);
           queue.head = 0;
         }
-        heap.sunk();
+        heap.siftDown();
       }
       if (!out(line)) return false;
     }
@@ -176,7 +176,7 @@ export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: L
     }
   }
 
-  function flow(): void {
+  function emitReady(): void {
     // Emitting lines can resume a source and bring in the lines that others were waiting for.
     for (let before = -1; before !== waiting; ) {
       before = waiting;
@@ -214,7 +214,7 @@ export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: L
         },
       };
     },
-    flow,
+    emitReady,
     flush() {
       release(null);
       resume();

@@ -1,4 +1,4 @@
-import { at, type SlotComparator } from './buffer-columns.ts';
+import { readColumn, type SlotComparator } from './buffer-columns.ts';
 
 /** Sorts the first `count` slots in place. */
 export type SlotSorter = (slots: Int32Array, count: number) => void;
@@ -15,7 +15,7 @@ export function createSlotSorter(capacity: number, before: SlotComparator): Slot
   const findRuns = (slots: Int32Array, count: number) => {
     let runs = 0;
     for (let index = 1; index < count; index += 1)
-      if (before(at(slots, index), at(slots, index - 1))) ends[runs++] = index;
+      if (before(readColumn(slots, index), readColumn(slots, index - 1))) ends[runs++] = index;
     ends[runs++] = count;
     return runs;
   };
@@ -23,8 +23,8 @@ export function createSlotSorter(capacity: number, before: SlotComparator): Slot
     let left = start;
     let right = middle;
     for (let target = start; target < end; target += 1) {
-      const takeLeft = left < middle && (right === end || !before(at(from, right), at(from, left)));
-      to[target] = takeLeft ? at(from, left++) : at(from, right++);
+      const takeLeft = left < middle && (right === end || !before(readColumn(from, right), readColumn(from, left)));
+      to[target] = takeLeft ? readColumn(from, left++) : readColumn(from, right++);
     }
   };
 
@@ -37,8 +37,8 @@ export function createSlotSorter(capacity: number, before: SlotComparator): Slot
       let start = 0;
       let merged = 0;
       for (let run = 0; run < runs; run += 2) {
-        const middle = at(ends, run);
-        const end = run + 1 < runs ? at(ends, run + 1) : middle;
+        const middle = readColumn(ends, run);
+        const end = run + 1 < runs ? readColumn(ends, run + 1) : middle;
         merge(from, to, start, middle, end);
         ends[merged++] = end;
         start = end;

@@ -1,4 +1,4 @@
-import { at, type SlotComparator } from './buffer-columns.ts';
+import { readColumn, type SlotComparator } from './buffer-columns.ts';
 
 /** The buffer's slots, sorted by the order of their lines. */
 export type SlotOrder = {
@@ -22,13 +22,13 @@ export function createSlotOrder(capacity: number, before: SlotComparator): SlotO
     get size() {
       return end - start;
     },
-    slotAt: (position) => at(slots, start + position),
+    slotAt: (position) => readColumn(slots, start + position),
     search(left) {
       let low = start;
       let high = end;
       while (low < high) {
         const middle = (low + high) >>> 1;
-        if (left(at(slots, middle))) low = middle + 1;
+        if (left(readColumn(slots, middle))) low = middle + 1;
         else high = middle;
       }
       return low - start;
@@ -47,8 +47,8 @@ export function createSlotOrder(capacity: number, before: SlotComparator): SlotO
       let target = end + added;
       end += sorted.length;
       while (added >= 0) {
-        const slot = at(sorted, added);
-        while (kept >= start && before(slot, at(slots, kept))) slots[target--] = at(slots, kept--);
+        const slot = readColumn(sorted, added);
+        while (kept >= start && before(slot, readColumn(slots, kept))) slots[target--] = readColumn(slots, kept--);
         slots[target--] = slot;
         added -= 1;
       }

@@ -1,4 +1,4 @@
-import { width } from '../base/format.ts';
+import { displayWidth } from '../base/format.ts';
 import { type AnsiSpan, parseAnsiSpans } from './ansi.ts';
 
 // Negated classes without a quantifier, because a quantifier uses stack for each character of a long line.
@@ -63,7 +63,7 @@ function expandTabs(text: string, column: number): string {
   let at = column;
   let shown = '';
   for (const part of parts) {
-    at += width(part);
+    at += displayWidth(part);
     const blank = tabStop - (at % tabStop);
     at += blank;
     shown += part + ' '.repeat(blank);
@@ -75,13 +75,13 @@ function expandTabs(text: string, column: number): string {
  * Splits a line into sanitized pieces without escape sequences, ready for display. Tab stops count from the start of
  * the line. At most `maxLength` UTF-16 code units are processed, and a trailing `\r` is dropped.
  */
-export function toSanitizedPieces(line: string, keepColours: boolean, maxLength = 4096): readonly AnsiSpan[] {
+export function toSanitizedSpans(line: string, keepColours: boolean, maxLength = 4096): readonly AnsiSpan[] {
   const text = line.endsWith('\r') ? line.slice(0, -1) : line;
   const shown: AnsiSpan[] = [];
   let column = 0;
   for (const piece of parseAnsiSpans(text, keepColours, maxLength)) {
     const sanitizedText = sanitizeForTerminal(piece.text, column);
-    column += width(sanitizedText);
+    column += displayWidth(sanitizedText);
     if (sanitizedText !== '') shown.push({ text: sanitizedText, sgr: piece.sgr });
   }
   return shown;

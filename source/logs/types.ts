@@ -41,7 +41,7 @@ export type LogLine = {
 /** Receives log lines. It is called from a stream's 'data' event, so it must be fast and never throw. */
 export type LogSink = (line: LogLine) => void;
 
-/** Identifies a buffered line. Slots are reused after eviction; `holds` checks whether the line is still there. */
+/** Identifies a buffered line. Slots are reused after eviction; `contains` checks whether the line is still there. */
 export type LogLineId = { readonly slot: number; readonly seq: number };
 
 export type LogBufferBounds = { readonly lines: number; readonly bytes: number };
@@ -61,7 +61,7 @@ export type LogBuffer = {
   /** Returns the first position at or after a time, or `size` if there is none. */
   positionAt(ms: number): number;
   idOf(slot: number): LogLineId;
-  holds(line: LogLineId): boolean;
+  contains(line: LogLineId): boolean;
   /** The line's timestamp in epoch ms. */
   ms(slot: number): number;
   /** Nanoseconds within that millisecond. */
@@ -83,7 +83,7 @@ export type LogBuffer = {
   readonly version: number;
   clear(): void;
   /** Shared memory that the search worker reads; see finder.ts. */
-  readonly shared: SharedLines;
+  readonly shared: SharedLogMemory;
 };
 
 /**
@@ -92,7 +92,7 @@ export type LogBuffer = {
  * `offset` are unchanged afterwards, and otherwise retry. A slot loses its seq, or points to its new location, before
  * its bytes are reused. Its offset is -1 while it is being moved.
  */
-export type SharedLines = {
+export type SharedLogMemory = {
   readonly chunk: Int32Array<SharedArrayBuffer>;
   readonly offset: Int32Array<SharedArrayBuffer>;
   readonly length: Int32Array<SharedArrayBuffer>;
@@ -112,7 +112,7 @@ export type LogSearchState = {
   /** True once all lines that were buffered when the search began have been tested. Newer lines lag only briefly. */
   readonly caughtUp: boolean;
   /** Why the search failed and has no matches, e.g. `invalid regular expression (…)`. */
-  readonly trouble: string | null;
+  readonly error: string | null;
 };
 
 export type LogFinder = {
@@ -123,7 +123,7 @@ export type LogFinder = {
   /** Queues new lines, as returned by `LogBuffer.settle`, for the current search. */
   test(slots: Int32Array): void;
   /** The `[from, to)` match ranges in a displayed text. null: not computed yet; subscribers are notified when they are. */
-  marks(text: string): readonly (readonly [number, number])[] | null;
+  matchRanges(text: string): readonly (readonly [number, number])[] | null;
   subscribe(listener: () => void): () => void;
   close(): void;
 };
@@ -137,11 +137,11 @@ export type LogSourceState = {
 /** Streams the logs of a selected set of containers into one sink; see follow.ts. */
 export type StackLogFollower = {
   /** Follows exactly these services; null follows the whole project. Reselecting one neither misses nor repeats lines. */
-  choose(services: readonly string[] | null): void;
+  select(services: readonly string[] | null): void;
   /** All selectable sources. A source that has ever been followed keeps its index. */
   readonly sources: readonly LogSourceState[];
   /** A one-line description of the current engine error, or null. */
-  readonly trouble: string | null;
+  readonly error: string | null;
   subscribe(listener: () => void): () => void;
   stop(): void;
 };
@@ -150,7 +150,7 @@ export type StackLogFollower = {
 export type LogPipeline = {
   readonly buffer: LogBuffer;
   readonly finder: LogFinder;
-  readonly following: StackLogFollower;
+  readonly follower: StackLogFollower;
   /** Inserts a marker line at the current time. */
   mark(text: string): void;
   /** Precomputes all log levels, a few ms at a time, so that applying a level filter does not block a frame. */

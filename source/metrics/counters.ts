@@ -6,7 +6,7 @@ import { isWritable } from '../stack/writable.ts';
 import type { DrillReport, DrillVerdict } from '../systems/kit/drills/types.ts';
 import { systemByName } from '../systems/systems.ts';
 import type { MetricFamily, MetricLabels, MetricSample } from './exposition.ts';
-import { gauge, labelledClustersOf } from './gauges.ts';
+import { createGauge, labelledClustersOf } from './gauges.ts';
 
 /** Fixed label values. A cause's own text contains member names and would create an unbounded number of series. */
 const faultByCode: Readonly<Record<string, string>> = {
@@ -43,8 +43,8 @@ function createCounter(name: string, help: string) {
 
 export type MetricCounters = {
   /** Updates the counters from the current state. `at` is monotonic time in ms. */
-  see(view: Pick<StackView, 'report' | 'incidents'>, at: number): void;
-  drilled(report: DrillReport): void;
+  observe(view: Pick<StackView, 'report' | 'incidents'>, at: number): void;
+  recordDrill(report: DrillReport): void;
   families(): readonly MetricFamily[];
 };
 
@@ -70,7 +70,7 @@ export function createMetricCounters(): MetricCounters {
   initSystemSeries('containers');
 
   return {
-    see({ report, incidents }, at) {
+    observe({ report, incidents }, at) {
       for (const labels of before.down) unwritable.add(labels, Math.round(at - before.at) / 1_000);
       const down: MetricLabels[] = [];
       for (const { labels, report: own } of labelledClustersOf(report)) {
@@ -87,7 +87,7 @@ export function createMetricCounters(): MetricCounters {
       }
       known = incidents;
     },
-    drilled(report) {
+    recordDrill(report) {
       drills.add({ result: report.verdict }, 1);
       for (const { system, outageMs } of report.systems) drillOutage.add({ system }, (outageMs ?? 0) / 1_000);
       lastRuns.delete(report.drill);
@@ -112,9 +112,9 @@ export function createMetricCounters(): MetricCounters {
       );
       return [
         ...[unwritable, ended, drills, drillOutage].map(({ family }) => family()),
-        gauge('incident_open', 'Whether an incident is in progress.', open),
-        gauge('drill_last_timestamp_seconds', 'Time when the last run of the drill injected its fault.', began),
-        gauge('drill_last_outage_seconds', 'Downtime in the last run of the drill.', outages),
+        createGauge('incident_open', 'Whether an incident is in progress.', open),
+        createGauge('drill_last_timestamp_seconds', 'Time when the last run of the drill injected its fault.', began),
+        createGauge('drill_last_outage_seconds', 'Downtime in the last run of the drill.', outages),
       ];
     },
   };

@@ -11,7 +11,7 @@ import type { MetricFamily, MetricSample } from './exposition.ts';
 
 type Cluster = {
   readonly labels: { readonly system: Name; readonly cluster: string };
-  readonly kind: System;
+  readonly definition: System;
   readonly report: SystemTypes['report'];
 };
 
@@ -19,12 +19,12 @@ export const labelledClustersOf = (stack: Report): readonly Cluster[] =>
   systemNames.flatMap((system) =>
     clustersIn(stack, system).map(({ name: cluster, report }) => ({
       labels: { system, cluster },
-      kind: systems[system],
+      definition: systems[system],
       report,
     })),
   );
 
-export function gauge(name: string, help: string, samples: readonly MetricSample[]): MetricFamily {
+export function createGauge(name: string, help: string, samples: readonly MetricSample[]): MetricFamily {
   return { name, type: 'gauge', help, samples };
 }
 
@@ -33,7 +33,10 @@ const verdictLegend = Object.entries(levelRanks)
   .join(', ');
 
 /** Returns the gauges that describe the current state of the stack. */
-export function gaugesOf({ report: stack, snapshot }: Pick<StackView, 'report' | 'snapshot'>): readonly MetricFamily[] {
+export function stackGaugesOf({
+  report: stack,
+  snapshot,
+}: Pick<StackView, 'report' | 'snapshot'>): readonly MetricFamily[] {
   const clusters = labelledClustersOf(stack);
   const perCluster = (read: (cluster: Cluster) => MetricSample[1]) =>
     clusters.map((one): MetricSample => [one.labels, read(one)]);
@@ -42,34 +45,36 @@ export function gaugesOf({ report: stack, snapshot }: Pick<StackView, 'report' |
       one.report.members.map((row): MetricSample => [{ ...one.labels, member: row.name }, read(row, one)]),
     );
   const memberMetric = (name: string) =>
-    perMember((row, { kind }) => kind.figures.find(({ field }) => field === name)?.read(row) ?? null);
-  const tolerance = perCluster(({ kind, report }) =>
-    report.verdict === 'unknown' ? null : (kind.canLose?.(report) ?? null),
+    perMember((row, { definition }) => definition.metrics.find(({ field }) => field === name)?.read(row) ?? null);
+  const tolerance = perCluster(({ definition, report }) =>
+    report.verdict === 'unknown' ? null : (definition.canLose?.(report) ?? null),
   );
   const writable = perCluster(({ labels, report }) => isWritable(labels.system, report));
   const members = perCluster(({ report }) => report.members.length);
   const up = perMember(({ reading }) => reading === 'ok');
-  const leads = perMember(({ name }, { kind, report }) =>
-    kind.leader === undefined ? null : kind.leader(report) === name,
+  const leads = perMember(({ name }, { definition, report }) =>
+    definition.leader === undefined ? null : definition.leader(report) === name,
   );
   const verdicts = perCluster(({ report }) => levelRanks[report.verdict]);
-  const stranded = perCluster(({ kind, labels, report }) => {
+  const stranded = perCluster(({ definition, labels, report }) => {
     const own = (snapshot.stranded ?? []).filter(
-      ({ system, leader }) => system === labels.system && leader === kind.leader?.(report),
+      ({ system, leader }) => system === labels.system && leader === definition.leader?.(report),
     );
-    return kind.hasMoved === undefined ? null : new Set(own.map(({ client }) => client)).size;
+    return definition.hasLeaderChanged === undefined ? null : new Set(own.map(({ client }) => client)).size;
   });
   return [
-    gauge('stack_info', 'The monitored stack.', [[{ stack: stack.stack, profile: stack.profile ?? '' }, 1]]),
-    gauge('stack_verdict', `Health of the whole stack: ${verdictLegend}.`, [[{}, levelRanks[stack.verdict.level]]]),
-    gauge('verdict', `Health of the cluster: ${verdictLegend}.`, verdicts),
-    gauge('tolerance_members', 'Number of members that the cluster can lose at the same time.', tolerance),
-    gauge('writable', 'Whether the cluster accepts writes.', writable),
-    gauge('members', 'Expected number of members in the cluster.', members),
-    gauge('stranded_clients', 'Number of clients still connected to a former leader.', stranded),
-    gauge('member_up', 'Whether the member answers.', up),
-    gauge('member_leader', 'Whether the member is the leader.', leads),
-    gauge('member_lag_bytes', 'Replication lag of the replica behind its leader.', memberMetric('lagBytes')),
-    gauge('member_lag_entries', 'Number of Raft entries behind the most advanced member.', memberMetric('lag')),
+    createGauge('stack_info', 'The monitored stack.', [[{ stack: stack.stack, profile: stack.profile ?? '' }, 1]]),
+    createGauge('stack_verdict', `Health of the whole stack: ${verdictLegend}.`, [
+      [{}, levelRanks[stack.verdict.level]],
+    ]),
+    createGauge('verdict', `Health of the cluster: ${verdictLegend}.`, verdicts),
+    createGauge('tolerance_members', 'Number of members that the cluster can lose at the same time.', tolerance),
+    createGauge('writable', 'Whether the cluster accepts writes.', writable),
+    createGauge('members', 'Expected number of members in the cluster.', members),
+    createGauge('stranded_clients', 'Number of clients still connected to a former leader.', stranded),
+    createGauge('member_up', 'Whether the member answers.', up),
+    createGauge('member_leader', 'Whether the member is the leader.', leads),
+    createGauge('member_lag_bytes', 'Replication lag of the replica behind its leader.', memberMetric('lagBytes')),
+    createGauge('member_lag_entries', 'Number of Raft entries behind the most advanced member.', memberMetric('lag')),
   ];
 }

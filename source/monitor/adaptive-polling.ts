@@ -36,7 +36,7 @@ export function createAdaptivePolling() {
     if (budget < fastIntervalMs) until = at; // budget spent: poll normally until the next `wake`
   }
 
-  function wake(at: number, elected = false): void {
+  function startFastPolling(at: number, elected = false): void {
     updateBudget(at);
     if (elected && at - electedAt >= election.everyMs) electedAt = at;
     healthySince = null;
@@ -45,14 +45,14 @@ export function createAdaptivePolling() {
 
   return {
     /** Starts fast polling because an event may change the state of the stack. */
-    wake,
+    startFastPolling: startFastPolling,
     /** Starts fast polling if a verdict has changed, and ends it once the stack is healthy. */
-    look(report: Report, at: number): void {
+    onReport(report: Report, at: number): void {
       updateBudget(at);
       const now = [report.verdict.level, ...systemNames.map((system) => report[system]?.verdict ?? '')].join(' ');
       const changed = verdicts !== null && verdicts !== now;
       verdicts = now;
-      if (changed) wake(at);
+      if (changed) startFastPolling(at);
       if (report.verdict.level !== 'ok') {
         healthySince = null;
         return;
@@ -60,7 +60,7 @@ export function createAdaptivePolling() {
       healthySince ??= at;
       if (at - healthySince >= healthyForMs) until = Math.min(until, at);
     },
-    next: (at: number, defaultIntervalMs: number): number =>
+    nextDelayMs: (at: number, defaultIntervalMs: number): number =>
       isPollingFast(at) ? Math.min(fastIntervalMs, defaultIntervalMs) : defaultIntervalMs,
   };
 }

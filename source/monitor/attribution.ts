@@ -1,9 +1,9 @@
 import type { EventInput, StackEvent } from '../base/events.ts';
 import type { Container } from '../base/topology.ts';
 import type { EngineEvent } from '../engine/types.ts';
-import { announcedBy } from '../stack/announced.ts';
+import { runningActionOn } from '../stack/announced.ts';
 import { containerLabelOf } from '../stack/container-rules.ts';
-import type { createEngineTimes } from './engine-times.ts';
+import type { createShutdownTracker } from './engine-times.ts';
 
 /**
  * Returns the paws-top drill or action that caused a change (e.g. `drill patroni-leader-kill`), or null if unknown.
@@ -15,31 +15,31 @@ export type InitiatorLookup = (
 ) => string | null;
 
 type AttributionDependencies = {
-  readonly whoDid: InitiatorLookup;
-  readonly times: ReturnType<typeof createEngineTimes>;
+  readonly findInitiator: InitiatorLookup;
+  readonly times: ReturnType<typeof createShutdownTracker>;
   readonly containers: () => ReadonlyMap<string, Container>;
   readonly log: () => readonly StackEvent[];
 };
 
 /** Adds the time and the initiator to events, where neither the observed state nor the system itself provides them. */
-export function createAttribution({ whoDid, times, containers, log }: AttributionDependencies) {
+export function createAttribution({ findInitiator, times, containers, log }: AttributionDependencies) {
   return {
     /** Gives a container event the engine's more accurate timestamp, and its initiator if known. */
-    dated(event: EventInput, events: readonly EngineEvent[]): EventInput {
+    attributeContainerEvent(event: EventInput, events: readonly EngineEvent[]): EventInput {
       if (event.source !== 'docker') return event;
       const found = events.findLast(({ name }) => {
         const container = containers().get(name);
         return container !== undefined && containerLabelOf(container) === event.subject;
       });
       if (found === undefined) return event;
-      const at = times.began(found);
-      const by = whoDid({ id: found.containerId, action: found.action }, at);
-      return { ...event, at, by: by ?? (event.mark === 'cause' ? announcedBy(log(), event.subject, at) : null) };
+      const at = times.shutdownStartOf(found);
+      const by = findInitiator({ id: found.containerId, action: found.action }, at);
+      return { ...event, at, by: by ?? (event.mark === 'cause' ? runningActionOn(log(), event.subject, at) : null) };
     },
     /** Adds the initiator to an event about a request to a system, since the system does not report it. */
-    asked(event: EventInput): EventInput {
+    attributePushedEvent(event: EventInput): EventInput {
       if (event.mark !== 'cause' || (event.by ?? null) !== null) return event;
-      return { ...event, by: whoDid(null, event.at) };
+      return { ...event, by: findInitiator(null, event.at) };
     },
   };
 }

@@ -5,17 +5,17 @@ export function createDeferredCall(run: () => void) {
     if (timer !== null) clearTimeout(timer);
     timer = null;
   };
-  const now = (): void => {
+  const flush = (): void => {
     if (timer === null) return;
     stop();
     run();
   };
   return {
-    within(ms: number): void {
-      timer ??= setTimeout(now, ms).unref();
+    schedule(ms: number): void {
+      timer ??= setTimeout(flush, ms).unref();
     },
     /** Runs the callback immediately if it is scheduled. */
-    now,
+    flush: flush,
     stop,
   };
 }

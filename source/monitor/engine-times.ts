@@ -12,11 +12,11 @@ const exitWindowMs = 10_000;
  * Tracks when a container's shutdown began, in epoch ms by the engine's clock. The engine reports the signal at once
  * but the exit only when the process is gone, which takes 0.1 s for a kill and arbitrarily long for a stop.
  */
-export function createEngineTimes() {
+export function createShutdownTracker() {
   const signalledAt = new Map<string, number>();
   const exitedAt = new Map<string, number>();
   return {
-    note(events: readonly EngineEvent[]): void {
+    record(events: readonly EngineEvent[]): void {
       for (const { containerId, action, at, attributes } of events) {
         if (action === 'start' || action === 'destroy') {
           signalledAt.delete(containerId);
@@ -33,7 +33,7 @@ export function createEngineTimes() {
     hasEnded: ({ containerId, at }: EngineEvent): boolean =>
       at - (exitedAt.get(containerId) ?? Number.NEGATIVE_INFINITY) <= exitWindowMs,
     /** Returns when the shutdown that this event belongs to began, or the event's own time. */
-    began({ containerId, action, at }: EngineEvent): number {
+    shutdownStartOf({ containerId, action, at }: EngineEvent): number {
       const since = shutdownActions.has(action) ? signalledAt.get(containerId) : undefined;
       return since !== undefined && since <= at && at - since <= maxShutdownMs ? since : at;
     },

@@ -11,9 +11,9 @@ export type EngineWatch = {
   /** Retries the inspection of containers that could not be inspected when they changed. */
   resync(): Promise<void>;
   /** Pings the engine immediately. Call it when requests that go through the engine fail. */
-  doubt(): void;
+  pingNow(): void;
   /** Resolves after the first complete container listing, or the first failure to get one. */
-  readonly first: Promise<void>;
+  readonly firstListing: Promise<void>;
   stop(): void;
 };
 
@@ -24,16 +24,16 @@ export type EngineWatchOptions = {
    * Called with the events behind a possible change: first when they are applied optimistically, then after the
    * containers are inspected. The list is empty after a full resync or a lost connection.
    */
-  readonly changed: (events: readonly EngineEvent[]) => void;
+  readonly onChange: (events: readonly EngineEvent[]) => void;
   /** Called with each event on arrival, before any inspection. All event times are converted to the local clock. */
-  readonly heard?: (event: EngineEvent) => void;
+  readonly onEvent?: (event: EngineEvent) => void;
 };
 
 const settleMs = 5; // a kill produces several events within a millisecond
 const retryMs = [250, 500, 1_000, 2_000];
 const heartbeatMs = 5_000;
 
-export function watchEngine({ connect, now, changed, heard = () => {} }: EngineWatchOptions): EngineWatch {
+export function watchEngine({ connect, now, onChange, onEvent = () => {} }: EngineWatchOptions): EngineWatch {
   const stopping = new AbortController();
   const firstDone = Promise.withResolvers<void>();
   const known = new Map<string, ContainerDetails>();
@@ -50,8 +50,8 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
   function publish(events: readonly EngineEvent[]): void {
     if (stopping.signal.aborted) return;
     details = [...known.values()];
-    if (view.state === 'connected' && engine?.hosts !== undefined) view = { ...view, hosts: engine.hosts.views() };
-    changed(events);
+    if (view.state === 'connected' && engine?.hosts !== undefined) view = { ...view, hosts: engine.hosts.statuses() };
+    onChange(events);
     firstDone.resolve();
   }
 
@@ -137,7 +137,7 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
     }
     return (event) => {
       const end = sigkillToDieEvent(event);
-      heard(end ?? event);
+      onEvent(end ?? event);
       if (end === null) touched.add(event.containerId);
       else touched.delete(event.containerId);
       if (event.action === 'die') dying.delete(event.containerId);
@@ -207,8 +207,8 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
       return details;
     },
     resync,
-    doubt: () => pingNow(),
-    first: firstDone.promise,
+    pingNow: () => pingNow(),
+    firstListing: firstDone.promise,
     stop() {
       stopping.abort();
       engine?.close();

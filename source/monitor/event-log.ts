@@ -35,13 +35,13 @@ export function createEventLog(limit = 2_000) {
 
   /** Whether the event has not been logged yet. Records its facts, or defers it if it may be stale. */
   function isNewEvent(event: EventInput, now: number, requestedAt: RequestTimeLookup | undefined): boolean {
-    const { fact, again = false } = event;
+    const { fact, isRepeatable = false } = event;
     const same = fact != null && known.get(fact.topic)?.value === fact.value;
     if (fact != null && requestedAt !== undefined && isStale(event, now, requestedAt)) {
       if (!same) deferred.set(fact.topic, event);
       return false;
     }
-    if (same && !again) return false;
+    if (same && !isRepeatable) return false;
     const pushedAt = requestedAt === undefined ? now : Number.NEGATIVE_INFINITY;
     for (const { topic, value } of factsOf(event)) known.set(topic, { value, pushedAt });
     return true;
@@ -55,9 +55,9 @@ export function createEventLog(limit = 2_000) {
       return incidents;
     },
     /** Prepends events from before monitoring began, skipping any already logged. Takes effect only once. */
-    recall(incoming: readonly EventInput[], now: number, incidentsAmong: PastIncidentLookup = () => []): void {
+    addPastEvents(incoming: readonly EventInput[], now: number, incidentsAmong: PastIncidentLookup = () => []): void {
       if ((events[0]?.id ?? 1) < 0) return;
-      const before = toHistoricalEvents(incoming, events, { now, room: limit - events.length });
+      const before = toHistoricalEvents(incoming, events, { now, maxEvents: limit - events.length });
       events = [...before, ...events];
       incidents = [...incidentsAmong(before), ...incidents];
     },
@@ -67,7 +67,7 @@ export function createEventLog(limit = 2_000) {
       const added: StackEvent[] = [];
       for (const { past, event } of dedupeLateEvents([...due, ...incoming], events)) {
         if (!past && !isNewEvent(event, now, requestedAt)) continue;
-        const { implies: _, again: __, lateSince: ___, ...rest } = event;
+        const { implies: _, isRepeatable: __, lateSince: ___, ...rest } = event;
         added.push({ by: null, fact: null, seenAt: now, ...rest, id: nextId++ });
       }
       if (added.length === 0) return;

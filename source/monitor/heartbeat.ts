@@ -1,6 +1,6 @@
 import type { EventInput } from '../base/events.ts';
 import type { Member } from '../base/topology.ts';
-import type { Discovered } from '../engine/types.ts';
+import type { DiscoveredStack } from '../engine/types.ts';
 import type { openHeartbeat } from '../heartbeat/heartbeat.ts';
 import type { sendTestWrite } from '../heartbeat/proof.ts';
 import type { Report } from '../stack/report.ts';
@@ -12,9 +12,9 @@ import type { TunnelProblemCheck } from './members/tunnel-problem.ts';
 export type HeartbeatOptions = {
   /** Loads the heartbeat writer once there is a member to write to. null: write only when `sendTestWrite` is called. */
   readonly open: (() => Promise<typeof openHeartbeat>) | null;
-  readonly openProof: () => Promise<typeof sendTestWrite>;
+  readonly loadTestWrite: () => Promise<typeof sendTestWrite>;
   /** If true, write to any stack; otherwise only to the shipped stack. */
-  readonly everywhere: boolean;
+  readonly writesToAnyStack: boolean;
 };
 
 /** Keeps the heartbeat writer pointed at the current members. */
@@ -26,25 +26,25 @@ export function createHeartbeat(
   type Heartbeat = Awaited<ReturnType<typeof openHeartbeat>>;
   let opening: Promise<Heartbeat> | null = null;
   let opened: Heartbeat | null = null;
-  let access: Discovered['access'] = [];
-  let currentTargets: Discovered['access'] = [];
+  let access: DiscoveredStack['access'] = [];
+  let currentTargets: DiscoveredStack['access'] = [];
   let closed = false;
   let testWrites: Snapshot['heartbeat'] = {};
 
   async function open(load: NonNullable<HeartbeatOptions['open']>): Promise<Heartbeat> {
     const heartbeat = await (await load())((result) => !closed && emit(result));
     opened = heartbeat;
-    heartbeat.follow(currentTargets);
+    heartbeat.setMembers(currentTargets);
     return heartbeat;
   }
 
   return {
-    follow(found: Discovered): void {
+    follow(found: DiscoveredStack): void {
       if (options === null || closed) return;
-      access = options.everywhere || found.shipped === true ? found.access : [];
+      access = options.writesToAnyStack || found.shipped === true ? found.access : [];
     },
     /** With several clusters, writes only to the first: rows missing on another cluster's master would count as data loss. */
-    beatIn(report: Report): void {
+    updateTargets(report: Report): void {
       if (options === null || closed) return;
       const isIn = ({ system, name }: Member) => report[system]?.members.some((row) => row.name === name) === true;
       const targets = access.filter((target) => isIn(target.member) && tunnelProblemOf(target) === null);
@@ -54,25 +54,25 @@ export function createHeartbeat(
       )
         return;
       // Failures of our own connection reveal nothing about the stack, so restart with the reachable members.
-      if (currentTargets.some(tunnelProblemOf)) opened?.follow([]);
+      if (currentTargets.some(tunnelProblemOf)) opened?.setMembers([]);
       currentTargets = targets;
       if (targets.length > 0 && options.open !== null) opening ??= open(options.open);
-      opened?.follow(targets);
+      opened?.setMembers(targets);
     },
     read: (): Pick<Snapshot, 'heartbeat'> => {
       const read = opened?.read() ?? testWrites ?? {};
       return Object.keys(read).length === 0 ? {} : { heartbeat: read };
     },
     /** Sends one test write to each leader. */
-    async prove(report: Report | null): Promise<void> {
+    async sendTestWrites(report: Report | null): Promise<void> {
       const isLeader = ({ system, name }: Member): boolean => {
         const { leader, writes }: System = systems[system];
         const part = report?.[system] ?? null;
-        return part !== null && writes?.prove !== undefined && leader?.(part) === name;
+        return part !== null && writes?.testWrite !== undefined && leader?.(part) === name;
       };
       const targets = access.filter(({ member }) => isLeader(member));
       if (options === null || targets.length === 0) return;
-      const sendWrite = await options.openProof();
+      const sendWrite = await options.loadTestWrite();
       const result = await Promise.all(
         targets.map(async (target) => [target.member.system, await sendWrite(target)] as const),
       );

@@ -121,12 +121,12 @@ export function createTimeGrid() {
   }
 
   return {
-    get open() {
+    get currentSecond() {
       return open;
     },
 
     /** Stores each series' polled value at second `at`, and backfills a gap of up to `fill` seconds before it. */
-    enter(allSeries: Iterable<MetricSeries>, at: number, fill: number): void {
+    record(allSeries: Iterable<MetricSeries>, at: number, fill: number): void {
       const isBack = open !== null && at < open - clockToleranceSeconds;
       const before = open === null || isBack ? begin(at) : open;
       const second = Math.max(at, before);

@@ -16,9 +16,9 @@ const maxCachedGraphs = 64;
 
 export type MetricSeriesSource<Line extends object> = {
   /** Returns the current second, or null if no data has been recorded yet. */
-  open(): number | null;
+  currentSecond(): number | null;
   /** Returns a metric's series, or undefined if it has no data. A different object invalidates the cached graphs. */
-  lineOf(key: string): Line | undefined;
+  seriesOf(key: string): Line | undefined;
   /** Returns the mean of a slot, or NaN for no data. Slots are `step` seconds long and numbered from the epoch. */
   valueAt(line: Line, step: SlotSeconds, slot: number): number;
 };
@@ -33,13 +33,13 @@ export function createHistoryView<Line extends object>(source: MetricSeriesSourc
 
   function historyAsOf(at: number | null): MetricHistory {
     const second = (): number | null => {
-      const open = source.open();
+      const open = source.currentSecond();
       return open === null || at === null ? open : Math.min(open, Math.floor(at / 1_000));
     };
 
     return {
       series(key) {
-        const line = source.lineOf(key);
+        const line = source.seriesOf(key);
         const open = second();
         if (line === undefined || open === null) return empty;
         const end = Math.floor(open / bucketSeconds);
@@ -50,7 +50,7 @@ export function createHistoryView<Line extends object>(source: MetricSeriesSourc
         return points;
       },
       graph(key, span) {
-        const line = source.lineOf(key);
+        const line = source.seriesOf(key);
         const open = second();
         const step = stepOf[span];
         if (line === undefined || open === null) return { stepMs: 1_000 * step, to: 0, points: empty };

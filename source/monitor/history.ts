@@ -5,7 +5,7 @@ import { forEachMetricRow, type MetricKind, metricKinds, trackedMetrics } from '
 
 const tierOf = { 1: 0, 10: 1, 60: 2 } as const;
 
-type Owner = { readonly lines: readonly MetricSeries[]; seen: number };
+type Owner = { readonly series: readonly MetricSeries[]; lastSeenSecond: number };
 
 /** Series of removed members are kept while a graph can show them, up to a limit: some stacks create containers constantly. */
 const keptSeconds = 86_400;
@@ -23,14 +23,14 @@ export function createHistory(intervalMs = 1_000) {
   let prunedInMinute = 0;
   const fill = Math.ceil((1.5 * intervalMs) / 1_000);
 
-  function lineOf(key: string): MetricSeries | undefined {
+  function seriesOf(key: string): MetricSeries | undefined {
     const end = key.indexOf(':');
     const place = metricLocations.get(key.slice(0, end));
-    return place && owners.get(`${place.kind}:${key.slice(end + 1)}`)?.lines[place.index];
+    return place && owners.get(`${place.kind}:${key.slice(end + 1)}`)?.series[place.index];
   }
 
   function* allSeries(): Iterable<MetricSeries> {
-    for (const { lines } of owners.values()) yield* lines;
+    for (const { series } of owners.values()) yield* series;
   }
 
   /** Computes the mean of a five-second bucket, a resolution that no tier stores. */
@@ -39,14 +39,16 @@ export function createHistory(intervalMs = 1_000) {
 
   /** Drops the series of removed members, least recently seen first. */
   function pruneRemovedOwners(second: number): void {
-    const gone = [...owners].filter(([, { seen }]) => seen !== second).sort(([, a], [, b]) => b.seen - a.seen);
-    for (const [index, [name, { seen }]] of gone.entries())
-      if (index >= maxRemovedOwners || Math.abs(second - seen) > keptSeconds) owners.delete(name);
+    const gone = [...owners]
+      .filter(([, { lastSeenSecond }]) => lastSeenSecond !== second)
+      .sort(([, a], [, b]) => b.lastSeenSecond - a.lastSeenSecond);
+    for (const [index, [name, { lastSeenSecond }]] of gone.entries())
+      if (index >= maxRemovedOwners || Math.abs(second - lastSeenSecond) > keptSeconds) owners.delete(name);
   }
 
   const historyAsOf = createHistoryView<MetricSeries>({
-    open: () => grid.open,
-    lineOf,
+    currentSecond: () => grid.currentSecond,
+    seriesOf,
     valueAt: (series, step, slot) => (step === 5 ? bucketAt(series, slot) : grid.valueAt(series, tierOf[step], slot)),
   });
 
@@ -58,13 +60,16 @@ export function createHistory(intervalMs = 1_000) {
       let present = 0;
       forEachMetricRow(report, (kind, name, read) => {
         const key = `${kind}:${name}`;
-        const owner = owners.get(key) ?? { lines: trackedMetrics[kind].map(createMetricSeries), seen: second };
+        const owner = owners.get(key) ?? {
+          series: trackedMetrics[kind].map(createMetricSeries),
+          lastSeenSecond: second,
+        };
         owners.set(key, owner);
-        owner.seen = second;
+        owner.lastSeenSecond = second;
         present += 1;
-        for (const [index, series] of owner.lines.entries()) series.polled = read(index) ?? Number.NaN;
+        for (const [index, series] of owner.series.entries()) series.polled = read(index) ?? Number.NaN;
       });
-      grid.enter(allSeries(), second, fill);
+      grid.record(allSeries(), second, fill);
       const minute = Math.floor(second / 60);
       if (owners.size > present + maxRemovedOwners || (minute !== prunedInMinute && owners.size > present))
         pruneRemovedOwners(second);

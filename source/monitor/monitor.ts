@@ -3,18 +3,18 @@ import { countdown } from '../base/countdown.ts';
 import { toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
 import { latencyMultiplier, timeoutMultiplier } from '../base/timeout-multiplier.ts';
-import { byName, type Container } from '../base/topology.ts';
-import type { ContainerDetails, Discovered, EngineEvent } from '../engine/types.ts';
-import { report as assess } from '../stack/assess.ts';
+import { type Container, compareByName } from '../base/topology.ts';
+import type { ContainerDetails, DiscoveredStack, EngineEvent } from '../engine/types.ts';
+import { assessSnapshot as assess } from '../stack/assess.ts';
 import { engineEventToDifference } from '../stack/container-differences.ts';
 import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
 import type { Snapshot, UnhealedFault } from '../stack/snapshot.ts';
-import { bySystem } from '../systems/by-system.ts';
+import { buildRecordBySystem } from '../systems/by-system.ts';
 import type { MembersBySystem } from '../systems/systems.ts';
 import { isAlarming, reportFingerprint } from './adaptive-polling.ts';
 import { createAttribution } from './attribution.ts';
 import { createDeferredCall } from './deferred-call.ts';
-import { createEngineTimes } from './engine-times.ts';
+import { createShutdownTracker } from './engine-times.ts';
 import { watchEngine } from './engine-watch.ts';
 import { createEventLog } from './event-log.ts';
 import { focusOnCluster, restrictAccessToCluster } from './focus.ts';
@@ -24,49 +24,52 @@ import { createMemberPollers, isContainerUp } from './members/members.ts';
 import { createTunnelProblemCheck } from './members/tunnel-problem.ts';
 import type { MonitorOptions } from './options.ts';
 import { createPollScheduler } from './poll-scheduler.ts';
-import { createPushes } from './pushes.ts';
+import { createPushReceiver } from './pushes.ts';
 import { createSnapshotHistory } from './recording/past.ts';
 import { requestTimesOf } from './request-times.ts';
 import { mergeDiscovery, withContainerStates } from './roster.ts';
 import { createStore } from './store.ts';
 import { createStrandedClientTracker } from './stranded.ts';
 import type { Monitor } from './types.ts';
-import { createUsageLog } from './usage-log.ts';
+import { createResourceUsageTracker } from './usage-log.ts';
 
 /** A poll round publishes the responses received within this time; a slow or hung member never delays it. */
 const roundMs = 250;
 const lateMs = 100;
 
 export function createMonitor(options: MonitorOptions): Monitor {
-  const { connect, survey, openProbe, openPushes = null, intervalMs, deadlineMs, now } = options;
+  const { connect, discover, openProbe, loadSubscriptions = null, intervalMs, timeoutMs, now } = options;
   const store = createStore();
   const history = createHistory(intervalMs);
   const log = createEventLog();
   const past = createSnapshotHistory();
   const scheduler = createPollScheduler(intervalMs, (quick) => void pollRound(quick));
-  const pushes = createPushes(
-    openPushes,
+  const pushes = createPushReceiver(
+    loadSubscriptions,
     (pushed) => {
       if (watch === null) return;
-      log.add(pushed.map(asked), now());
+      log.add(pushed.map(attributePushedEvent), now());
       if (pushed.some(isAlarming)) wake(pushed.some(({ mark }) => mark === 'elected'));
       publish([]);
     },
     now,
   );
   const tunnelProblemOf = createTunnelProblemCheck(() => ({ view: watch?.view, containers }));
-  const heartbeat = createHeartbeat(options.heartbeat ?? null, tell, tunnelProblemOf);
-  const members = createMemberPollers(openProbe, deadlineMs, now, tunnelProblemOf);
-  const usage = createUsageLog(now);
-  const times = createEngineTimes();
-  const { dated, asked } = createAttribution({
-    whoDid: options.whoDid ?? (() => null),
+  const heartbeat = createHeartbeat(options.heartbeat ?? null, addEvent, tunnelProblemOf);
+  const members = createMemberPollers(openProbe, timeoutMs, now, tunnelProblemOf);
+  const usage = createResourceUsageTracker(now);
+  const times = createShutdownTracker();
+  const { attributeContainerEvent, attributePushedEvent } = createAttribution({
+    findInitiator: options.findInitiator ?? (() => null),
     times,
     containers: () => containers,
     log: () => log.events,
   });
-  const stranded = createStrandedClientTracker(() => ({ ...watch, discovered, snapshot: store.get()?.snapshot }), tell);
-  let discovered: Discovered | null = null;
+  const stranded = createStrandedClientTracker(
+    () => ({ ...watch, discovered, snapshot: store.get()?.snapshot }),
+    addEvent,
+  );
+  let discovered: DiscoveredStack | null = null;
   let unhealed: readonly UnhealedFault[] = [];
   let sampledContainers: ReadonlySet<string> | null = null;
   let previous: DiffBaseline | null = null;
@@ -99,7 +102,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       const engine = watch?.engine;
       if (engine && watch?.view.state === 'connected') {
         try {
-          applyDiscovery(await survey(engine, watch.details, discovered?.topology.stack || null));
+          applyDiscovery(await discover(engine, watch.details, discovered?.topology.stack || null));
           discoveryError = null;
         } catch (error) {
           discoveryError = error;
@@ -116,13 +119,13 @@ export function createMonitor(options: MonitorOptions): Monitor {
     });
   }
 
-  function setDiscovered(found: Discovered): void {
+  function setDiscovered(found: DiscoveredStack): void {
     discovered = found;
     containers = new Map(found.topology.containers.map((container) => [container.name, container]));
   }
 
   /** Applies a discovery result, merged with the current container states, which may be newer. */
-  function applyDiscovery(found: Discovered): void {
+  function applyDiscovery(found: DiscoveredStack): void {
     setDiscovered(withContainerStates(mergeDiscovery(discovered, found), watch?.details ?? []));
     const { topology, access } = discovered ?? found;
     usage.keepOnly(new Set(topology.containers.map(({ id }) => id)));
@@ -130,7 +133,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     const own = restrictAccessToCluster(found, options.cluster);
     pushes.follow(own.access);
     heartbeat.follow(own);
-    if (found.againMs !== undefined && watch !== null) retryDiscovery.within(found.againMs);
+    if (found.rediscoverAfterMs !== undefined && watch !== null) retryDiscovery.schedule(found.rediscoverAfterMs);
   }
 
   function snapshot(at: number): Snapshot {
@@ -145,8 +148,8 @@ export function createMonitor(options: MonitorOptions): Monitor {
       profile: topology?.profile ?? null,
       containers: (topology?.containers ?? [])
         .map((container) => ({ ...container, usage: usage.read(container, at, intervalMs * timeoutMultiplier()) }))
-        .sort(byName),
-      ...bySystem<MembersBySystem>((name) =>
+        .sort(compareByName),
+      ...buildRecordBySystem<MembersBySystem>((name) =>
         members.read(name, topology?.members ?? [], at, intervalMs * timeoutMultiplier(), containers),
       ),
       ...(topology?.graphs === undefined ? {} : { graphs: topology.graphs }),
@@ -165,19 +168,19 @@ export function createMonitor(options: MonitorOptions): Monitor {
     const known = log.events;
     if (settled) {
       const changes = eventsBetween(previous, report, at);
-      const attributed = changes.events.map((event) => dated(event, events));
+      const attributed = changes.events.map((event) => attributeContainerEvent(event, events));
       log.add(attributed, at, requestTimesOf(current));
       previous = changes.known;
-      heartbeat.beatIn(report);
-      scheduler.look(report);
+      heartbeat.updateTargets(report);
+      scheduler.onReport(report);
       stranded.follow(report, current);
     }
     scheduleAging(at);
     const before = fingerprint;
     fingerprint = scheduler.isFast() ? reportFingerprint(report) : '';
     if (quick && fingerprint === before && log.events === known) return;
-    if (options.keepsFigures !== false) history.record(report, at);
-    if (options.keepsPast === true) past.keep(current, report);
+    if (options.keepsMetrics !== false) history.record(report, at);
+    if (options.keepsSnapshots === true) past.keep(current, report);
     store.publish({ snapshot: current, report, events: log.events, incidents: log.incidents, history });
   }
 
@@ -192,10 +195,10 @@ export function createMonitor(options: MonitorOptions): Monitor {
   async function pollRound(quick = false): Promise<void> {
     const engine = quick ? null : watch?.engine;
     let isRoundOver = false;
-    if (!quick && members.isTunnelSilent()) watch?.doubt();
+    if (!quick && members.isTunnelSilent()) watch?.pingNow();
     const polled = members.poll(
       (name) => isContainerUp(containers.get(name)),
-      () => isRoundOver && publishLate.within(lateMs),
+      () => isRoundOver && publishLate.schedule(lateMs),
     );
     // Sampling errors are ignored, because the engine watch reports a lost connection.
     const sampled =
@@ -209,20 +212,20 @@ export function createMonitor(options: MonitorOptions): Monitor {
     publish([], quick);
     isRoundOver = true;
     await polled;
-    if (settled || watch?.view.state !== 'connected' || members.isAnyUnheard()) return;
+    if (settled || watch?.view.state !== 'connected' || members.isAnyFirstPollPending()) return;
     settled = true;
     publish([]);
   }
 
   /** Logs every container event on arrival; inspecting alone would merge two quick exits into one. */
-  function heard(event: EngineEvent): void {
-    times.note([event]);
+  function onEvent(event: EngineEvent): void {
+    times.record([event]);
     const container = containers.get(event.name);
     if (container === undefined || !settled) return;
     // Ignore the network disconnect that accompanies a container's exit.
     if (event.action.startsWith('network-') && times.hasEnded(event)) return;
     const change = engineEventToDifference(container, event);
-    if (change !== null) log.add([dated({ ...change, at: event.at }, [event])], now());
+    if (change !== null) log.add([attributeContainerEvent({ ...change, at: event.at }, [event])], now());
   }
 
   function stackContainers(): readonly ContainerDetails[] {
@@ -231,18 +234,18 @@ export function createMonitor(options: MonitorOptions): Monitor {
 
   /** Switches to fast polling, so that the next changes are timed accurately. */
   function wake(elected = false): void {
-    scheduler.wake(elected);
-    pushes.attend();
+    scheduler.startFastPolling(elected);
+    pushes.checkNow();
   }
 
-  function tell(event: EventInput): void {
+  function addEvent(event: EventInput): void {
     log.add([event], now());
     if (watch !== null && isAlarming(event)) wake();
     if (watch !== null) publish([]);
   }
 
   function open(): NonNullable<typeof watch> {
-    watch ??= watchEngine({ connect, now, changed: rediscover, heard });
+    watch ??= watchEngine({ connect, now, onChange: rediscover, onEvent });
     return watch;
   }
 
@@ -253,27 +256,27 @@ export function createMonitor(options: MonitorOptions): Monitor {
       if (started) return;
       started = true;
       void open()
-        .first.then(() => discovering)
+        .firstListing.then(() => discovering)
         .then(() => watch !== null && scheduler.start());
     },
     async refresh() {
-      await open().first;
+      await open().firstListing;
       await open().resync();
       await discovering;
       await pollRound();
-      publishLate.now();
+      publishLate.flush();
     },
-    async prove() {
-      await heartbeat.prove(store.get()?.report ?? null);
-      await stranded.looked();
+    async sendTestWrites() {
+      await heartbeat.sendTestWrites(store.get()?.report ?? null);
+      await stranded.waitForSample();
       publish([]);
     },
     sampleOnly(names) {
       sampledContainers = names;
     },
-    tell,
-    recall(events, incidentsAmong) {
-      log.recall(events, now(), incidentsAmong);
+    addEvent,
+    addPastEvents(events, incidentsAmong) {
+      log.addPastEvents(events, now(), incidentsAmong);
       if (watch !== null) publish([]);
     },
     async stop() {

@@ -14,7 +14,7 @@ export function createPollScheduler(intervalMs: number, poll: (quick: boolean) =
   let dueAt = 0;
   let lastFullPollAt = Number.NEGATIVE_INFINITY;
 
-  const waitMs = (): number => adaptivePolling.next(performance.now(), intervalMs);
+  const waitMs = (): number => adaptivePolling.nextDelayMs(performance.now(), intervalMs);
 
   function tick(): void {
     const now = performance.now();
@@ -42,12 +42,12 @@ export function createPollScheduler(intervalMs: number, poll: (quick: boolean) =
       dueAt = performance.now();
       tick();
     },
-    wake(elected = false): void {
-      adaptivePolling.wake(performance.now(), elected);
+    startFastPolling(elected = false): void {
+      adaptivePolling.startFastPolling(performance.now(), elected);
       rescheduleIfSooner();
     },
-    look(report: Report): void {
-      adaptivePolling.look(report, performance.now());
+    onReport(report: Report): void {
+      adaptivePolling.onReport(report, performance.now());
       rescheduleIfSooner();
     },
     isFast: (): boolean => waitMs() < intervalMs,

@@ -1,4 +1,4 @@
-import type { Access } from '../engine/types.ts';
+import type { MemberAccess } from '../engine/types.ts';
 import type { Probe } from '../systems/kit/probe.ts';
 import type { OpenProbe } from '../systems/system.ts';
 import { type ProbeResults, systems } from '../systems/systems.ts';
@@ -14,7 +14,7 @@ const loaders = Object.assign({}, ...Object.values(systems).map(({ probes }) => 
 /** Opens a probe for one member. It does not connect until the first `ask`. The timeout applies to each call. */
 export async function openProbe<Kind extends ProbeKind>(
   probeKind: Kind,
-  access: Access,
+  access: MemberAccess,
   timeoutMs = 1000,
 ): Promise<Probe<ProbeResults[Kind]>> {
   const open = await loaders[probeKind]();

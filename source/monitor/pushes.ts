@@ -1,19 +1,19 @@
 import type { EventInput } from '../base/events.ts';
 import type { PushNotification } from '../base/push.ts';
-import type { Access } from '../engine/types.ts';
-import type { openPushes } from './open-pushes.ts';
+import type { MemberAccess } from '../engine/types.ts';
+import type { openSystemSubscriptions } from './open-pushes.ts';
 
 /** Loads the code that opens the systems' event subscriptions. Called once there is a member to watch. */
-export type OpenPushes = () => Promise<typeof openPushes>;
+export type LoadSubscriptions = () => Promise<typeof openSystemSubscriptions>;
 
 /** Keeps the systems' event subscriptions open on the current members, and converts pushed messages to events. */
-export function createPushes(
-  open: OpenPushes | null,
+export function createPushReceiver(
+  open: LoadSubscriptions | null,
   emit: (events: readonly EventInput[]) => void,
   now: () => number = Date.now,
 ) {
-  let subscriptions: Promise<ReturnType<typeof openPushes>> | null = null;
-  let access: readonly Access[] = [];
+  let subscriptions: Promise<ReturnType<typeof openSystemSubscriptions>> | null = null;
+  let access: readonly MemberAccess[] = [];
   let pending: EventInput[] = [];
   let closed = false;
 
@@ -30,15 +30,15 @@ export function createPushes(
   }
 
   return {
-    follow(found: readonly Access[]): void {
+    follow(found: readonly MemberAccess[]): void {
       access = found;
       if (open === null || closed || (subscriptions === null && found.length === 0)) return;
       subscriptions ??= open().then((openPushes) => openPushes(enqueue));
       void subscriptions.then((opened) => !closed && opened.follow(access));
     },
     /** Prompts a check for changes in etcd, which does not push its own state. */
-    attend(): void {
-      void subscriptions?.then((opened) => opened.attend());
+    checkNow(): void {
+      void subscriptions?.then((opened) => opened.checkNow());
     },
     close(): void {
       closed = true;

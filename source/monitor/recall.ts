@@ -5,15 +5,15 @@ const [factWithinMs, codeWithinMs] = [30_000, 1_000];
 
 /**
  * Prepares historical events from before monitoring began: oldest first, with negative IDs, without those already in
- * `events`, and limited to the newest `room`. `now` is when they were loaded, in epoch ms.
+ * `events`, and limited to the newest `maxEvents`. `now` is when they were loaded, in epoch ms.
  */
 export function toHistoricalEvents(
   history: readonly EventInput[],
   events: readonly StackEvent[],
-  { now, room }: { readonly now: number; readonly room: number },
+  { now, maxEvents }: { readonly now: number; readonly maxEvents: number },
 ): readonly StackEvent[] {
   const unlogged = history.filter((event) => !events.some((observed) => isDuplicate(event, observed)));
-  const kept = unlogged.toSorted((a, b) => a.at - b.at).slice(Math.max(0, unlogged.length - Math.max(0, room)));
+  const kept = unlogged.toSorted((a, b) => a.at - b.at).slice(Math.max(0, unlogged.length - Math.max(0, maxEvents)));
   return kept.map((event, index) => ({ by: null, fact: null, seenAt: now, ...event, id: index - kept.length }));
 }
 

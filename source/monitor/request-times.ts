@@ -24,8 +24,11 @@ export function requestTimesOf(snapshot: Snapshot): RequestTimeLookup {
   return (source) => {
     if (source === 'docker') return isStreamSettled ? snapshot.at - settleMs : Number.POSITIVE_INFINITY;
     if (source === 'paws-top') return Number.POSITIVE_INFINITY;
-    const { belated }: System = systems[source];
-    return oldest([source, belated?.of ?? source].flatMap((name) => readingsOf(snapshot, name))) - (belated?.ms ?? 0);
+    const { reportingDelay }: System = systems[source];
+    return (
+      oldest([source, reportingDelay?.of ?? source].flatMap((name) => readingsOf(snapshot, name))) -
+      (reportingDelay?.ms ?? 0)
+    );
   };
 }
 

@@ -1,13 +1,13 @@
 import { isIP } from 'node:net';
-import { type Container, type Member, serviceAt } from '../base/topology.ts';
-import type { ContainerDetails, Discovered } from '../engine/types.ts';
+import { type Container, type Member, serviceWithHostSuffix } from '../base/topology.ts';
+import type { ContainerDetails, DiscoveredStack } from '../engine/types.ts';
 
 /** Merges a new discovery result with the previous one, retaining missing members and last known addresses. */
-export const mergeDiscovery = (before: Discovered | null, found: Discovered): Discovered =>
+export const mergeDiscovery = (before: DiscoveredStack | null, found: DiscoveredStack): DiscoveredStack =>
   before === null ? found : withAddresses(before, withMissing(before, found));
 
 /** Updates the container states without a new discovery. Returns the same object if nothing has changed. */
-export function withContainerStates(known: Discovered, details: readonly ContainerDetails[]): Discovered {
+export function withContainerStates(known: DiscoveredStack, details: readonly ContainerDetails[]): DiscoveredStack {
   const now = new Map(details.map(({ container }) => [container.id, container]));
   let changed = false;
   const containers = known.topology.containers.map((before) => {
@@ -23,7 +23,7 @@ export function withContainerStates(known: Discovered, details: readonly Contain
  * Docker releases a stopped container's IP address, but the Sentinels still refer to it by that address. A member
  * therefore keeps its old addresses until another member takes them.
  */
-function withAddresses(before: Discovered, { topology, access }: Discovered): Discovered {
+function withAddresses(before: DiscoveredStack, { topology, access }: DiscoveredStack): DiscoveredStack {
   const previousMembers = new Map(before.topology.members.map((member) => [nameOf(member), member]));
   const missing = new Set(topology.containers.flatMap(({ name, state }) => (state === 'missing' ? name : [])));
   const taken = new Set(
@@ -46,7 +46,7 @@ function withAddresses(before: Discovered, { topology, access }: Discovered): Di
  * Keeps members whose container has disappeared in the list, marked as missing. This is skipped if a Compose profile is
  * known, because the compose file then defines the members.
  */
-function withMissing(before: Discovered, found: Discovered): Discovered {
+function withMissing(before: DiscoveredStack, found: DiscoveredStack): DiscoveredStack {
   if (found.topology.profile !== null) return found;
   const present = new Set(found.topology.containers.map(identity));
   const gone = before.topology.containers.filter(
@@ -76,7 +76,7 @@ const withoutAddresses = (member: Member): Member => ({
 const nameOf = ({ system, name }: Member): string => `${system}:${name}`;
 
 /** Identifies a container by its service, because a recreated one has a new ID and, under Compose, sometimes a new name. */
-const identity = (container: Container): string => serviceAt(container) ?? container.name;
+const identity = (container: Container): string => serviceWithHostSuffix(container) ?? container.name;
 
 function asMissing(container: Container): Container {
   return { ...container, id: '', state: 'missing', health: 'none', startedAt: null, exitCode: null };

@@ -5,15 +5,15 @@ import type { EventCode, EventInput } from '../base/events.ts';
 import { displayName } from '../base/replicas.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import { withReplicaNames } from '../engine/replicas.ts';
-import type { Access, Discovered } from '../engine/types.ts';
+import type { DiscoveredStack, MemberAccess } from '../engine/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
 import type { Snapshot, StrandedClient } from '../stack/snapshot.ts';
-import { describeStrandedClients, strandedKey } from '../stack/stranded.ts';
+import { describeStrandedClients, strandedClientKey } from '../stack/stranded.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { createSightings } from './clients/sightings.ts';
+import type { createIntermittentClientDetector } from './clients/sightings.ts';
 import type {
   ClientLookupContext,
   createStrandedClientFinder,
@@ -39,7 +39,7 @@ const maxAbsenceMs = 30_000;
 /** Returns the current state and the engine connection, as far as they are available. */
 type GetMonitorState = () => Partial<Pick<EngineWatch, 'engine' | 'details' | 'view'>> & {
   readonly snapshot: Snapshot | undefined;
-  readonly discovered: Discovered | null;
+  readonly discovered: DiscoveredStack | null;
 };
 type TimedLeaderChange = LeaderChange & { readonly at: number };
 type StrandedClientFinder = ReturnType<typeof createStrandedClientFinder>;
@@ -56,7 +56,7 @@ function hasExited(client: string): boolean {
 /** Detects stranded clients, which stay connected to a former leader. It samples only after a leader change. */
 export function createStrandedClientTracker(getState: GetMonitorState, emit: (event: EventInput) => void) {
   /** Each cluster's leader, with the endpoints from the last time that the cluster accepted writes. */
-  const leaders = new Map<string, { readonly name: string; readonly ways: readonly Access[] }>();
+  const leaders = new Map<string, { readonly name: string; readonly connections: readonly MemberAccess[] }>();
   /** The leaders that accept writes right now. While there is none, a client is right to try the other members. */
   const writableLeaders = new Set<string>();
   let changes: readonly TimedLeaderChange[] = [];
@@ -64,7 +64,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
   let seenSince: ReadonlyMap<string, number> = new Map();
   /** When each stranded client was last seen at its former leader. */
   const lastSeen = new Map<string, number>();
-  let sightings: ReturnType<typeof createSightings> | null = null;
+  let sightings: ReturnType<typeof createIntermittentClientDetector> | null = null;
   /** The short delay before the next sample while a briefly connecting client is about to be confirmed or dismissed. */
   let rapidMs: number | null = null;
   let writesCheckedAt = -Infinity;
@@ -82,19 +82,19 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
       `cannot check which members the clients are connected to: ${toProblem(error).message}`,
     );
   const findStranded = (one: StrandedClient, among = strandedNow) =>
-    among.find((other) => strandedKey(other) === strandedKey(one));
+    among.find((other) => strandedClientKey(other) === strandedClientKey(one));
 
   function setStranded(now: readonly StrandedClient[]): void {
     const before = strandedNow;
     strandedNow = now;
     for (const one of now) {
       const was = findStranded(one, before);
-      if (was === undefined) lastSeen.set(strandedKey(one), performance.now());
+      if (was === undefined) lastSeen.set(strandedClientKey(one), performance.now());
       if (was === undefined || was.writes !== one.writes)
         emitInfo('client.stranded', describeStrandedClients([one])[0] ?? '', one);
     }
     for (const one of before.filter((was) => !findStranded(was))) {
-      lastSeen.delete(strandedKey(one));
+      lastSeen.delete(strandedClientKey(one));
       emitInfo('client.recovered', `${one.client} is no longer stuck on the former leader ${one.member}`, one);
     }
   }
@@ -112,41 +112,45 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
         }
         const isCheap = engine?.local === true && (snapshot?.containers.length ?? 0) <= fewContainers;
         const isQuick = isCheap && changes.some(({ at }) => performance.now() - at < quickForMs);
-        if (changes.length > 0) nextSample.within((isCheap ? rapidMs : null) ?? (isQuick ? quickMs : sampleIntervalMs));
+        if (changes.length > 0)
+          nextSample.schedule((isCheap ? rapidMs : null) ?? (isQuick ? quickMs : sampleIntervalMs));
       })
       .catch(failed);
   }
 
   async function sample(finder: StrandedClientFinder, context: ClientLookupContext): Promise<void> {
-    const { burstMs, burstPauseMs, createSightings, isConnectedToLeader } = await import('./clients/sightings.ts');
-    const { stranded: all, following } = await finder.locate(changes, context);
+    const { rapidSamplingMs, rapidSamplingPauseMs, createIntermittentClientDetector, isConnectedToLeader } =
+      await import('./clients/sightings.ts');
+    const { stranded: all, connectedToLeader } = await finder.locate(changes, context);
     const found = all.filter((one) => findStranded(one) || writableLeaders.has(`${one.system} ${one.leader}`));
     const now = performance.now();
-    seenSince = new Map(found.map(strandedKey).map((key) => [key, seenSince.get(key) ?? now]));
-    sightings ??= createSightings();
-    const intermittent = sightings.add({ stranded: found, following }, now);
+    seenSince = new Map(found.map(strandedClientKey).map((key) => [key, seenSince.get(key) ?? now]));
+    sightings ??= createIntermittentClientDetector();
+    const intermittent = sightings.add({ stranded: found, connectedToLeader }, now);
     const isConfirmed = (one: StrandedClient): boolean =>
-      (now - (seenSince.get(strandedKey(one)) ?? now) >= minConnectedMs || intermittent.includes(one)) &&
+      (now - (seenSince.get(strandedClientKey(one)) ?? now) >= minConnectedMs || intermittent.includes(one)) &&
       changes.some((change) => isAbout(change, one) && now - change.at >= graceMs);
     const present = found
       .filter((one) => findStranded(one) || isConfirmed(one))
       .map((one) => ({ ...findStranded(one), ...one }));
-    for (const one of present) lastSeen.set(strandedKey(one), now);
-    const absentMs = (one: StrandedClient): number => now - (lastSeen.get(strandedKey(one)) ?? now);
+    for (const one of present) lastSeen.set(strandedClientKey(one), now);
+    const absentMs = (one: StrandedClient): number => now - (lastSeen.get(strandedClientKey(one)) ?? now);
     // A disconnected client stays stranded until it is seen at the leader, exits, or is absent for `maxAbsenceMs`.
     const absent = strandedNow.flatMap((one) => {
       const leader = changes.find((change) => isAbout(change, one))?.to;
       if (leader === undefined || findStranded(one, present)) return [];
       const isOver =
-        isConnectedToLeader({ ...one, leader }, following) || absentMs(one) >= maxAbsenceMs || hasExited(one.client);
+        isConnectedToLeader({ ...one, leader }, connectedToLeader) ||
+        absentMs(one) >= maxAbsenceMs ||
+        hasExited(one.client);
       return isOver ? [] : [{ ...one, leader }];
     });
     const isUndecided =
-      absent.some((one) => absentMs(one) >= maxAbsenceMs - burstMs) ||
+      absent.some((one) => absentMs(one) >= maxAbsenceMs - rapidSamplingMs) ||
       sightings.unconfirmed().some((one) => !findStranded(one));
-    if (isUndecided) rapidMs = burstPauseMs();
+    if (isUndecided) rapidMs = rapidSamplingPauseMs();
     // Sort the clients, so that the reason that lists them does not change with every sample.
-    setStranded([...present, ...absent].sort((a, b) => strandedKey(a).localeCompare(strandedKey(b))));
+    setStranded([...present, ...absent].sort((a, b) => strandedClientKey(a).localeCompare(strandedClientKey(b))));
     changes = changes.filter(
       (change) => now - change.at < maxSearchMs || strandedNow.some((one) => isAbout(change, one)),
     );
@@ -178,36 +182,39 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
   return {
     /** Tracks which member of each cluster accepts writes, and starts sampling when that changes. */
     follow(report: Report, snapshot: Snapshot): void {
-      const ways = getState().discovered?.access ?? [];
+      const connections = getState().discovered?.access ?? [];
       writableLeaders.clear();
       for (const system of systemNames) {
-        const { leader, hasMoved }: System = systems[system];
-        if (hasMoved === undefined) continue;
+        const { leader, hasLeaderChanged }: System = systems[system];
+        if (hasLeaderChanged === undefined) continue;
         for (const { name, report: part } of clustersIn(report, system)) {
           const to = leader?.(part) ?? null;
           if (to === null || ('writable' in part && part.writable === false)) continue;
           if (part.verdict !== 'down') writableLeaders.add(`${system} ${to}`);
           const before = leaders.get(`${system} ${name}`);
-          leaders.set(`${system} ${name}`, { name: to, ways });
+          leaders.set(`${system} ${name}`, { name: to, connections });
           if (before?.name === to) continue;
           if (before === undefined) {
-            const others = hasMoved(snapshot) ? part.members.filter((member) => member.name !== to) : [];
-            const candidates = others.map(({ name: from }) => ({ system, from, to, ways, at: -Infinity }));
+            const others = hasLeaderChanged(snapshot) ? part.members.filter((member) => member.name !== to) : [];
+            const candidates = others.map(({ name: from }) => ({ system, from, to, connections, at: -Infinity }));
             if (candidates.length > 0) enqueue((finder, context) => checkEarlierChange(candidates, finder, context));
             continue;
           }
           // A client that missed the previous change is still stranded, unless its member has become the leader again.
-          changes = [...changes, { system, from: before.name, to, ways: before.ways, at: performance.now() }]
+          changes = [
+            ...changes,
+            { system, from: before.name, to, connections: before.connections, at: performance.now() },
+          ]
             .map((change) => (change.system === system && change.to === before.name ? { ...change, to } : change))
             .filter((change) => change.from !== change.to);
           sightings = null;
           nextSample.stop();
-          nextSample.within(graceMs - minConnectedMs);
+          nextSample.schedule(graceMs - minConnectedMs);
         }
       }
     },
     /** Resolves when the sampling in progress has finished. */
-    looked: (): Promise<void> => sampling,
+    waitForSample: (): Promise<void> => sampling,
     read(): Pick<Snapshot, 'stranded' | 'clients'> {
       const { details = [], discovered } = getState();
       // Skip members and proxies: connections from them are better identified by the name that the client reports.

@@ -12,9 +12,9 @@ export function eventObservedAt({ id, at, seenAt }: StackEvent): number {
 }
 
 /** Returns the time of the first retained snapshot at or after `at`, the first to show what had happened by then. */
-export function firstSnapshotTimeFrom(at: number, past: Pick<SnapshotHistory, 'beside'>): number {
+export function firstSnapshotTimeFrom(at: number, past: Pick<SnapshotHistory, 'adjacentTime'>): number {
   // Snapshot times are whole milliseconds.
-  return past.beside(Math.ceil(at) - 0.5, 1) ?? at;
+  return past.adjacentTime(Math.ceil(at) - 0.5, 1) ?? at;
 }
 
 /** Counts the items at or before `at` in a list that is sorted by time. */
@@ -42,7 +42,7 @@ const maxSnapshotLagMs = 1_500;
 function adjacentSecond(past: SteppableHistory['past'], at: number, direction: 1 | -1): number | null {
   const whole = adjacentWholeSecond(past.range, at, direction);
   if (direction === 1) {
-    const next = past.beside(past.snapshotAt(at)?.at ?? at, 1);
+    const next = past.adjacentTime(past.snapshotAt(at)?.at ?? at, 1);
     return next === null || whole === null ? next : Math.max(whole, next);
   }
   const kept = whole === null ? null : (past.snapshotAt(whole)?.at ?? null);

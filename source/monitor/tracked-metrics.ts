@@ -12,16 +12,16 @@ export type MetricKind = keyof Rows;
 type MetricsByKind = { readonly [Kind in MetricKind]: readonly RowMetric<Rows[Kind]>[] };
 
 const containers: MetricsByKind['containers'] = [
-  rowMetric('cpuPercent', { key: 'cpu', label: 'cpu', unit: 'percent', floor: 10 }),
-  rowMetric('memoryBytes', { key: 'memory', label: 'memory', unit: 'bytes', floor: MiB, level: true }),
-  rowMetric('receivedBytesPerSecond', { key: 'received', label: 'received', unit: 'bytes/s', floor: 4_096 }),
-  rowMetric('sentBytesPerSecond', { key: 'sent', label: 'sent', unit: 'bytes/s', floor: 4_096 }),
+  rowMetric('cpuPercent', { key: 'cpu', label: 'cpu', unit: 'percent', minScale: 10 }),
+  rowMetric('memoryBytes', { key: 'memory', label: 'memory', unit: 'bytes', minScale: MiB, autoBaseline: true }),
+  rowMetric('receivedBytesPerSecond', { key: 'received', label: 'received', unit: 'bytes/s', minScale: 4_096 }),
+  rowMetric('sentBytesPerSecond', { key: 'sent', label: 'sent', unit: 'bytes/s', minScale: 4_096 }),
 ];
 
 /** The single list of metrics whose history is kept. History and graphs are derived from it and follow its order. */
 export const trackedMetrics = {
   containers,
-  ...Object.fromEntries(Object.entries(systems).map(([name, system]) => [name, system.figures])),
+  ...Object.fromEntries(Object.entries(systems).map(([name, system]) => [name, system.metrics])),
 } as MetricsByKind;
 
 export const metricKinds = Object.keys(trackedMetrics) as readonly MetricKind[];

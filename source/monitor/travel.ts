@@ -1,5 +1,5 @@
 import type { StackEvent } from '../base/events.ts';
-import { report as assess } from '../stack/assess.ts';
+import { assessSnapshot as assess } from '../stack/assess.ts';
 import { type Incident, incidentsOf } from '../stack/incidents.ts';
 import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './time-steps.ts';
 import type { Monitor, StackView, TimeTravel } from './types.ts';
@@ -49,7 +49,7 @@ export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'
         };
       },
     },
-    position: () => ({ at: pastView?.at ?? null, range: past.range, moves: pastView === null }),
+    position: () => ({ at: pastView?.at ?? null, range: past.range, isAdvancing: pastView === null }),
     step(unit, by) {
       const latest = store.get();
       if (latest === null || (pastView === null && by === 1)) return;

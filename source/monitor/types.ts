@@ -35,7 +35,7 @@ export type SnapshotHistory = {
   /** Returns the last retained snapshot taken at or before `at`, or null if there is none. */
   snapshotAt(at: number): Snapshot | null;
   /** Returns the time of the retained snapshot before (-1) or after (1) `at`, or null if there is none. */
-  beside(at: number, by: 1 | -1): number | null;
+  adjacentTime(at: number, by: 1 | -1): number | null;
 };
 
 /** The UI's position in time and the ways to move it. "Now" is the live state or, in a recording, the playback position. */
@@ -58,7 +58,7 @@ export type TimePosition = {
   readonly at: number | null;
   readonly range: SnapshotHistory['range'];
   /** Whether time is advancing: true in the live view and while a recording plays. */
-  readonly moves: boolean;
+  readonly isAdvancing: boolean;
 };
 
 export type PlaybackControls = {
@@ -67,11 +67,11 @@ export type PlaybackControls = {
   /** The playback speed; 1 is real time. */
   readonly speed: number;
   /** Why playback stopped, or a warning about the recording; null if there is none. Each occurrence is a new object. */
-  readonly trouble: { readonly text: string } | null;
+  readonly warning: { readonly text: string } | null;
   /** Pauses or resumes playback. At the end, restarts from the beginning. */
   toggle(): void;
   /** Doubles (1) or halves (-1) the speed. */
-  faster(by: 1 | -1): void;
+  changeSpeed(by: 1 | -1): void;
 };
 
 /** Starts and stops recording to a file, for the UI's record key. */
@@ -98,14 +98,14 @@ export type Monitor = {
   /** Polls all members now, concurrently. Resolves when each has responded or timed out. */
   refresh(): Promise<void>;
   /** Sends one test write to each leader; the next snapshot has the result. Does nothing if writes are not permitted. */
-  prove(): Promise<void>;
+  sendTestWrites(): Promise<void>;
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
   /** The snapshots retained since the start. */
   readonly past: SnapshotHistory;
   /** Adds one of paws-top's own events to the timeline. */
-  tell(event: EventInput): void;
+  addEvent(event: EventInput): void;
   /** Prepends events from before monitoring began, oldest first, skipping any already logged. Takes effect only once. */
-  recall(events: readonly EventInput[], incidentsAmong?: PastIncidentLookup): void;
+  addPastEvents(events: readonly EventInput[], incidentsAmong?: PastIncidentLookup): void;
   stop(): Promise<void>;
 };

@@ -1,15 +1,15 @@
 import { toProblem } from '../base/errors.ts';
-import { neverRead, type ProbeHistory, type Reading, toReading } from '../base/reading.ts';
+import { emptyReading, type ProbeHistory, type Reading, toReading } from '../base/reading.ts';
 import type { Container } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
 import type { ContainerDetails, Engine, UsageSampler } from '../engine/types.ts';
 
 /** Keeps the latest resource usage of each container, and samples only the requested ones. */
-export function createUsageLog(now: () => number) {
+export function createResourceUsageTracker(now: () => number) {
   const histories = new Map<string, ProbeHistory<ResourceUsageSample>>();
   let sampler: { engine: Engine; sampler: UsageSampler } | null = null;
   let sampledAt = Number.NEGATIVE_INFINITY;
-  const everyMs = (): number => sampler?.sampler.everyMs ?? 0;
+  const everyMs = (): number => sampler?.sampler.intervalMs ?? 0;
   /** A container counts as new until it has two samples, which rates require. */
   const isNew = ({ container }: ContainerDetails): boolean => {
     const known = histories.get(container.id);
@@ -39,7 +39,7 @@ export function createUsageLog(now: () => number) {
     /** An off-screen container is not sampled, so its last reading ages and becomes stale. */
     read(container: Container, at: number, intervalMs: number): Reading<ResourceUsageSample> {
       const known = histories.get(container.id);
-      if (known === undefined) return neverRead;
+      if (known === undefined) return emptyReading;
       return toReading(known, at, intervalMs + everyMs(), container.state === 'running');
     },
     keepOnly(ids: ReadonlySet<string>): void {

@@ -1,6 +1,6 @@
 import { uptime } from 'node:os';
-import { hostOf, memberAt } from '../base/members.ts';
-import type { Access, Engine } from '../engine/types.ts';
+import { findMemberByAddress, hostOf } from '../base/members.ts';
+import type { Engine, MemberAccess } from '../engine/types.ts';
 import {
   accessForPeer,
   containersByAddress,
@@ -17,13 +17,13 @@ import { systems } from '../systems/systems.ts';
 export type SessionContext = MemberConnections & { readonly engine: Pick<Engine, 'peers'> };
 
 /** Names the clients of one member: by container, otherwise by local program, otherwise by address. */
-export function createClientNamer(memberAccess: Access) {
+export function createClientNamer(memberAccess: MemberAccess) {
   const programs = createLocalProgramFinder();
   /** Program names cached by session ID. The sockets are read only when a new session appears. */
   let known: ReadonlyMap<string, string | undefined> = new Map();
 
   return {
-    async ofSessions(sessions: readonly Session[], { containers }: SessionContext) {
+    async nameSessions(sessions: readonly Session[], { containers }: SessionContext) {
       const byAddress = containersByAddress(containers);
       const isNew = ({ id, address }: Session): boolean =>
         address !== null && !byAddress.has(address) && !known.has(id);
@@ -43,15 +43,15 @@ export function createClientNamer(memberAccess: Access) {
     },
 
     /** Names the clients of a proxy that has no session list, using its sockets. Returns one name per connection. */
-    async ofSockets({ engine, containers, access }: SessionContext): Promise<readonly string[]> {
+    async nameSockets({ engine, containers, access }: SessionContext): Promise<readonly string[]> {
       const details = containers.find(({ container }) => container.name === memberAccess.member.container);
       if (details?.pid == null || details.container.network === 'host') return [];
-      const { standsOn = [] }: System = systems[memberAccess.member.system];
-      const backends = access.map(({ member }) => member).filter(({ system }) => standsOn.includes(system));
+      const { dependsOn = [] }: System = systems[memberAccess.member.system];
+      const backends = access.map(({ member }) => member).filter(({ system }) => dependsOn.includes(system));
       const own = ownAddresses();
       const byAddress = containersByAddress(containers);
       const peers = await engine.peers({ id: details.container.id, pid: details.pid });
-      const others = peers.map(hostOf).filter((host) => !own.has(host) && memberAt(backends, host) === null);
+      const others = peers.map(hostOf).filter((host) => !own.has(host) && findMemberByAddress(backends, host) === null);
       const here = await programs((peer) =>
         own.has(hostOf(peer))
           ? details.ports.some(({ hostPort }) => peer.endsWith(`:${hostPort}`))

@@ -28,14 +28,14 @@ export function toBlockingTree(rows: readonly SessionRow[]): readonly BlockingTr
     const waiting = (waitersOf.get(row) ?? [])
       .toSorted(longestFirst)
       .flatMap((each) => flattenSubtree(each, depth + 1));
-    return [{ ...row, depth, holdsUp: waiting.length }, ...waiting];
+    return [{ ...row, depth, blockedCount: waiting.length }, ...waiting];
   };
   return rows
     .filter((row) => !parentOf.has(row))
     .map((row) => flattenSubtree(row, 0))
     .toSorted(([a], [b]) => {
       if (a === undefined || b === undefined) return 0;
-      return b.holdsUp - a.holdsUp || rankOf(a) - rankOf(b) || longestFirst(a, b);
+      return b.blockedCount - a.blockedCount || rankOf(a) - rankOf(b) || longestFirst(a, b);
     })
     .flat();
 }

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import { roleName } from '../base/format.ts';
 import type { Member } from '../base/topology.ts';
-import type { Access } from '../engine/types.ts';
+import type { MemberAccess } from '../engine/types.ts';
 import { createStore } from '../monitor/store.ts';
 import { clustersIn, membersIn } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
@@ -18,20 +18,20 @@ const rediscoverEveryMs = 3_000;
 
 type SessionsDependencies = {
   /** Discovers the monitored members and their endpoints. */
-  readonly survey: () => Promise<SessionContext>;
+  readonly discover: () => Promise<SessionContext>;
   /** Returns the latest report, or null if there is none yet. */
   readonly report: () => Report | null;
 };
 /** The open sources, keyed by their access as JSON. Scan progress is kept for as long as the key is unchanged. */
-type OpenSources = Map<string, { readonly way: Access; readonly source: SessionSource }>;
+type OpenSources = Map<string, { readonly access: MemberAccess; readonly source: SessionSource }>;
 
 /** Polls the client sessions of all members for as long as a sessions view is open. */
-export function createSessions({ survey, report }: SessionsDependencies): SessionMonitor {
+export function createSessionMonitor({ discover, report }: SessionsDependencies): SessionMonitor {
   const latest = createStore<SessionsState>();
   let discovered: SessionContext | null = null;
 
   async function watch(view: SessionView, isPaused: () => boolean, signal: AbortSignal): Promise<void> {
-    const { merged, unnamed } = await import('./views.ts');
+    const { mergeSessionData, unnamedClientAddresses } = await import('./views.ts');
     const opened: OpenSources = new Map();
     const close = (): void => {
       for (const { source } of opened.values()) source.close();
@@ -43,22 +43,24 @@ export function createSessions({ survey, report }: SessionsDependencies): Sessio
 
     async function poll(): Promise<SessionsState> {
       if (context === null) {
-        context = await survey();
+        context = await discover();
         discovered = context;
         discoveredAt = performance.now();
         await updateSources(opened, view, signal.aborted ? [] : context.access);
       }
       const currentContext = context;
       const answers = await Promise.allSettled(
-        [...opened.values()].map(({ way, source }) => source.ask(describeMember(way.member, report()), currentContext)),
+        [...opened.values()].map(({ access, source }) =>
+          source.poll(describeMember(access.member, report()), currentContext),
+        ),
       );
-      const state = merged(
+      const state = mergeSessionData(
         answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])),
         answers.flatMap((answer) => (answer.status === 'rejected' ? [toProblem(answer.reason).message] : [])),
       );
       const running = report()?.containers.filter(({ state }) => state === 'running');
-      const fingerprint = `${running?.map(({ name }) => name)} ${unnamed(state)}`;
-      const mayHaveChanged = state.unread.length > 0 || fingerprint !== discoveredFingerprint;
+      const fingerprint = `${running?.map(({ name }) => name)} ${unnamedClientAddresses(state)}`;
+      const mayHaveChanged = state.readFailures.length > 0 || fingerprint !== discoveredFingerprint;
       if (mayHaveChanged && performance.now() - discoveredAt >= rediscoverEveryMs) {
         discoveredFingerprint = fingerprint;
         context = null;
@@ -73,7 +75,7 @@ export function createSessions({ survey, report }: SessionsDependencies): Sessio
         const state = await poll().catch((error: unknown) => ({
           rows: [],
           ...latest.get(),
-          unread: [toProblem(error).message],
+          readFailures: [toProblem(error).message],
         }));
         if (isWanted()) latest.publish(state);
       }
@@ -83,10 +85,10 @@ export function createSessions({ survey, report }: SessionsDependencies): Sessio
   }
 
   async function memberOf({ system, member }: SessionRow) {
-    const way = discovered?.access.find((one) => one.member.system === system && one.member.name === member);
-    if (way === undefined) throw new StackError('precondition.member-gone', `${member} is no longer in the stack`);
+    const access = discovered?.access.find((one) => one.member.system === system && one.member.name === member);
+    if (access === undefined) throw new StackError('precondition.member-gone', `${member} is no longer in the stack`);
     const { clients, title }: System = systems[system];
-    return { way, title, ...(await clients?.()) };
+    return { access, title, ...(await clients?.()) };
   }
 
   return {
@@ -97,19 +99,19 @@ export function createSessions({ survey, report }: SessionsDependencies): Sessio
       return () => stopping.abort();
     },
     latest,
-    async whole(row) {
-      const { way, whole } = await memberOf(row);
-      return whole?.(way, row) ?? row.query;
+    async fullQuery(row) {
+      const { access, fullQuery } = await memberOf(row);
+      return fullQuery?.(access, row) ?? row.query;
     },
     async explain(row) {
-      const { way, title, explain } = await memberOf(row);
+      const { access, title, explain } = await memberOf(row);
       if (explain === undefined) throw new StackError('rejected.no-plan', `${title} has no query plans`);
-      return explain(way, row);
+      return explain(access, row);
     },
   };
 }
 
-async function updateSources(opened: OpenSources, view: SessionView, access: readonly Access[]): Promise<void> {
+async function updateSources(opened: OpenSources, view: SessionView, access: readonly MemberAccess[]): Promise<void> {
   const { openSessionSource } = await import('./views.ts');
   const accessByKey = new Map(access.map((way) => [JSON.stringify(way), way]));
   for (const [key, { source }] of opened) {
@@ -117,9 +119,9 @@ async function updateSources(opened: OpenSources, view: SessionView, access: rea
     source.close();
     opened.delete(key);
   }
-  for (const [key, way] of accessByKey) {
-    const source = opened.has(key) ? null : await openSessionSource(view, way);
-    if (source !== null) opened.set(key, { way, source });
+  for (const [key, access] of accessByKey) {
+    const source = opened.has(key) ? null : await openSessionSource(view, access);
+    if (source !== null) opened.set(key, { access, source });
   }
 }
 
@@ -129,7 +131,7 @@ function describeMember({ system, name }: Member, report: Report | null): Omit<R
   return {
     system,
     member: name,
-    leads: report !== null && clustersIn(report, system).some((cluster) => leader?.(cluster.report) === name),
-    role: writes?.through === undefined ? roleName(row !== undefined && 'role' in row ? row.role : null) : 'proxy',
+    isLeader: report !== null && clustersIn(report, system).some((cluster) => leader?.(cluster.report) === name),
+    role: writes?.backend === undefined ? roleName(row !== undefined && 'role' in row ? row.role : null) : 'proxy',
   };
 }

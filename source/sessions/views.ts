@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { Access } from '../engine/types.ts';
+import type { MemberAccess } from '../engine/types.ts';
 import { containersByAddress } from '../monitor/clients/names.ts';
 import {
   type BlockingTreeSession,
@@ -19,9 +19,11 @@ import { toBlockingTree } from './order.ts';
 const timeoutMs = 1_000;
 
 /** One member's contribution to a sessions view. */
-export type MemberSessionData = Omit<SessionsState, 'unread' | 'rows'> & { readonly rows?: readonly SessionRow[] };
+export type MemberSessionData = Omit<SessionsState, 'readFailures' | 'rows'> & {
+  readonly rows?: readonly SessionRow[];
+};
 export type SessionSource = {
-  ask(at: Omit<RowMember, 'key'>, context: SessionContext): Promise<MemberSessionData>;
+  poll(at: Omit<RowMember, 'key'>, context: SessionContext): Promise<MemberSessionData>;
   close(): void;
 };
 
@@ -31,26 +33,29 @@ const withMember = <T extends { readonly id: string }>(
 ): readonly (T & RowMember)[] => all.map((one) => ({ ...one, ...at, key: sessionKeyOf(at, one.id) }));
 
 /** Opens a source that queries a member for only the data of one view. Returns null if the member has no such data. */
-export async function openSessionSource(view: SessionView, access: Access): Promise<SessionSource | null> {
+export async function openSessionSource(view: SessionView, access: MemberAccess): Promise<SessionSource | null> {
   const system: System = systems[access.member.system];
   const clients = await system.clients?.();
   const naming = createClientNamer(access);
   const from = <T>(
     open: OpenProbe<T> | undefined,
-    part: (answer: T, ...more: Parameters<SessionSource['ask']>) => MemberSessionData | Promise<MemberSessionData>,
+    part: (answer: T, ...more: Parameters<SessionSource['poll']>) => MemberSessionData | Promise<MemberSessionData>,
   ): SessionSource | null => {
     const probe = open?.(access, timeoutMs);
     return probe
-      ? { ask: async (at, context) => part(await probe.ask(), at, context), close: () => probe.close() }
+      ? { poll: async (at, context) => part(await probe.query(), at, context), close: () => probe.close() }
       : null;
   };
 
-  if (view === 'clients' && clients === undefined && system.writes?.through !== undefined) {
+  if (view === 'clients' && clients === undefined && system.writes?.backend !== undefined) {
     return {
-      async ask(at, context) {
-        const byClient = [...Map.groupBy(await naming.ofSockets(context), String)];
+      async poll(at, context) {
+        const byClient = [...Map.groupBy(await naming.nameSockets(context), String)];
         return {
-          talks: byClient.map(([client, { length }]) => ({ ...summarizeClient(at, client, []), connections: length })),
+          connectionGroups: byClient.map(([client, { length }]) => ({
+            ...summarizeClient(at, client, []),
+            connections: length,
+          })),
         };
       },
       close() {},
@@ -60,11 +65,13 @@ export async function openSessionSource(view: SessionView, access: Access): Prom
     case 'sessions':
     case 'clients':
       return from(clients?.sessions, async (sessions, at, context) => {
-        const clientOf = await naming.ofSessions(sessions, context);
+        const clientOf = await naming.nameSessions(sessions, context);
         const rows = sessions.map((one) => rowOf(one, at, clientOf(one)));
         if (view === 'sessions') return { rows };
         return {
-          talks: [...Map.groupBy(rows, ({ client }) => client)].map(([client, of]) => summarizeClient(at, client, of)),
+          connectionGroups: [...Map.groupBy(rows, ({ client }) => client)].map(([client, of]) =>
+            summarizeClient(at, client, of),
+          ),
         };
       });
     case 'slow':
@@ -90,7 +97,7 @@ const rowOf = (one: Session, at: Omit<RowMember, 'key'>, client: string): Requir
   client,
   system: at.system,
   member: at.member,
-  leads: at.leads,
+  isLeader: at.isLeader,
   role: at.role,
   id: one.id,
   user: one.user,
@@ -107,7 +114,7 @@ const rowOf = (one: Session, at: Omit<RowMember, 'key'>, client: string): Requir
   query: one.query,
   statement: one.statement,
   depth: 0,
-  holdsUp: 0,
+  blockedCount: 0,
 });
 
 function summarizeClient(
@@ -127,19 +134,24 @@ function summarizeClient(
   };
 }
 
-export const merged = (parts: readonly MemberSessionData[], unread: readonly string[]): SessionsState => ({
+export const mergeSessionData = (
+  parts: readonly MemberSessionData[],
+  readFailures: readonly string[],
+): SessionsState => ({
   rows: toBlockingTree(parts.flatMap(({ rows = [] }) => rows)),
-  talks: parts.flatMap(({ talks = [] }) => talks).sort((a, b) => a.client.localeCompare(b.client, 'en')),
+  connectionGroups: parts
+    .flatMap(({ connectionGroups = [] }) => connectionGroups)
+    .sort((a, b) => a.client.localeCompare(b.client, 'en')),
   slow: parts.flatMap(({ slow = [] }) => slow).sort((a, b) => b.at - a.at),
   refusals: parts.flatMap(({ refusals = [] }) => refusals),
   keys: parts.flatMap(({ keys = [] }) => keys).sort((a, b) => b.bytes - a.bytes),
   scans: parts.flatMap(({ scans = [] }) => scans),
-  unread,
+  readFailures,
 });
 
 /** Returns the client addresses that have no name. Each may belong to a container started since the last discovery. */
-export const unnamed = ({ rows, talks = [], slow = [] }: SessionsState): string =>
-  [...new Set([...rows, ...talks, ...slow].map(({ client }) => client))]
+export const unnamedClientAddresses = ({ rows, connectionGroups = [], slow = [] }: SessionsState): string =>
+  [...new Set([...rows, ...connectionGroups, ...slow].map(({ client }) => client))]
     .filter((client) => isIP(client) > 0)
     .sort()
     .join();

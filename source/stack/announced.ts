@@ -15,7 +15,7 @@ export const isAnnouncedActionOver = (event: StackEvent, log: readonly StackEven
   log.some((later) => later.id > event.id && later.ends === event.text && later.at + reportingDelayMs < at);
 
 /** Returns the announced paws-top action that is still running on a member, or null. `log` is newest last. */
-export function announcedBy(log: readonly StackEvent[], subject: string | null, at: number): string | null {
+export function runningActionOn(log: readonly StackEvent[], subject: string | null, at: number): string | null {
   for (let index = log.length - 1; index >= 0; index -= 1) {
     const event = log[index];
     if (event === undefined || Math.abs(at - event.seenAt) > maxActionMs) return null;

@@ -2,7 +2,7 @@ import { errorFieldsOf } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { createReason } from '../base/member-reasons.ts';
 import type { SystemName as Name } from '../base/topology.ts';
-import { bySystem, systemNames } from '../systems/by-system.ts';
+import { buildRecordBySystem, systemNames } from '../systems/by-system.ts';
 import type { Cluster } from '../systems/kit/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
 import { type ReportsBySystem, systems } from '../systems/systems.ts';
@@ -17,7 +17,7 @@ import { isSnapshotStale, verdictOf } from './verdict.ts';
  * Assesses a snapshot: a row for each container and member, and a verdict with reasons for each system and the whole
  * stack. This is a pure function, and its only clock is `snapshot.at`.
  */
-export function report(snapshot: Snapshot): Report {
+export function assessSnapshot(snapshot: Snapshot): Report {
   const containers = assessContainers(snapshot);
   const assessed = assessSystems(snapshot);
   const reasons = [...assessed.values()].flatMap((clusters) =>
@@ -51,7 +51,7 @@ export function report(snapshot: Snapshot): Report {
     ...(snapshot.stranded === undefined ? {} : { stranded: snapshot.stranded }),
     ...(snapshot.unhealed === undefined ? {} : { unhealed: snapshot.unhealed.map(withErrorCode) }),
     ...(several.length === 0 ? {} : { clusters: clusterReports }),
-    ...bySystem<ReportsBySystem>((name) => withUnknownIfStale(assessed.get(name)?.[0]?.assessment, isStale)),
+    ...buildRecordBySystem<ReportsBySystem>((name) => withUnknownIfStale(assessed.get(name)?.[0]?.assessment, isStale)),
   };
   return withHosts(result, snapshot);
 }
@@ -81,8 +81,8 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
     // A system without clusters of its own, such as a proxy, may depend on all clusters of another system.
     const assessDependency = (other: Name) =>
       system.clusters === undefined ? assessAllClusters(other) : assess(other, clusterSnapshot);
-    const dependencies = Object.fromEntries((system.standsOn ?? []).map((other) => [other, assessDependency(other)]));
-    const assessment = system.judge(clusterSnapshot, dependencies as DependencyAssessments);
+    const dependencies = Object.fromEntries((system.dependsOn ?? []).map((other) => [other, assessDependency(other)]));
+    const assessment = system.assess(clusterSnapshot, dependencies as DependencyAssessments);
     assessments.set(name, assessment);
     return assessment;
   };
@@ -108,6 +108,8 @@ const reasonsOf = (cluster: string, assessment: SystemAssessment | null): readon
   }));
 
 function withUnknownIfStale(assessment: SystemAssessment | null | undefined, isStale: boolean) {
-  const report = assessment?.report ?? null;
-  return (report !== null && isStale ? { ...report, verdict: 'unknown' } : report) as ReportsBySystem[Name] | null;
+  const assessSnapshot = assessment?.report ?? null;
+  return (assessSnapshot !== null && isStale ? { ...assessSnapshot, verdict: 'unknown' } : assessSnapshot) as
+    | ReportsBySystem[Name]
+    | null;
 }

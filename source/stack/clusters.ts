@@ -1,4 +1,4 @@
-import { list, plural } from '../base/format.ts';
+import { formatList, plural } from '../base/format.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
@@ -30,11 +30,11 @@ export function membersIn<Kind extends Name>(report: Report, system: Kind): read
  */
 export function ambiguousClusterMessage({ clusters = [] }: Report, of: readonly (string | null)[] = systemNames) {
   const concerned = systemNames.flatMap((name) =>
-    of.includes(name) ? [name, ...((systems[name] as System).standsOn ?? [])] : [],
+    of.includes(name) ? [name, ...((systems[name] as System).dependsOn ?? [])] : [],
   );
   const names = [...new Set(clusters.filter(({ system }) => concerned.includes(system)).map(({ name }) => name))];
   if (names.length === 0) return null;
-  return `the stack has several clusters (${list(names)}): select one with --cluster NAME`;
+  return `the stack has several clusters (${formatList(names)}): select one with --cluster NAME`;
 }
 
 /** Describes the stack's size in containers, or in members if they are known only by address and have no containers. */
@@ -66,7 +66,7 @@ export function narrowSnapshotToCluster(snapshot: Snapshot, name: string): Snaps
   });
   const matches = several.filter((one) => one.match !== undefined);
   if (matches.length === 0) return null;
-  const dependencies = new Set(matches.flatMap(({ system }) => (systems[system] as System).standsOn ?? []));
+  const dependencies = new Set(matches.flatMap(({ system }) => (systems[system] as System).dependsOn ?? []));
   const others = several.filter((one) => one.match === undefined && !dependencies.has(one.system));
   const without = { ...snapshot, ...Object.fromEntries(others.map(({ system }) => [system, null])) };
   const kept = matches.reduce<Snapshot>((all, one) => intersectMembers(all, one.match?.snapshot ?? all), without);

@@ -3,10 +3,10 @@ import { sanitizeLine } from '../base/format.ts';
 import type { Container } from '../base/topology.ts';
 import type { EngineEvent } from '../engine/types.ts';
 import { containerLabelOf } from './container-rules.ts';
-import type { Difference } from './differences.ts';
+import type { ChangeEvent } from './differences.ts';
 import type { ContainerRow } from './report.ts';
 
-type EventLevel = Difference['level'];
+type EventLevel = ChangeEvent['level'];
 type ComparedContainer = Pick<
   ContainerRow,
   'id' | 'name' | 'service' | 'replica' | 'role' | 'state' | 'health' | 'exitCode' | 'restarts' | 'startedAt'
@@ -17,7 +17,7 @@ type ComparedContainer = Pick<
 export function containerDifferences(
   previous: readonly ComparedContainer[],
   next: readonly ComparedContainer[],
-): Difference[] {
+): ChangeEvent[] {
   const before = new Map(previous.map((row) => [keyOf(row), row]));
   const after = new Set(next.map(keyOf));
   const gone = previous.filter((row) => !after.has(keyOf(row)) && row.state !== 'missing');
@@ -41,10 +41,10 @@ export function containerDifferences(
 export function engineEventToDifference(
   container: ComparedContainer,
   { containerId, action, attributes }: Pick<EngineEvent, 'containerId' | 'action' | 'attributes'>,
-): Difference | null {
+): ChangeEvent | null {
   const was = (state: ComparedContainer['state']): ComparedContainer => ({ ...container, state, health: 'starting' });
   const is = (state: ComparedContainer['state'], more = {}) => ({ ...container, id: containerId, state, ...more });
-  const networkChange = (value: 'on' | 'off'): readonly Difference[] => {
+  const networkChange = (value: 'on' | 'off'): readonly ChangeEvent[] => {
     // The engine also disconnects or connects the network when a container stops or starts.
     if (!isRunning(container)) return [];
     const { name } = attributes;
@@ -58,7 +58,7 @@ export function engineEventToDifference(
       ? [stateChangeEvent(container, 'good', ['network-connected', 'reconnected to its network'], fact)]
       : [stateChangeEvent(container, 'bad', ['network-disconnected', 'disconnected from its network'], fact)];
   };
-  const changes = (): readonly Difference[] => {
+  const changes = (): readonly ChangeEvent[] => {
     const exitCode = Number.parseInt(attributes.exitCode ?? '', 10);
     // Without an exit code in the event, wait until the container is inspected.
     if (action === 'die')
@@ -94,7 +94,7 @@ const keyOf = (row: ComparedContainer): string => row.name || row.id;
 /** The last part of an event's code and the text after the container's name; one string if they are the same. */
 type Change = string | readonly [code: string, text: string];
 
-function containerEvent(row: ComparedContainer, level: EventLevel, change: Change, ...facts: Fact[]): Difference {
+function containerEvent(row: ComparedContainer, level: EventLevel, change: Change, ...facts: Fact[]): ChangeEvent {
   const [code, text] = typeof change === 'string' ? [change, change] : change;
   const subject = containerLabelOf(row);
   const [fact, ...implies] = facts;
@@ -111,7 +111,7 @@ function containerEvent(row: ComparedContainer, level: EventLevel, change: Chang
 }
 
 /** Builds a state change event. Unless it is a recovery, it is marked as a possible cause of an incident. */
-function stateChangeEvent(row: ComparedContainer, level: EventLevel, change: Change, ...facts: Fact[]): Difference {
+function stateChangeEvent(row: ComparedContainer, level: EventLevel, change: Change, ...facts: Fact[]): ChangeEvent {
   const event = containerEvent(row, level, change, ...facts);
   return level === 'good' ? event : { ...event, mark: 'cause' };
 }
@@ -133,13 +133,13 @@ function factsOf(row: ComparedContainer): readonly [Fact, ...Fact[]] {
   return [fact, { topic: `health.${keyOf(row)}`, value: 'starting' }, { topic: `network.${keyOf(row)}`, value: 'on' }];
 }
 
-function stateDifference(old: ComparedContainer, row: ComparedContainer): Difference[] {
+function stateDifference(old: ComparedContainer, row: ComparedContainer): ChangeEvent[] {
   const event = (level: EventLevel, change: Change) => stateChangeEvent(row, level, change, ...factsOf(row));
   if (old.state === row.state) {
     if (row.state !== 'running') return [];
-    if (old.id !== row.id) return [{ ...event('info', 'recreated'), again: true }];
+    if (old.id !== row.id) return [{ ...event('info', 'recreated'), isRepeatable: true }];
     const isRestart = row.restarts > old.restarts || hasRestarted(old, row);
-    return isRestart ? [{ ...event('warning', 'restarted'), again: true }] : [];
+    return isRestart ? [{ ...event('warning', 'restarted'), isRepeatable: true }] : [];
   }
   switch (row.state) {
     case 'running':
@@ -166,7 +166,7 @@ const exitSuffix = (exitCode: number | null): string => (exitCode === null ? '' 
 export const describeExitCode = (exitCode: number | null): string => exitKindOf(exitCode) + exitSuffix(exitCode);
 export const exitEventCode = (exitCode: number | null): EventCode => `container.${exitKindOf(exitCode)}`;
 
-function healthDifference(old: ComparedContainer, row: ComparedContainer): Difference[] {
+function healthDifference(old: ComparedContainer, row: ComparedContainer): ChangeEvent[] {
   if (old.health === row.health || row.state !== 'running') return [];
   const fact: Fact = { topic: `health.${keyOf(row)}`, value: row.health };
   if (row.health === 'unhealthy') return [containerEvent(row, 'bad', 'unhealthy', fact)];

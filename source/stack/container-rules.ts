@@ -1,4 +1,4 @@
-import { list, sanitizeLine } from '../base/format.ts';
+import { formatList, sanitizeLine } from '../base/format.ts';
 import { createReason } from '../base/member-reasons.ts';
 import { describeContainerProblem, rowErrorFields } from '../base/presence.ts';
 import { displayName } from '../base/replicas.ts';
@@ -25,7 +25,7 @@ const noticesOf = (containers: readonly SnapshotContainer[]): readonly Reason[] 
     if (notice === undefined) return [];
     const text = sanitizeLine(notice.text);
     if (notice.level === 'unknown') return createReason('containers.swarm-no-manager', 'unknown', null, text);
-    const affected = list(group.map(containerLabelOf));
+    const affected = formatList(group.map(containerLabelOf));
     return createReason('containers.swarm-cannot-schedule', 'degraded', null, `${text} (${affected})`);
   });
 
@@ -43,7 +43,12 @@ function reasonsOf(containers: readonly SnapshotContainer[]): readonly Reason[] 
     const code: ReasonCode = `containers.${group[0].state === 'running' ? group[0].health : 'not-running'}`;
     const labels = group.map(containerLabelOf);
     if (labels.length <= 3) return labels.map((label) => createReason(code, 'degraded', label, `${label} ${problem}`));
-    return createReason(code, 'degraded', null, `each of ${labels.length} containers (${list(labels)}) ${problem}`);
+    return createReason(
+      code,
+      'degraded',
+      null,
+      `each of ${labels.length} containers (${formatList(labels)}) ${problem}`,
+    );
   });
 }
 

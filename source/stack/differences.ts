@@ -8,7 +8,7 @@ import { type KnownSystems, systemDifferences, updateKnownSystems } from './syst
 import { eventLevelByVerdict, type KnownLevels, updateKnownLevels, verdictDifferences } from './verdict-differences.ts';
 
 /** An event that has no ID or time yet. */
-export type Difference = Omit<EventInput, 'at'>;
+export type ChangeEvent = Omit<EventInput, 'at'>;
 
 /** The previous report, plus the last known values for anything that it could not determine. */
 export type DiffBaseline = { readonly report: Report; readonly systems: KnownSystems; readonly levels: KnownLevels };
@@ -27,7 +27,7 @@ export function eventsBetween(
   return { events: differences.map((difference) => ({ ...difference, at })), known: { report: next, systems, levels } };
 }
 
-function differencesBetween({ report: previous, systems, levels }: DiffBaseline, next: Report): Difference[] {
+function differencesBetween({ report: previous, systems, levels }: DiffBaseline, next: Report): ChangeEvent[] {
   const verdicts = verdictDifferences(previous, next, levels);
   const [engine = null, ...hosts] =
     previous.engine.state === next.engine.state
@@ -44,7 +44,7 @@ function differencesBetween({ report: previous, systems, levels }: DiffBaseline,
   ];
 }
 
-function watchingEvent(report: Report): Difference {
+function watchingEvent(report: Report): ChangeEvent {
   const { stack, verdict } = report;
   const text = `watching ${sanitizeLine(stack)}: ${verdict.level}, ${describeStackSize(report)}`;
   const level = verdict.level === 'ok' ? 'info' : eventLevelByVerdict[verdict.level];

@@ -1,12 +1,12 @@
 import { errorFieldsOf } from '../base/errors.ts';
-import { duration, list, sanitizeLine } from '../base/format.ts';
+import { formatDuration, formatList, sanitizeLine } from '../base/format.ts';
 import { createReason } from '../base/member-reasons.ts';
-import { byName } from '../base/topology.ts';
+import { compareByName } from '../base/topology.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { clustersIn } from './clusters.ts';
-import type { Difference } from './differences.ts';
+import type { ChangeEvent } from './differences.ts';
 import type { HostRow, Reason, Report, RowReading } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
@@ -22,7 +22,7 @@ export function withHosts(report: Report, { engine }: Snapshot): Report {
     const mayLose = state === 'connected' && canLoseContainers(own, report);
     return { name, state, ...errorFieldsOf(problem), containers: own.size, mayLose };
   });
-  return { ...report, hosts: hosts.sort(byName) };
+  return { ...report, hosts: hosts.sort(compareByName) };
 }
 
 /** Whether losing these containers stays within every cluster's tolerance. For proxies, one survivor is enough. */
@@ -40,25 +40,25 @@ export function describeHostTolerance({ hosts }: Report): string | null {
   if (hosts === undefined) return null;
   const spare = hosts.flatMap(({ name, mayLose }) => (mayLose ? sanitizeLine(name) : []));
   if (spare.length === hosts.length) return 'can lose any one host';
-  return spare.length === 0 ? 'cannot lose any host' : `can lose host ${list(spare).replace(' and ', ' or ')}`;
+  return spare.length === 0 ? 'cannot lose any host' : `can lose host ${formatList(spare).replace(' and ', ' or ')}`;
 }
 
 /** Returns an 'unknown' reason for each unreachable host, because the state of its containers cannot be known. */
 export const hostReasons = ({ engine, at }: Snapshot): readonly Reason[] =>
   (engine.hosts ?? []).flatMap(({ name, since, problem }) => {
     if (problem === null) return [];
-    const text = sanitizeLine(`host ${name} has not answered for ${duration(at - since)}: ${problem.message}`);
+    const text = sanitizeLine(`host ${name} has not answered for ${formatDuration(at - since)}: ${problem.message}`);
     return createReason('engine.host-unreachable', 'unknown', null, text);
   });
 
-export const hostDifferences = (previous: Report, next: Report): readonly Difference[] =>
+export const hostDifferences = (previous: Report, next: Report): readonly ChangeEvent[] =>
   (next.hosts ?? []).flatMap((host) => {
     const before = previous.hosts?.find(({ name }) => name === host.name) ?? host;
     return before.state === host.state ? [] : connectionEvent('host', `host ${host.name}`, host);
   });
 
 /** Builds the event for a lost or restored connection to the container engine, or to one of several hosts. */
-export function connectionEvent(kind: 'engine' | 'host', name: string, now: Report['engine'] | HostRow): Difference {
+export function connectionEvent(kind: 'engine' | 'host', name: string, now: Report['engine'] | HostRow): ChangeEvent {
   const common = { source: 'docker', system: 'engine', subject: null } as const;
   if (now.state === 'connected')
     return { ...common, level: 'good', code: `${kind}.reconnected`, text: sanitizeLine(`reconnected to ${name}`) };

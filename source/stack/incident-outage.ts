@@ -19,25 +19,29 @@ export function withOutageStart(incident: Incident, log: readonly StackEvent[]):
   const events = eventsOf(incident, log);
   const signals = events.map(incidentSignalOf);
   // Once a write has failed, only a successful write ends the outage.
-  const failedWrite = signals.findIndex(({ proof, taken }) => proof && taken === false);
+  const failedWrite = signals.findIndex(({ isTestWrite, acceptsWrites }) => isTestWrite && acceptsWrites === false);
   const resumed = signals.findLastIndex(
-    ({ proof, taken }, index) => taken && (proof || failedWrite < 0 || index < failedWrite),
+    ({ isTestWrite, acceptsWrites }, index) => acceptsWrites && (isTestWrite || failedWrite < 0 || index < failedWrite),
   );
   // Sentinels may declare the old master down after its successor has taken over.
   const isLateDetection = ({ detected }: IncidentSignal): boolean => detected && incident.outageMs !== 0;
   const outageEvent =
-    events[signals.findIndex((signal, index) => index > resumed && signal.taken === false && !isLateDetection(signal))];
+    events[
+      signals.findIndex(
+        (signal, index) => index > resumed && signal.acceptsWrites === false && !isLateDetection(signal),
+      )
+    ];
   // An event with a timestamp in the future means that the system clock has since been set back.
   if (outageEvent === undefined || outageEvent.seenAt > (events.at(-1)?.seenAt ?? 0)) return incident;
   const floor = Math.max(incident.from, events[resumed]?.at ?? 0);
   const causes = events.filter(({ mark, at }) => mark === 'cause' && at >= floor && at <= outageEvent.at);
   const within = (ms: number) => causes.filter(({ at }) => outageEvent.at - at <= ms);
-  const { proof } = incidentSignalOf(outageEvent);
-  const leader = proof ? null : lostLeader(events.slice(resumed + 1));
+  const { isTestWrite } = incidentSignalOf(outageEvent);
+  const leader = isTestWrite ? null : lostLeader(events.slice(resumed + 1));
   const leaderFaults = within(leaseWindowMs).filter(
     (cause) => cause.subject === leader && isInEffect(cause, events, outageEvent),
   );
-  const recent = within(proof ? heartbeatWindowMs : pollWindowMs);
+  const recent = within(isTestWrite ? heartbeatWindowMs : pollWindowMs);
   if (leader !== null && leaderFaults.length > 0)
     return { ...incident, outageSince: Math.min(...timesOf(leaderFaults)) };
   return { ...incident, outageSince: Math.max(floor, ...timesOf(recent.length > 0 ? recent : [outageEvent])) };

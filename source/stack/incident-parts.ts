@@ -27,12 +27,12 @@ export function addIncidentEvent(
     ...withStart(incident, began),
     events: incident.events.length < maxEvents ? [...incident.events, event.id] : incident.events,
     affected: withMember(incident.affected, signal.member),
-    ...(signal.proof && signal.taken === false ? { proven: true as const } : {}),
+    ...(signal.isTestWrite && signal.acceptsWrites === false ? { hasFailedWrite: true as const } : {}),
     ...(event.lostMs === undefined ? {} : { lostMs: Math.max(incident.lostMs ?? 0, event.lostMs) }),
   };
   const caused = signal.cause && isBetterCause(incident, event, began < incident.from) ? causeOf(event) : updated.cause;
   const next = updateOutage(withElectionPhases({ ...updated, cause: caused }, event.at, signal), event.at, signal);
-  const mayDateOutage = signal.cause || signal.detected || signal.taken === false;
+  const mayDateOutage = signal.cause || signal.detected || signal.acceptsWrites === false;
   return mayDateOutage && incident.events.length < maxEvents ? withOutageStart(next, log) : next;
 }
 
@@ -56,8 +56,8 @@ export const causeOf = ({ code, text, by }: StackEvent): NonNullable<Incident['c
 /** Strips a trailing parenthesis: `patroni1 killed (exit 137)` → `patroni1 killed`. */
 export const stripTrailingParentheses = (text: string): string => text.replace(/ \([^()]*\)$/, '');
 
-function beganAt({ from }: Incident, { at }: StackEvent, { trouble }: IncidentSignal, floor: number): number {
-  return trouble && at < from && from - at <= incidentLookbackMs ? Math.max(floor, at) : from;
+function beganAt({ from }: Incident, { at }: StackEvent, { isProblem }: IncidentSignal, floor: number): number {
+  return isProblem && at < from && from - at <= incidentLookbackMs ? Math.max(floor, at) : from;
 }
 
 function withStart(incident: Incident, from: number): Incident {
@@ -88,9 +88,11 @@ function withElectionPhases(incident: Incident, at: number, { detected, elected 
 /** Starts the outage when the system stops accepting writes, and ends it when the system accepts them again. */
 function updateOutage(incident: Incident, at: number, signal: IncidentSignal): Incident {
   const { outageSince, outageMs, from } = incident;
-  if (signal.taken === null || outageMs === null) return incident;
-  if (signal.taken) {
-    return outageSince === null || (incident.proven && !signal.proof) ? incident : endOutage(incident, outageSince, at);
+  if (signal.acceptsWrites === null || outageMs === null) return incident;
+  if (signal.acceptsWrites) {
+    return outageSince === null || (incident.hasFailedWrite && !signal.isTestWrite)
+      ? incident
+      : endOutage(incident, outageSince, at);
   }
   // This detection is about the old master; a new master may have taken over already, so do not start a second outage.
   if (outageSince !== null || (signal.detected && outageMs > 0)) return incident;

@@ -1,25 +1,25 @@
 import type { Fact, StackComponent, StackEvent } from '../base/events.ts';
-import type { FactMeaning } from '../systems/system.ts';
+import type { FactInterpretation } from '../systems/system.ts';
 import { systemByName } from '../systems/systems.ts';
 import type { Level } from './report.ts';
 
 /** The meaning of an event for incident tracking. */
 export type IncidentSignal = {
   /** The component that the event is about; null if it is about no particular component. */
-  readonly part: StackComponent | null;
+  readonly component: StackComponent | null;
   /** The component's verdict if the event reports one, otherwise null. */
   readonly level: Level | null;
   /** The event can cause an incident. */
   readonly cause: boolean;
   /** The event reports a problem, so an incident may have started with it. */
-  readonly trouble: boolean;
+  readonly isProblem: boolean;
   /** `detected`: the system noticed that its leader is gone. `elected`: a new leader has taken over. */
   readonly detected: boolean;
   readonly elected: boolean;
   /** Whether the component accepts writes from now on; null if the event gives no information about that. */
-  readonly taken: boolean | null;
+  readonly acceptsWrites: boolean | null;
   /** The write status was verified by an actual write, rather than self-reported by a member. */
-  readonly proof: boolean;
+  readonly isTestWrite: boolean;
   /** The member that the event reports as gone, unresponsive or in a new role; null if none. */
   readonly member: string | null;
 };
@@ -30,26 +30,26 @@ const verdictTopicPrefix = 'verdict.';
 export function incidentSignalOf(event: StackEvent): IncidentSignal {
   const { fact, mark, level, subject } = event;
   const topic = fact?.topic ?? '';
-  const part = componentOf(event);
+  const component = componentOf(event);
   if (topic === 'verdict' || topic.startsWith(verdictTopicPrefix)) {
     // A component that was removed from the stack has no verdict and counts as ok.
     const verdict = topic === 'verdict' ? null : ((fact?.value ?? 'ok') as Level);
-    const flags = { cause: false, trouble: false, detected: false, elected: false, proof: false };
-    return { ...flags, part, level: verdict, taken: null, member: null };
+    const flags = { cause: false, isProblem: false, detected: false, elected: false, isTestWrite: false };
+    return { ...flags, component, level: verdict, acceptsWrites: null, member: null };
   }
   const meaning = factMeaningOf(event);
   const elected = mark === 'elected' || meaning.elected === true;
-  const trouble = mark === 'cause' || level === 'bad' || level === 'warning';
+  const isProblem = mark === 'cause' || level === 'bad' || level === 'warning';
   return {
-    part,
+    component,
     level: null,
     cause: mark === 'cause',
-    trouble,
+    isProblem,
     detected: mark === 'detected' || meaning.detected === true,
     elected,
-    taken: meaning.taken ?? null,
-    proof: event.source === 'paws-top' && topic.endsWith('.writable'),
-    member: trouble || elected ? subject : null,
+    acceptsWrites: meaning.acceptsWrites ?? null,
+    isTestWrite: event.source === 'paws-top' && topic.endsWith('.writable'),
+    member: isProblem || elected ? subject : null,
   };
 }
 
@@ -57,14 +57,16 @@ function componentOf(event: StackEvent): StackComponent | null {
   const { system, source, fact } = event;
   const topic = fact?.topic ?? '';
   if (topic.startsWith(verdictTopicPrefix)) return topic.slice(verdictTopicPrefix.length) as StackComponent;
-  const { of = system } = factMeaningOf(event);
+  const { system: of = system } = factMeaningOf(event);
   if (of !== undefined) return of;
   return source === 'docker' || source === 'paws-top' ? null : source;
 }
 
 /** Asks the system to interpret the event's fact. A topic begins with the name of its system. */
-const factMeaningOf = ({ fact }: StackEvent): FactMeaning =>
-  fact === null ? {} : (systemByName(fact.topic.split('.')[0] ?? '')?.means?.(withoutClusterSuffix(fact)) ?? {});
+const factMeaningOf = ({ fact }: StackEvent): FactInterpretation =>
+  fact === null
+    ? {}
+    : (systemByName(fact.topic.split('.')[0] ?? '')?.interpretFact?.(withoutClusterSuffix(fact)) ?? {});
 
 /** Removes the `@cluster` suffix that a topic has when the system has several clusters. */
 const withoutClusterSuffix = ({ topic, value }: Fact): Fact => ({ topic: topic.replace(/@.*$/s, ''), value });

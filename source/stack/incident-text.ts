@@ -20,16 +20,16 @@ export function formatIncident(incident: Incident): string {
 
 /** Formats an incident for narrow spaces: `patroni1 killed · 20.6 s downtime · ok after 31.2 s`. */
 export function formatIncidentBrief(incident: Incident): string {
-  const { cause, sign, system, outageMs, outageSince, from, to, lostMs = 0 } = incident;
-  const steps = [cause?.text ?? sign ?? `${system} not ok`];
+  const { cause, symptom, system, outageMs, outageSince, from, to, lostMs = 0 } = incident;
+  const steps = [cause?.text ?? symptom ?? `${system} not ok`];
   if (outageMs !== null && outageSince !== null) steps.push(`down since ${timeOf(outageSince)}`);
   else if (outageMs) steps.push(`${formatTimeSpan(outageMs)} downtime`);
   if (lostMs !== 0) steps.push(`${formatTimeSpan(lostMs)} of writes lost`);
   return [...steps, to === null ? 'not ok yet' : `ok after ${formatTimeSpan(to - from)}`].join(' · ');
 }
 
-function formatCause({ cause, sign, system }: Incident): string {
-  if (cause === null) return sign ?? `${system} not ok`;
+function formatCause({ cause, symptom, system }: Incident): string {
+  if (cause === null) return symptom ?? `${system} not ok`;
   return cause.by === null || cause.by.startsWith('action') ? cause.text : `${cause.text} by ${cause.by}`;
 }
 

@@ -8,7 +8,7 @@ import {
   stripTrailingParentheses,
 } from './incident-parts.ts';
 import { incidentSignalOf } from './incident-signs.ts';
-import { componentDependenciesOf, isWriteTarget, servedBy, writerRoleOf } from './parts.ts';
+import { componentDependenciesOf, isWriteTarget, systemSupportedBy, writerRoleOf } from './parts.ts';
 
 /** A period in which a system was unhealthy, from the first symptom until it is ok again. Times are epoch ms. */
 export type Incident = {
@@ -19,7 +19,7 @@ export type Incident = {
   /** End time; null while the incident is ongoing. */
   readonly to: number | null;
   /** A short description of the first symptom. It is shown in place of the cause when no cause is known. */
-  readonly sign?: string;
+  readonly symptom?: string;
   /** null if unknown. `code` is that of the causing event; `system` is set instead if that dependency failed. */
   readonly cause: Readonly<{
     code?: EventCode;
@@ -42,7 +42,7 @@ export type Incident = {
   /** Data loss: the time span of acknowledged writes lost before an outage, in ms; 0 if none; absent if not checked. */
   readonly lostMs?: number;
   /** The outage was detected by a failed write, so only a successful write ends it. */
-  readonly proven?: true;
+  readonly hasFailedWrite?: true;
   /** Start of the current write outage, in epoch ms; null if writes are accepted or their status is unknown. */
   readonly outageSince: number | null;
   /** The components that are still not ok: the system and, for Redis, the Sentinels. Empty once the incident is over. */
@@ -67,8 +67,8 @@ const maxEventsScanned = 1_000;
  */
 export function updateIncidents(incidents: Incidents, event: StackEvent, log: Log = []): Incidents {
   const sign = incidentSignalOf(event);
-  if (sign.part === null) return incidents;
-  const index = indexOfOpen(incidents, sign.part, sign.cause);
+  if (sign.component === null) return incidents;
+  const index = indexOfOpen(incidents, sign.component, sign.cause);
   const found = incidents[index];
   const current = found === undefined ? undefined : adjustForClockChange(event, found, log);
   if (sign.level === null) {
@@ -77,22 +77,23 @@ export function updateIncidents(incidents: Incidents, event: StackEvent, log: Lo
     return upsertIncident(incidents, index, addIncidentEvent(current, event, sign, floor, log));
   }
   if (sign.level === 'ok') {
-    if (current === undefined || !current.open.includes(sign.part)) return incidents;
+    if (current === undefined || !current.open.includes(sign.component)) return incidents;
     const updated = addIncidentEvent(current, event, sign, event.at, log);
-    const open = current.open.filter((part) => part !== sign.part);
+    const open = current.open.filter((part) => part !== sign.component);
     const next = open.length > 0 ? { ...updated, open } : closeIncident({ ...updated, open }, event.at);
     return upsertIncident(incidents, index, next);
   }
   // The component is unknown because the engine is unreachable, which the engine's incident already covers.
-  if (sign.level === 'unknown' && sign.part !== 'engine' && indexOfOpen(incidents, 'engine', true) >= 0)
+  if (sign.level === 'unknown' && sign.component !== 'engine' && indexOfOpen(incidents, 'engine', true) >= 0)
     return incidents;
   // Do not split off a component that another system's incident already waits for, or that incident would never close.
-  const isOtherSystem = current !== undefined && current.system !== sign.part && !current.open.includes(sign.part);
+  const isOtherSystem =
+    current !== undefined && current.system !== sign.component && !current.open.includes(sign.component);
   const own =
-    isOtherSystem && precedingEvents(incidents, event, sign.part, log).some((one) => incidentSignalOf(one).cause);
-  if (current === undefined || own) return openIncident(incidents, event, sign.part, log);
+    isOtherSystem && precedingEvents(incidents, event, sign.component, log).some((one) => incidentSignalOf(one).cause);
+  if (current === undefined || own) return openIncident(incidents, event, sign.component, log);
   const updated = addIncidentEvent(current, event, sign, event.at, log);
-  const open = [...new Set([...current.open, sign.part])];
+  const open = [...new Set([...current.open, sign.component])];
   return upsertIncident(incidents, index, withDependencyCause({ ...updated, open }, incidents));
 }
 
@@ -107,7 +108,7 @@ export function incidentsOf(
 /** Finds a component's open incident or, unless `strictly`, that of the system it serves (Redis for the Sentinels). */
 function indexOfOpen(incidents: Incidents, part: StackComponent, strictly: boolean): number {
   const own = incidents.findLastIndex(({ system, to }) => to === null && system === part);
-  const served = strictly ? null : servedBy(part);
+  const served = strictly ? null : systemSupportedBy(part);
   if (own >= 0 || served === null) return own;
   return incidents.findLastIndex(({ system, to }) => to === null && system === served);
 }
@@ -126,14 +127,14 @@ function openIncident(incidents: Incidents, event: StackEvent, part: StackCompon
   const floor = earliestStartOf(incidents, part, event);
   const before = precedingEvents(incidents, event, part, log);
   const signs = before.map((one) => ({ event: one, sign: incidentSignalOf(one) }));
-  const first = signs.find(({ sign }) => sign.trouble)?.event ?? event;
+  const first = signs.find(({ sign }) => sign.isProblem)?.event ?? event;
   let incident: Incident = {
     id: first.id,
     system: part,
-    from: Math.max(floor, Math.min(event.at, ...signs.filter(({ sign }) => sign.trouble).map((one) => one.event.at))),
+    from: Math.max(floor, Math.min(event.at, ...signs.filter(({ sign }) => sign.isProblem).map((one) => one.event.at))),
     to: null,
     // A verdict event reads `CHANGE: REASON`. The parts are only displayed.
-    sign: stripTrailingParentheses(first === event ? event.text.replace(/^.*?: /, '') : first.text),
+    symptom: stripTrailingParentheses(first === event ? event.text.replace(/^.*?: /, '') : first.text),
     cause: part === 'engine' ? causeOf({ ...event, text: event.text.replace(/: .*/, ''), by: null }) : null,
     affected: [],
     phases: { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null },
@@ -158,10 +159,10 @@ function precedingEvents(incidents: Incidents, event: StackEvent, part: StackCom
     const one = log[index];
     if (one === undefined || one.id <= since || Math.abs(event.seenAt - one.seenAt) > causeWindowMs) break;
     const sign = incidentSignalOf(one);
-    if (sign.part !== part || sign.level !== null || isAnnouncedActionOver(one, log, event.at)) continue;
+    if (sign.component !== part || sign.level !== null || isAnnouncedActionOver(one, log, event.at)) continue;
     found.unshift(one);
     first += 1;
-    const begins = sign.cause || (sign.trouble && event.at - one.at <= incidentLookbackMs);
+    const begins = sign.cause || (sign.isProblem && event.at - one.at <= incidentLookbackMs);
     if (begins) first = 0;
   }
   return found.slice(first);
@@ -191,7 +192,7 @@ function withStackWideCause(incident: Incident, event: StackEvent, log: Log): In
   for (let index = end; index >= Math.max(0, end - maxEventsScanned); index -= 1) {
     const one = log[index];
     if (one === undefined || Math.abs(event.seenAt - one.seenAt) > causeWindowMs) break;
-    if (one.mark === 'cause' && incidentSignalOf(one).part === null && !isAnnouncedActionOver(one, log, event.at))
+    if (one.mark === 'cause' && incidentSignalOf(one).component === null && !isAnnouncedActionOver(one, log, event.at))
       return { ...incident, cause: causeOf(one) };
   }
   return incident;

@@ -4,7 +4,7 @@ import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systemByName, systems } from '../systems/systems.ts';
 
-const declaredDependencies = (name: Name): readonly StackComponent[] => (systems[name] as System).standsOn ?? [];
+const declaredDependencies = (name: Name): readonly StackComponent[] => (systems[name] as System).dependsOn ?? [];
 
 /** Returns the role name of the member that accepts a component's writes, such as `master`; null if it accepts none. */
 export const writerRoleOf = (part: StackComponent): string | null => systemByName(part)?.writes?.role ?? null;
@@ -20,11 +20,11 @@ export const componentDependenciesOf = (part: StackComponent): readonly StackCom
  * Returns the system that a component only exists to support, as the Sentinels support Redis: the component neither
  * accepts nor forwards writes, and that system depends on it. Returns null for a component that has its own incidents.
  */
-export const servedBy = (part: StackComponent): Name | null =>
+export const systemSupportedBy = (part: StackComponent): Name | null =>
   systemByName(part)?.writes === undefined
     ? (systemNames.find((name) => declaredDependencies(name).includes(part)) ?? null)
     : null;
 
 /** Whether a supporting system, such as Sentinel, elects this component's leader. */
 export const hasExternalElector = (part: StackComponent): boolean =>
-  componentDependenciesOf(part).some((base) => servedBy(base) === part);
+  componentDependenciesOf(part).some((base) => systemSupportedBy(base) === part);

@@ -1,6 +1,6 @@
 import type { ErrorFields } from '../base/errors.ts';
 import type { ReadingStatus } from '../base/reading.ts';
-import type { ContainerState, Health, SystemName, Via } from '../base/topology.ts';
+import type { ConnectionRoute, ContainerState, Health, SystemName } from '../base/topology.ts';
 import type { BySystem, ReportsBySystem } from '../systems/systems.ts';
 import type { StrandedClient, UnhealedFault } from './snapshot.ts';
 
@@ -29,7 +29,7 @@ export type RowReading = ErrorFields & {
   readonly ageMs: number | null;
   /** The name of the member's container, and the route by which the member is reached. */
   readonly container: string;
-  readonly via: Via | null;
+  readonly via: ConnectionRoute | null;
 };
 
 export type ContainerRow = ErrorFields & {

@@ -1,9 +1,9 @@
 import type { ErrorCode, Problem } from '../base/errors.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Reading } from '../base/reading.ts';
-import type { Container, DashboardServer, SystemName, Via } from '../base/topology.ts';
+import type { ConnectionRoute, Container, DashboardServer, SystemName } from '../base/topology.ts';
 import type { ResourceUsageSample } from '../base/usage.ts';
-import type { HostView } from '../engine/types.ts';
+import type { HostStatus } from '../engine/types.ts';
 import type { BySystem, MembersBySystem } from '../systems/systems.ts';
 
 /** A member and its latest probe result. */
@@ -14,7 +14,7 @@ export type ProbedMember<T> = {
   /** Copied from the discovered `Member`. */
   readonly cluster?: string;
   readonly keptBy?: readonly string[];
-  readonly via: Via | null;
+  readonly via: ConnectionRoute | null;
   readonly reading: Reading<T>;
 };
 
@@ -47,7 +47,7 @@ export type EngineView = {
   readonly since: number;
   readonly problem: Problem | null;
   /** The state of each engine if there are several, as long as at least one responds. */
-  readonly hosts?: readonly HostView[];
+  readonly hosts?: readonly HostStatus[];
 };
 
 /**

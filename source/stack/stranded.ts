@@ -1,10 +1,11 @@
-import { clip, list, plural } from '../base/format.ts';
+import { clip, formatList, plural } from '../base/format.ts';
 import { createReason } from '../base/member-reasons.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { Reason } from './report.ts';
 import type { Snapshot, StrandedClient } from './snapshot.ts';
 
-export const strandedKey = ({ system, member, client }: StrandedClient): string => `${system} ${member} ${client}`;
+export const strandedClientKey = ({ system, member, client }: StrandedClient): string =>
+  `${system} ${member} ${client}`;
 
 const short = (name: string): string => clip(name, 80);
 
@@ -13,9 +14,9 @@ export const describeStrandedClients = (stranded: readonly StrandedClient[]): re
   [...Map.groupBy(stranded, ({ member, leader }) => `${member} and none to the leader ${leader}`)].map(
     ([where, group]) => {
       const connections = group.reduce((sum, one) => sum + one.connections, 0);
-      const clientNames = list(group.map(({ client }) => short(client)));
+      const clientNames = formatList(group.map(({ client }) => short(client)));
       const writers = group.flatMap(({ client, writes }) => (writes ? [short(client)] : []));
-      const tries = `; ${group.length > 1 ? list(writers) : 'it'} ${writers.length > 1 ? 'are' : 'is'} trying to write to ${group[0]?.member}`;
+      const tries = `; ${group.length > 1 ? formatList(writers) : 'it'} ${writers.length > 1 ? 'are' : 'is'} trying to write to ${group[0]?.member}`;
       return `${clientNames} still ${group.length > 1 ? 'have' : 'has'} ${plural(connections, 'connection')} to ${where}${writers.length > 0 ? tries : ''}`;
     },
   );

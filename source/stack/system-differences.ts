@@ -6,7 +6,7 @@ import { pairRowsByName } from '../systems/kit/changes.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { type ReportsBySystem, systems } from '../systems/systems.ts';
 import { clustersIn, membersIn } from './clusters.ts';
-import type { Difference } from './differences.ts';
+import type { ChangeEvent } from './differences.ts';
 import type { Report, RowReading } from './report.ts';
 
 type SystemReport = ReportsBySystem[Name];
@@ -39,9 +39,9 @@ const writableOf = (now: SystemTypes['report'], last: SystemTypes['report'] | un
  * Lists changes of leaders, quorums, members and roles, compared with the last known state. While a system's state is
  * unknown, only changes in responsiveness are reported. Added or removed systems are skipped.
  */
-export function systemDifferences(previous: Report, next: Report, known: KnownSystems): Difference[] {
+export function systemDifferences(previous: Report, next: Report, known: KnownSystems): ChangeEvent[] {
   const before = new Map(listClusters(previous).map((one) => [one.key, one.report]));
-  const changesIn = ({ key, system, cluster, report: now }: ClusterEntry): readonly Difference[] => {
+  const changesIn = ({ key, system, cluster, report: now }: ClusterEntry): readonly ChangeEvent[] => {
     const old = before.get(key);
     if (old === undefined || isUnknown(now) || hasRenamedMember(known[key] ?? old, now)) return [];
     const changed = (systems[system] as System).changes(known[key] ?? old, now);
@@ -61,7 +61,7 @@ const hasRenamedMember = (old: SystemTypes['report'], now: SystemTypes['report']
   );
 
 /** Scopes a difference to one cluster, so that its facts do not collide with those of other clusters. */
-function scopeToCluster(cluster: string, { fact, implies, text, subject, ...difference }: Difference): Difference {
+function scopeToCluster(cluster: string, { fact, implies, text, subject, ...difference }: ChangeEvent): ChangeEvent {
   const own = (one: Fact): Fact => ({ ...one, topic: `${one.topic}@${cluster}` });
   return {
     ...difference,
@@ -79,8 +79,8 @@ const isUnknown = (report: SystemTypes['report']): boolean =>
   ('writable' in report && 'leader' in report && report.leader === null && report.writable === null);
 
 /** Lists members that stopped or resumed responding. `absent` is skipped because a stopped container has its own event. */
-function responsivenessChanges(source: Name, old: readonly RowReading[], now: readonly RowReading[]): Difference[] {
-  return pairRowsByName(old, now).flatMap(({ was, is: { name: subject, reading, error } }): Difference[] => {
+function responsivenessChanges(source: Name, old: readonly RowReading[], now: readonly RowReading[]): ChangeEvent[] {
+  return pairRowsByName(old, now).flatMap(({ was, is: { name: subject, reading, error } }): ChangeEvent[] => {
     const wasSilent = was.reading === 'failed' || was.reading === 'absent' || was.ageMs === null;
     if (reading === 'ok' && wasSilent) {
       const text = `${subject} is responding${was.ageMs === null ? '' : ' again'}`;

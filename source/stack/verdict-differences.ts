@@ -2,7 +2,7 @@ import type { StackComponent, StackEvent } from '../base/events.ts';
 import { worstLevelOf } from '../base/levels.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { clustersIn } from './clusters.ts';
-import type { Difference } from './differences.ts';
+import type { ChangeEvent } from './differences.ts';
 import { isWriteTarget } from './parts.ts';
 import type { Level, Report } from './report.ts';
 
@@ -27,7 +27,7 @@ export function updateKnownLevels(next: Report, before: KnownLevels | null = nul
  * Lists verdict changes: one per component (fact `verdict.PART`; null if an unhealthy component left the stack), and one
  * for the stack (fact `verdict`) unless a component's change is identical. Either way, `whole` has the stack's level.
  */
-export function verdictDifferences(previous: Report, next: Report, was: KnownLevels): Difference[] {
+export function verdictDifferences(previous: Report, next: Report, was: KnownLevels): ChangeEvent[] {
   const is = levelsOf(next);
   const isStale = isStaleReport(next);
   const changed = parts.flatMap((part) => {
@@ -64,7 +64,7 @@ function levelsOf(report: Report): KnownLevels {
   return { engine: reported('engine'), containers: reported('containers'), ...Object.fromEntries(systemLevels) };
 }
 
-function componentChange({ verdict }: Report, part: StackComponent, from: Level, to: Level): Difference {
+function componentChange({ verdict }: Report, part: StackComponent, from: Level, to: Level): ChangeEvent {
   const reason = verdict.reasons.find(({ system }) => system === part);
   const recovery = to === 'ok' && isWriteTarget(part) ? ': redundancy restored' : '';
   return {
@@ -78,7 +78,7 @@ function componentChange({ verdict }: Report, part: StackComponent, from: Level,
   };
 }
 
-const componentRemoved = (part: StackComponent): Difference => ({
+const componentRemoved = (part: StackComponent): ChangeEvent => ({
   source: 'paws-top',
   system: part,
   subject: null,
@@ -88,7 +88,7 @@ const componentRemoved = (part: StackComponent): Difference => ({
   fact: { topic: `verdict.${part}`, value: null },
 });
 
-function stackChange(previous: Report, next: Report, reported: ReadonlySet<StackComponent>): Difference {
+function stackChange(previous: Report, next: Report, reported: ReadonlySet<StackComponent>): ChangeEvent {
   const { level, reasons } = next.verdict;
   const [first] = reasons;
   const why = first === undefined || reported.has(first.system) ? '' : `: ${first.text}`;

@@ -1,4 +1,4 @@
-import { duration, sanitizeLine } from '../base/format.ts';
+import { formatDuration, sanitizeLine } from '../base/format.ts';
 import { levelRanks, worstLevelOf } from '../base/levels.ts';
 import { createReason } from '../base/member-reasons.ts';
 import { systemNames } from '../systems/by-system.ts';
@@ -46,7 +46,7 @@ function engineReason(snapshot: Snapshot, watched: boolean): Reason | null {
   if (engine.version === null && !watched)
     return createReason('engine.unavailable', 'unknown', null, message ?? 'no container engine has answered yet');
   const stale = isSnapshotStale(snapshot) ? ', so the data is stale' : '';
-  const text = `the container engine has not answered for ${duration(snapshot.at - engine.since)}${stale}`;
+  const text = `the container engine has not answered for ${formatDuration(snapshot.at - engine.since)}${stale}`;
   return createReason('engine.disconnected', 'unknown', null, message === null ? text : `${text}: ${message}`);
 }
 

@@ -6,18 +6,20 @@ import { type BySystem, coreSystems, type ProbeResults, systems } from './system
 export const systemNames = Object.keys(systems) as readonly Name[];
 
 /** Returns the system that a member belongs to; null if the snapshot has no such member. */
-export const systemOf = (snapshot: Snapshot | null, name: string): Name | null =>
+export const systemOfMember = (snapshot: Snapshot | null, name: string): Name | null =>
   systemNames.find((system) => snapshot?.[system]?.some((member) => member.name === name)) ?? null;
 
 /** Lists a system's probes, each with the key under which a member stores the probe's result in a snapshot. */
-export const probeKeysOf = (system: Name): readonly { readonly question: keyof ProbeResults; readonly key: string }[] =>
-  (Object.keys(systems[system].probes) as (keyof ProbeResults)[]).map((question) => ({
-    question,
-    key: question === system ? 'reading' : question,
+export const probeKeysOf = (system: Name): readonly { readonly probe: keyof ProbeResults; readonly key: string }[] =>
+  (Object.keys(systems[system].probes) as (keyof ProbeResults)[]).map((probe) => ({
+    probe,
+    key: probe === system ? 'reading' : probe,
   }));
 
 /** Builds a record by calling `read` for each system. Null results are omitted, except for the systems in `coreSystems`. */
-export const bySystem = <Of extends Record<Name, unknown>>(read: (name: Name) => Of[Name] | null): BySystem<Of> =>
+export const buildRecordBySystem = <Of extends Record<Name, unknown>>(
+  read: (name: Name) => Of[Name] | null,
+): BySystem<Of> =>
   Object.fromEntries(
     systemNames
       .map((name) => [name, read(name)] as const)

@@ -1,18 +1,18 @@
 import type { EventInput, Fact } from '../base/events.ts';
 import type { PushNotification } from '../base/push.ts';
 import type { SystemName as Name } from '../base/topology.ts';
-import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
-import type { Difference } from '../stack/differences.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
+import type { ChangeEvent } from '../stack/differences.ts';
 import type { Level, Reason, RowReading } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
-import type { Discovery } from './find/discovery-types.ts';
-import type { Operations } from './kit/actions/operations.ts';
-import type { Check } from './kit/check.ts';
+import type { DiscoveryRules } from './find/discovery-types.ts';
+import type { SystemOperations } from './kit/actions/operations.ts';
+import type { DoctorCheck } from './kit/check.ts';
 import type { Cluster } from './kit/clusters.ts';
 import type { DrillSupport } from './kit/drills/breakable.ts';
 import type { LedgerStore } from './kit/drills/ledger-store.ts';
 import type { PredictionInput } from './kit/drills/prediction-steps.ts';
-import type { DrillTarget, Expectation, Prediction, StackState, Undo } from './kit/drills/types.ts';
+import type { DowntimePrediction, DrillExpectation, DrillTarget, StackState, UndoStep } from './kit/drills/types.ts';
 import type { OpenHeartbeatConnection, OpenWriteTest } from './kit/heartbeat.ts';
 import type { RowMetric } from './kit/metrics.ts';
 import type { PeerReports, SystemPane } from './kit/pane.ts';
@@ -24,12 +24,12 @@ import type { SystemUndo } from './kit/types.ts';
 import type { TypesBySystem } from './systems.ts';
 
 export type EmitPush = (push: PushNotification) => void;
-type MemberAccessList = readonly Access[];
+type MemberAccessList = readonly MemberAccess[];
 
 /** The types specific to one system. The snapshot, report, status and metric types are mapped from those of all systems. */
 export type SystemTypes = {
   /** Result types by probe name. The first probe is named after the system and provides the member's `reading`. */
-  readonly claims: object;
+  readonly probeResults: object;
   /** The system's part of the report, as printed by `status --json`. */
   readonly report: {
     readonly verdict: Level;
@@ -38,9 +38,9 @@ export type SystemTypes = {
     readonly members: readonly RowReading[];
   };
   /** Extra data passed to dependent systems along with the report. */
-  readonly tells?: unknown;
+  readonly shared?: unknown;
   /** Details of a member that only the doctor reads. */
-  readonly examined?: object;
+  readonly doctorFacts?: object;
 };
 
 /**
@@ -51,55 +51,57 @@ export type System<S extends SystemTypes = SystemTypes> = {
   /** The display name, such as `Patroni`. */
   readonly title: string;
   /** An abbreviation for narrow layouts. Defaults to the system's key in `systems`. */
-  readonly short?: string;
+  readonly shortTitle?: string;
   /** How to recognize the system's members and connect to them. */
-  readonly find: Discovery;
-  /** The systems that this one needs to work or to fail over. They are assessed first and their results passed to `judge`. */
-  readonly standsOn?: readonly Name[];
+  readonly discovery: DiscoveryRules;
+  /** The systems that this one needs to work or to fail over. They are assessed first and their results passed to `assess`. */
+  readonly dependsOn?: readonly Name[];
   /** Splits the snapshot into this system's named clusters. Omit it if there can only be one. Pure. */
   clusters?(snapshot: Snapshot): readonly Cluster[];
   /** Assesses one cluster: returns its report and the reasons why it is not ok, or null if the stack has none. Pure. */
-  judge(snapshot: Snapshot, dependencies: DependencyAssessments): SystemAssessment<S> | null;
+  assess(snapshot: Snapshot, dependencies: DependencyAssessments): SystemAssessment<S> | null;
   /** How many members can fail at once without an outage. Omit it if failure tolerance does not apply to the system. */
   canLose?(report: S['report']): number;
   /** Returns the current leader, or null if there is none. Omit it if the system has no leader role. */
   leader?(report: S['report']): string | null;
   /** Lists the changes between two reports. Changes in member reachability are handled generically for all systems. */
-  changes(old: S['report'], now: S['report']): readonly Difference[];
+  changes(old: S['report'], now: S['report']): readonly ChangeEvent[];
   /** The system's section in the output of `status`. */
   readonly status: () => Promise<StatusTableSpec<S['report']>>;
   /** Interprets one of the system's own facts, such as `etcd.leader`, for incident tracking. */
-  means?(fact: Fact): FactMeaning;
+  interpretFact?(fact: Fact): FactInterpretation;
   /** Events from before monitoring began, taken from the system's own history and timed by its own clock. */
-  readonly remembers?: (snapshot: Snapshot) => readonly EventInput[];
+  readonly pastEvents?: (snapshot: Snapshot) => readonly EventInput[];
   /** The metrics recorded for each member, in graph order. */
-  readonly figures: readonly RowMetric<S['report']['members'][number]>[];
+  readonly metrics: readonly RowMetric<S['report']['members'][number]>[];
   /** Additional report fields that change on every poll and therefore do not count as a change of state. */
   readonly counters?: readonly string[];
   /** The system's pane on the screen. Omit it if the system is shown in another system's pane. */
   readonly pane?: SystemPane;
-  readonly hearsay?: PeerReports;
+  readonly peerReports?: PeerReports;
   /** Probe factories by name. A probe connects on its first query, and its timeout applies to each query. */
-  readonly probes: { readonly [ProbeName in keyof S['claims']]: () => Promise<OpenProbe<S['claims'][ProbeName]>> };
+  readonly probes: {
+    readonly [ProbeName in keyof S['probeResults']]: () => Promise<OpenProbe<S['probeResults'][ProbeName]>>;
+  };
   /** Loads the queries that inspect a member's client sessions. */
   readonly clients?: () => Promise<ClientQueries>;
   /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */
-  readonly hasMoved?: (snapshot: Snapshot) => boolean;
-  /** Subscribes to the system's events for the timeline. It calls `attend` to request faster polling of other systems. */
-  readonly keep?: (emit: EmitPush, attend: () => void) => Promise<EventSubscription>;
+  readonly hasLeaderChanged?: (snapshot: Snapshot) => boolean;
+  /** Subscribes to the system's events for the timeline. It calls `pollFaster` to request faster polling of other systems. */
+  readonly subscribe?: (emit: EmitPush, attend: () => void) => Promise<EventSubscription>;
   /** Subscribes to the system's own failure detection and election events, which provide the timing of a drill. */
-  readonly clock?: (connections: MemberAccessList, emit: EmitPush) => Promise<{ close(): void }>;
+  readonly subscribeToFailover?: (connections: MemberAccessList, emit: EmitPush) => Promise<{ close(): void }>;
   /** A member's answers can be up to `ms` out of date. `of` names the source of that information, if it is also polled. */
-  readonly belated?: { readonly ms: number; readonly of?: Name };
+  readonly reportingDelay?: { readonly ms: number; readonly of?: Name };
   /** How a drill measures writes. Set for systems that accept writes and for proxies. */
-  readonly writes?: DirectWrites | ProxyWrites;
+  readonly writes?: DirectWriteSupport | ProxyWriteSupport;
   /** The actions available for the system, and their impact on its clients. */
-  readonly operations: () => Promise<Operations>;
-  readonly doctor?: () => Promise<Examination<NonNullable<S['examined']>>>;
+  readonly operations: () => Promise<SystemOperations>;
+  readonly doctor?: () => Promise<SystemDoctor<NonNullable<S['doctorFacts']>>>;
   /** Faults that are injected by a request to the system, keyed by the names used in journals and drill files. */
   readonly requests?: Readonly<Record<string, SystemRequestFault>>;
   /** Cleans up an interrupted change from its journal entry (`redis-settle`). Returns a summary, or null if nothing was wrong. */
-  readonly settle?: (undo: never, connections: MemberAccessList) => Promise<string | null>;
+  readonly cleanUp?: (undo: never, connections: MemberAccessList) => Promise<string | null>;
   /** Runs the journal's `SystemUndo` steps, by their `action`. */
   readonly undo?: Readonly<Record<string, () => Promise<RunUndo>>>;
   /** The system's drill targets, drill definitions and downtime predictions. */
@@ -113,49 +115,49 @@ export type RunUndo = (
 ) => Promise<string | null>;
 
 /** Defines how a drill writes to a system and which targets the system must meet. */
-export type DirectWrites = {
-  readonly through?: undefined;
+export type DirectWriteSupport = {
+  readonly backend?: undefined;
   /** The name of the role that accepts writes. */
   readonly role: string;
   /** The name of the component that accepts writes, if it differs from the system's title. */
-  readonly taker?: string;
+  readonly writerName?: string;
   readonly ledger: () => Promise<(connections: MemberAccessList, run: string) => LedgerStore>;
   /** The maximum allowed write downtime in ms. `loss` specifies whether acknowledged writes may be lost. */
   readonly targetMs: number;
-  readonly loss: Expectation['loss'];
-  /** `beat` overwrites one value every second; `prove` makes a single test write that leaves no data behind. */
-  readonly beat?: () => Promise<OpenHeartbeatConnection>;
-  readonly prove?: () => Promise<OpenWriteTest>;
+  readonly loss: DrillExpectation['loss'];
+  /** `heartbeat` overwrites one value every second; `testWrite` makes a single test write that leaves no data behind. */
+  readonly heartbeat?: () => Promise<OpenHeartbeatConnection>;
+  readonly testWrite?: () => Promise<OpenWriteTest>;
 };
 
 /**
  * Defines writes through a proxy. A drill that measures the backend system also writes through the proxy, applies the
  * same targets, and reports a separate result: the downtime as clients see it.
  */
-export type ProxyWrites = {
+export type ProxyWriteSupport = {
   /** The backend system that ultimately accepts the writes. */
-  readonly through: string;
+  readonly backend: string;
   /**
    * Returns connections to the backend through each proxy, as if the proxy were a backend member. Proxies that forward
    * no writes are omitted. `direct` has the connections that bypass the proxy, with a client's credentials.
    */
-  readonly ways: (proxies: readonly RunningMember[], direct: MemberAccessList) => Promise<MemberAccessList>;
+  readonly connections: (proxies: readonly RunningMember[], direct: MemberAccessList) => Promise<MemberAccessList>;
   /** Adds the delay of the proxy's health checks and retries to the backend's prediction. If omitted, nothing is added. */
-  readonly predict?: (input: PredictionInput, backend: Prediction) => Prediction;
+  readonly predict?: (input: PredictionInput, backend: DowntimePrediction) => DowntimePrediction;
   readonly role?: undefined;
   readonly ledger?: undefined;
-  readonly beat?: undefined;
-  readonly prove?: undefined;
+  readonly heartbeat?: undefined;
+  readonly testWrite?: undefined;
 };
 
-export type FactMeaning = {
+export type FactInterpretation = {
   /** The system that the fact is about. Defaults to the system that reported it. */
-  readonly of?: Name;
+  readonly system?: Name;
   /** `detected`: the loss of the leader has been noticed. `elected`: a new leader has taken over. */
   readonly detected?: boolean;
   readonly elected?: boolean;
   /** Whether the system accepts writes from now on. */
-  readonly taken?: boolean;
+  readonly acceptsWrites?: boolean;
 };
 
 export type SystemAssessment<S extends SystemTypes = SystemTypes> = {
@@ -163,7 +165,7 @@ export type SystemAssessment<S extends SystemTypes = SystemTypes> = {
   readonly reasons: readonly Reason[];
   /** If there are several clusters, the reports of the other ones, for a system that depends on all of them. */
   readonly others?: readonly S['report'][];
-  readonly tells?: S['tells'];
+  readonly shared?: S['shared'];
 };
 /** The assessments of the systems that a system depends on. An entry is null if the stack lacks that system. */
 export type DependencyAssessments = { readonly [Kind in Name]?: SystemAssessment<TypesBySystem[Kind]> | null };
@@ -171,43 +173,47 @@ export type DependencyAssessments = { readonly [Kind in Name]?: SystemAssessment
 /** A fault that is injected by a request to the system itself, or that only that system's module can inject. */
 export type SystemRequestFault = {
   /** Describes the fault in one sentence, given the names of the affected members. */
-  readonly does: (memberNames: string) => string;
+  readonly describe: (memberNames: string) => string;
   /** The clock of the result's `at`, the time when the fault took effect. If omitted, the fault starts with the request. */
-  readonly dated?: 'ours' | 'engine';
+  readonly timestampClock?: 'ours' | 'engine';
   /** The fault moves leadership to another member. */
-  readonly handsOver?: true;
+  readonly movesLeader?: true;
   /** The old leader keeps running, unaware of the change, and may still accept writes. */
   readonly leavesOldPrimary?: true;
   readonly run: (target: DrillTarget, context: SystemRequestContext) => Promise<unknown>;
   /** The undo steps to run if the fault is interrupted. They are determined before the request is sent. */
-  readonly undo?: (target: DrillTarget, context: SystemRequestContext) => Promise<readonly Undo[]>;
+  readonly undo?: (target: DrillTarget, context: SystemRequestContext) => Promise<readonly UndoStep[]>;
 };
 export type SystemRequestContext = {
   readonly engine: Engine;
   readonly access: MemberAccessList;
-  readonly seen: StackState;
+  readonly stackState: StackState;
   readonly note: (source: string, text: string, at: number) => void;
 };
 
-export type OpenProbe<Result> = (access: Access, timeoutMs: number) => Probe<Result>;
+export type OpenProbe<Result> = (access: MemberAccess, timeoutMs: number) => Probe<Result>;
 
 /** A running member, with the engine and connection needed for further queries such as the doctor's. */
-export type RunningMember = { readonly engine: Engine; readonly access: Access; readonly details: ContainerDetails };
+export type RunningMember = {
+  readonly engine: Engine;
+  readonly access: MemberAccess;
+  readonly details: ContainerDetails;
+};
 /** `details` is null for a member that is known by its address only. */
 export type ExaminedMember = Omit<RunningMember, 'details'> & { readonly details: ContainerDetails | null };
 
-export type Examination<Facts extends object> = {
-  readonly checks: readonly Check[];
-  /** Reads extra facts; omit it if the snapshot suffices. Null if unreadable (see `unread`). `among`: all examined members. */
+export type SystemDoctor<Facts extends object> = {
+  readonly checks: readonly DoctorCheck[];
+  /** Reads extra facts; omit it if the snapshot suffices. Null if unreadable (see `readFailures`). `members`: all examined members. */
   read?(
     member: ExaminedMember,
-    context: { readonly among: readonly ExaminedMember[]; readonly now: number; readonly unread: ReadFailures },
+    context: { readonly members: readonly ExaminedMember[]; readonly now: number; readonly readFailures: ReadFailures },
   ): Promise<Facts | null>;
 };
 
 export type EventSubscription = {
   follow(connections: MemberAccessList): void;
   /** Polls the system more often for a while. */
-  attend?(): void;
+  pollFaster?(): void;
   close(): void;
 };

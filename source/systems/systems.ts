@@ -28,9 +28,9 @@ export type BySystem<Of extends Record<Name, unknown>> = {
 
 /** A member with its probe results: the main probe as `reading`, and the others under their own names. */
 type MonitoredMember<Kind extends string, S extends SystemTypes> = ProbedMember<
-  S['claims'][Kind & keyof S['claims']]
+  S['probeResults'][Kind & keyof S['probeResults']]
 > & {
-  readonly [ProbeName in Exclude<keyof S['claims'], Kind>]: Reading<S['claims'][ProbeName]>;
+  readonly [ProbeName in Exclude<keyof S['probeResults'], Kind>]: Reading<S['probeResults'][ProbeName]>;
 };
 export type MembersBySystem = { readonly [Kind in Name]: readonly MonitoredMember<Kind, TypesBySystem[Kind]>[] };
 export type ReportsBySystem = { readonly [Kind in Name]: TypesBySystem[Kind]['report'] };
@@ -39,4 +39,4 @@ type UnionToIntersection<One> = (One extends unknown ? (one: One) => void : neve
   ? All
   : never;
 /** The result types of all systems' probes, by probe name. */
-export type ProbeResults = UnionToIntersection<TypesBySystem[Name]['claims']>;
+export type ProbeResults = UnionToIntersection<TypesBySystem[Name]['probeResults']>;

@@ -14,7 +14,7 @@ export const frameInnerSize = (frame: FrameStyle, columns: number, lines: number
  * Renders a pane as exactly `lines` lines, with `title` at the top left and `corner` at the top right. Content lines
  * must be painted to the exact width from `frameInnerSize`. `gutter` optionally gives the one character before each line.
  */
-export function frameLines(
+export function drawFrame(
   options: {
     readonly frame: FrameStyle;
     readonly columns: number;

@@ -1,4 +1,4 @@
-import { width } from '../base/format.ts';
+import { displayWidth } from '../base/format.ts';
 
 /** Matches printable ASCII, where each UTF-16 code unit takes one column. */
 const narrow = /^[ -~]*$/;
@@ -44,7 +44,7 @@ function columnsOf(code: number): number {
   const cached = widthCache.get(code);
   if (cached !== undefined) return cached;
   if (widthCache.size > 5_000) widthCache.clear();
-  const columns = width(String.fromCodePoint(code));
+  const columns = displayWidth(String.fromCodePoint(code));
   widthCache.set(code, columns);
   return columns;
 }

@@ -1,25 +1,25 @@
-/** A text filter. `problem` is the error message if the input looks like a regular expression but is invalid. */
-export type Filter = { readonly matches: (text: string) => boolean; readonly problem: string | null };
+/** A text filter. `error` is the error message if the input looks like a regular expression but is invalid. */
+export type TextFilter = { readonly matches: (text: string) => boolean; readonly error: string | null };
 
-const matchAll: Filter = { matches: () => true, problem: null };
+const matchAll: TextFilter = { matches: () => true, error: null };
 const metacharacters = /[\\^$.|?*+()[\]{}]/;
 
 /** Returns the items that match the filter. `textOf` is not called if the filter is empty. */
-export const applyFilter = <T>(filter: Filter, items: readonly T[], textOf: (item: T) => string): readonly T[] =>
+export const applyFilter = <T>(filter: TextFilter, items: readonly T[], textOf: (item: T) => string): readonly T[] =>
   filter === matchAll ? items : items.filter((item) => filter.matches(textOf(item)));
 
 /** Builds a case-insensitive substring filter. Input that is a valid regular expression is also matched as one. */
-export function filterFor(typed: string): Filter {
+export function createTextFilter(typed: string): TextFilter {
   if (typed === '') return matchAll;
   const wanted = typed.toLowerCase();
   const asText = (text: string) => text.toLowerCase().includes(wanted);
-  if (!metacharacters.test(typed)) return { matches: asText, problem: null };
+  if (!metacharacters.test(typed)) return { matches: asText, error: null };
   try {
     const pattern = new RegExp(typed, 'i');
-    return { matches: (text) => pattern.test(text) || asText(text), problem: null };
+    return { matches: (text) => pattern.test(text) || asText(text), error: null };
   } catch (error) {
     const why = error instanceof Error ? (error.message.split(': ').at(-1) ?? '') : '';
-    return { matches: asText, problem: `invalid regex (${why}); matching as plain text` };
+    return { matches: asText, error: `invalid regex (${why}); matching as plain text` };
   }
 }
 

@@ -13,7 +13,7 @@ const bits = [
  * interval, so that short spikes and dips stay visible, and connects to the previous column. Values are fractions of
  * the height.
  */
-export function brailleCells(dots: readonly GraphBucket[], lines: number): readonly string[] {
+export function drawBrailleGraph(dots: readonly GraphBucket[], lines: number): readonly string[] {
   const height = lines * 4;
   const cells = Array.from({ length: lines }, () => new Uint8Array(Math.ceil(dots.length / 2)));
   const rowOf = (share: number): number => Math.round(share * (height - 1));
@@ -23,7 +23,7 @@ export function brailleCells(dots: readonly GraphBucket[], lines: number): reado
       before = null;
       continue;
     }
-    const [low, high] = [rowOf(dot.least), rowOf(dot.most)];
+    const [low, high] = [rowOf(dot.min), rowOf(dot.max)];
     const from = before === null ? low : Math.min(low, before.high + 1);
     const to = before === null ? high : Math.max(high, before.low - 1);
     for (let row = from; row <= to; row += 1) {

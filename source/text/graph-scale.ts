@@ -1,19 +1,23 @@
 export type AxisScale = { readonly bottom: number; readonly top: number };
 
 export type ScaleOptions = {
-  /** The minimum top of the axis or, if `level` is set, the minimum range of the axis. */
-  readonly floor: number;
+  /** The minimum top of the axis or, if `startsNearMin` is set, the minimum range of the axis. */
+  readonly minRange: number;
   /** Whether the axis starts near the lowest value instead of at 0. */
-  readonly level: boolean;
+  readonly startsNearMin: boolean;
   /** Whether to round to powers of two, as for byte sizes. */
   readonly binary: boolean;
 };
 
 /** Returns round axis bounds that enclose the values and stay stable when the values change slightly. */
-export function scaleFor(lowest: number, highest: number, { floor, level, binary }: ScaleOptions): AxisScale {
+export function chooseAxisScale(
+  lowest: number,
+  highest: number,
+  { minRange, startsNearMin, binary }: ScaleOptions,
+): AxisScale {
   const roundUp = binary ? roundUpBinary : roundUpDecimal;
-  if (!level) return { bottom: 0, top: roundUp(Math.max(floor, highest)) };
-  const step = roundUp(Math.max(floor, highest - lowest));
+  if (!startsNearMin) return { bottom: 0, top: roundUp(Math.max(minRange, highest)) };
+  const step = roundUp(Math.max(minRange, highest - lowest));
   const bottom = Math.floor(lowest / step) * step;
   return { bottom, top: Math.max(bottom + step, Math.ceil(highest / step) * step) };
 }

@@ -1,10 +1,10 @@
 import type { MetricGraph } from '../monitor/types.ts';
-import { blockCells } from './graph-blocks.ts';
-import { brailleCells } from './graph-braille.ts';
-import { type AxisScale, type ScaleOptions, scaleFor } from './graph-scale.ts';
+import { drawBlockGraph } from './graph-blocks.ts';
+import { drawBrailleGraph } from './graph-braille.ts';
+import { type AxisScale, chooseAxisScale, type ScaleOptions } from './graph-scale.ts';
 
 /** The minimum, maximum and mean of the samples in one column of dots; null if there are no samples. */
-export type GraphBucket = { readonly least: number; readonly most: number; readonly mean: number } | null;
+export type GraphBucket = { readonly min: number; readonly max: number; readonly mean: number } | null;
 
 /** A graph rendered as text, with its scale and value range in the original units. */
 export type Plot = {
@@ -28,8 +28,8 @@ const plotCache = new WeakMap<MetricGraph['points'], Map<string, Plot>>();
 
 /** Renders a graph at the given size, with gaps for missing samples. Returns null if there are no samples at all. */
 export function plot(graph: MetricGraph, options: PlotOptions): Plot | null {
-  const { columns, lines, spanMs, braille, floor, level, binary } = options;
-  const key = [columns, lines, spanMs, braille, floor, level, binary].join();
+  const { columns, lines, spanMs, braille, minRange, startsNearMin, binary } = options;
+  const key = [columns, lines, spanMs, braille, minRange, startsNearMin, binary].join();
   const known = plotCache.get(graph.points) ?? new Map<string, Plot>();
   const found = known.get(key) ?? renderPlot(graph, options);
   if (found === null) return null;
@@ -42,7 +42,7 @@ function renderPlot({ points, stepMs, to }: MetricGraph, options: PlotOptions): 
   if (values.length === 0 || options.columns < 1 || options.lines < 1) return null;
   const lowest = values.reduce((least, value) => Math.min(least, value), Number.POSITIVE_INFINITY);
   const highest = values.reduce((most, value) => Math.max(most, value), Number.NEGATIVE_INFINITY);
-  const scale = scaleFor(lowest, highest, options);
+  const scale = chooseAxisScale(lowest, highest, options);
 
   // Align cells to round times, so the graph shifts only when the last cell is full. This saves bytes on slow links.
   const inSpan = options.spanMs / stepMs;
@@ -55,28 +55,28 @@ function renderPlot({ points, stepMs, to }: MetricGraph, options: PlotOptions): 
     bucketOf(points, from + nth * size - (end - points.length), size),
   );
   const shares = dots.map((dot): GraphBucket => dot && normalizeBucket(dot, scale));
-  const rows = (options.braille ? brailleCells : blockCells)(shares, options.lines);
+  const rows = (options.braille ? drawBrailleGraph : drawBlockGraph)(shares, options.lines);
   return { rows: rows.map((row) => row.padEnd(options.columns)), scale, lowest, highest };
 }
 
 function bucketOf(points: MetricGraph['points'], first: number, size: number): GraphBucket {
-  let [least, most, sum, count] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, 0, 0];
+  let [min, max, sum, count] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, 0, 0];
   for (let at = Math.max(0, first); at < Math.min(points.length, first + size); at += 1) {
     const point = points[at];
     if (point === null || point === undefined) continue;
-    least = Math.min(least, point);
-    most = Math.max(most, point);
+    min = Math.min(min, point);
+    max = Math.max(max, point);
     sum += point;
     count += 1;
   }
-  return count === 0 ? null : { least, most, mean: sum / count };
+  return count === 0 ? null : { min, max, mean: sum / count };
 }
 
 /** Converts the values to fractions of the scale, from 0 at the bottom to 1 at the top. */
 function normalizeBucket(
-  { least, most, mean }: NonNullable<GraphBucket>,
+  { min, max, mean }: NonNullable<GraphBucket>,
   { bottom, top }: AxisScale,
 ): NonNullable<GraphBucket> {
   const share = (value: number): number => Math.min(1, Math.max(0, (value - bottom) / (top - bottom)));
-  return { least: share(least), most: share(most), mean: share(mean) };
+  return { min: share(min), max: share(max), mean: share(mean) };
 }

@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { clip, pad, sanitizeLine, width } from '../base/format.ts';
+import { clip, displayWidth, pad, sanitizeLine } from '../base/format.ts';
 import type { Level } from '../stack/report.ts';
 
 /** `width` is the terminal width or the maximum text width. `ascii` restricts the output to ASCII. */
@@ -12,7 +12,7 @@ export const cell = (text: string, colour?: Colour): Cell => ({ text: sanitizeLi
 export const rightCell = (text: string, colour?: Colour): Cell => ({ ...cell(text, colour), align: 'right' });
 
 /** Colours the text if `on` is set. The stream is not checked, because the caller has already decided. */
-export const paint = (text: string, colour: Colour | undefined, on: boolean): string =>
+export const colourize = (text: string, colour: Colour | undefined, on: boolean): string =>
   on && colour !== undefined && text !== '' ? styleText(colour, text, { validateStream: false }) : text;
 
 export const levelColours: Readonly<Record<Level, Colour>> = {
@@ -23,7 +23,7 @@ export const levelColours: Readonly<Record<Level, Colour>> = {
 };
 
 /** Formats a heading such as `etcd  ok · quorum 3/3 · leader etcd2`, clipped to the width. */
-export function heading(
+export function formatHeading(
   title: string,
   level: Level | null,
   facts: readonly string[],
@@ -33,14 +33,14 @@ export function heading(
     `${level === null ? '' : ' · '}${facts.join(' · ')}`,
     columns - title.length - 2 - (level?.length ?? 0),
   );
-  return `${paint(title, 'bold', color)}  ${level === null ? '' : paint(level, levelColours[level], color)}${rest}`;
+  return `${colourize(title, 'bold', color)}  ${level === null ? '' : colourize(level, levelColours[level], color)}${rest}`;
 }
 
 /**
  * Formats an aligned table, indented by two spaces. A long first column is truncated. The last column takes the
  * remaining width and is omitted if empty. If the table is too wide, the other columns are dropped from the right.
  */
-export function table(
+export function formatTable(
   head: readonly (string | Cell)[],
   rows: readonly (readonly Cell[])[],
   { color, width: columns }: { readonly color: boolean; readonly width: number },
@@ -50,7 +50,8 @@ export function table(
   );
   const hasNotes = rows.some((row) => (row.at(-1)?.text ?? '') !== '');
   const kept = titles.map((_, column) => column).filter((column) => hasNotes || column < titles.length - 1);
-  const widest = (column: number) => Math.max(...[titles, ...rows].map((line) => width(line[column]?.text ?? '')));
+  const widest = (column: number) =>
+    Math.max(...[titles, ...rows].map((line) => displayWidth(line[column]?.text ?? '')));
   const [first = 0, ...others] = kept.map(widest);
   const middle = hasNotes ? others.slice(0, -1) : others;
   const left = (used: readonly number[]) => columns - sum(used) - gap.length * (used.length + 1);
@@ -69,7 +70,7 @@ export function table(
     );
     const end = texts.findLastIndex((text) => text.trim() !== '');
     const cells = texts.slice(0, end + 1).map((text, position) => {
-      return paint(position === end ? text.trimEnd() : text, line[order[position] ?? 0]?.colour, color);
+      return colourize(position === end ? text.trimEnd() : text, line[order[position] ?? 0]?.colour, color);
     });
     return `${gap}${cells.join(gap)}`;
   });
@@ -81,11 +82,12 @@ const minColumnWidth = 10;
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /** Wraps text at spaces. A word that is longer than a line is clipped. */
-export function wrap(text: string, columns: number): string[] {
+export function wrapWords(text: string, columns: number): string[] {
   const lines: string[] = [];
   for (const word of sanitizeLine(text).split(' ')) {
     const last = lines.at(-1);
-    if (last !== undefined && width(last) + 1 + width(word) <= columns) lines[lines.length - 1] = `${last} ${word}`;
+    if (last !== undefined && displayWidth(last) + 1 + displayWidth(word) <= columns)
+      lines[lines.length - 1] = `${last} ${word}`;
     else lines.push(clip(word, columns));
   }
   return lines;
@@ -93,16 +95,18 @@ export function wrap(text: string, columns: number): string[] {
 
 /** Wraps text after a label, with a hanging indent. */
 export const hangingIndent = (label: string, text: string, columns: number): string[] =>
-  wrap(text, columns - label.length).map((line, index) => `${index === 0 ? label : ' '.repeat(label.length)}${line}`);
+  wrapWords(text, columns - label.length).map(
+    (line, index) => `${index === 0 ? label : ' '.repeat(label.length)}${line}`,
+  );
 
 /** Joins blocks of lines into one text, separated by empty lines. */
 export function joinBlocks(blocks: readonly (readonly string[])[], { ascii }: Pick<TextOptions, 'ascii'>): string {
   const text = blocks.map((lines) => lines.join('\n')).join('\n\n');
-  return ascii ? asciiOnly(text) : text;
+  return ascii ? toAsciiText(text) : text;
 }
 
 /** Replaces each non-ASCII character with an ASCII substitute of the same width. */
-export const asciiOnly = (text: string): string =>
+export const toAsciiText = (text: string): string =>
   text.replace(/[^\x00-\x7f]/gu, (sign) => asciiSubstitutes[sign] ?? '?');
 
 const asciiSubstitutes: Readonly<Record<string, string>> = {

@@ -1,4 +1,4 @@
-import { sanitizeText, truncateEnd, widthOf, wrap } from './text.ts';
+import { sanitizeText, truncateEnd, widthOf, wrapText } from './text.ts';
 import type { Style, Theme } from './theme.ts';
 
 /** A piece of text with a semantic style. Lines are built from spans so that widths can be measured without escape codes. */
@@ -24,7 +24,7 @@ export const titleSpans = (...[name = '', ...details]: readonly string[]): Spans
 /** Wraps text to `columns` after a prefix such as a mark or a name, with a hanging indent. */
 export function hangingIndentSpans(before: Spans, text: string, columns: number, style: Style = 'plain'): Spans[] {
   const indent = spansWidth(before);
-  return wrap(sanitizeText(text, 2_000), columns - indent).map((line, index) => [
+  return wrapText(sanitizeText(text, 2_000), columns - indent).map((line, index) => [
     ...(index === 0 ? before : [span(' '.repeat(indent))]),
     span(line, style),
   ]);

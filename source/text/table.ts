@@ -10,7 +10,7 @@ export type Column<Row> = {
   /** Lets the column grow up to `max`: to fit its longest cell (`content`) or to fill the free space (`room`). */
   readonly grows?: { readonly by: 'content' | 'room'; readonly max: number };
   /** Priority when not all columns fit: columns with a higher number are placed first. */
-  readonly keep: number;
+  readonly priority: number;
   cell(row: Row, columns: number): TextSpan | string;
   /** Returns the sort key of a row. A column without this method is not sortable. */
   sort?(row: Row): number | string | null;
@@ -19,19 +19,19 @@ export type Column<Row> = {
 type ColumnContent<Row> = Pick<Column<Row>, 'cell' | 'sort' | 'grows'>;
 const columnOfKind =
   (kind: Column<never>['kind']) =>
-  <Row>(id: string, title: string, width: number, keep: number, content: ColumnContent<Row>): Column<Row> => {
-    return { id, title, kind, width, keep, ...content };
+  <Row>(id: string, title: string, width: number, priority: number, content: ColumnContent<Row>): Column<Row> => {
+    return { id, title, kind, width, priority, ...content };
   };
 export const leftAlignedColumn = columnOfKind('identity');
 export const rightAlignedColumn = columnOfKind('figure');
 
-export type Sort = { readonly column: string; readonly descending: boolean };
+export type SortOrder = { readonly column: string; readonly descending: boolean };
 
 /** A sortable column with its initial sort direction. */
-export type Sortable = Sort & { readonly title: string };
+export type SortableColumn = SortOrder & { readonly title: string };
 
 /** Returns the sort order after a column is chosen: its initial direction, or reversed if it was already the sort column. */
-export const sortAfter = ({ column, descending }: Sortable, before: Sort | undefined): Sort => ({
+export const nextSortOrder = ({ column, descending }: SortableColumn, before: SortOrder | undefined): SortOrder => ({
   column,
   descending: before?.column === column ? !before.descending : descending,
 });
@@ -40,26 +40,26 @@ export const sortAfter = ({ column, descending }: Sortable, before: Sort | undef
 export type TableSection = {
   readonly keys: readonly string[];
   /** Whether the table has a header, which takes one line. */
-  readonly headed: boolean;
-  readonly sortable: readonly Sortable[];
+  readonly hasHeader: boolean;
+  readonly sortable: readonly SortableColumn[];
   header(columns: number): Spans;
   row(index: number, columns: number): Spans;
 };
 
-export type SectionOptions<Row> = {
+export type TableSectionOptions<Row> = {
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
   readonly key: (row: Row) => string;
   /** For a row without current metrics: messages to show after the first two columns, longest first. Otherwise null. */
-  readonly trouble?: (row: Row) => readonly TextSpan[] | null;
+  readonly problemMessages?: (row: Row) => readonly TextSpan[] | null;
   /** Whether to dim a row because its metrics may be stale. */
   readonly dim?: (row: Row) => boolean;
-  readonly sort?: Sort | undefined;
+  readonly sort?: SortOrder | undefined;
 };
 
 /** Builds a table from rows of any type. The result does not expose the row type. */
-export function createTableSection<Row>(options: SectionOptions<Row>): TableSection {
-  const { columns, key, trouble = () => null, dim = () => false, sort } = options;
+export function createTableSection<Row>(options: TableSectionOptions<Row>): TableSection {
+  const { columns, key, problemMessages: trouble = () => null, dim = () => false, sort } = options;
   const rows = sorted(options.rows, columns, sort);
   const plans = new Map<number, Plan<Row>>();
   const planFor = (width: number): Plan<Row> => {
@@ -70,7 +70,7 @@ export function createTableSection<Row>(options: SectionOptions<Row>): TableSect
 
   return {
     keys: rows.map(key),
-    headed: true,
+    hasHeader: true,
     sortable: columns
       .filter((column) => column.sort !== undefined)
       .map(({ id, title, kind }) => ({ column: id, title, descending: kind === 'figure' })),
@@ -117,7 +117,7 @@ function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], wid
   const gap = width >= 44 ? 2 : 1;
   // Place columns by priority. If one does not fit, a narrower column of lower priority may still be placed.
   let chosen: readonly Column<Row>[] = [];
-  for (const column of [...all].sort((a, b) => b.keep - a.keep)) {
+  for (const column of [...all].sort((a, b) => b.priority - a.priority)) {
     const more = all.filter((other) => other === column || chosen.includes(other));
     if (chosen.length === 0 || widthIn(more, gap) <= width) chosen = more;
   }
@@ -149,7 +149,11 @@ function contentWidth<Row>(column: Column<Row>, rows: readonly Row[]): number {
 }
 
 /** Sorts the rows by a column. Rows without a value come last in both directions. */
-function sorted<Row>(rows: readonly Row[], columns: readonly Column<Row>[], sort: Sort | undefined): readonly Row[] {
+function sorted<Row>(
+  rows: readonly Row[],
+  columns: readonly Column<Row>[],
+  sort: SortOrder | undefined,
+): readonly Row[] {
   const by = columns.find((column) => column.id === sort?.column)?.sort;
   if (by === undefined || sort === undefined) return rows;
   const direction = sort.descending ? -1 : 1;

@@ -1,5 +1,5 @@
-import { clip, sanitizeLine, width } from '../base/format.ts';
-import { narrow } from '../base/narrow.ts';
+import { clip, displayWidth, sanitizeLine } from '../base/format.ts';
+import { singleWidthPattern } from '../base/narrow.ts';
 
 /** Joiners are removed because terminals disagree on the width of a joined emoji, but agree on the widths of its parts. */
 const joiners = /\u200b|\u200c|\u200d|\u2060|[\ufe00-\ufe0f]/g;
@@ -8,16 +8,16 @@ const defaultMaxLength = 400;
 /** Sanitizes untrusted text so that it is safe to print and measure. Very long text is truncated first, to limit the cost. */
 export function sanitizeText(text: string, maxLength = defaultMaxLength): string {
   const short = text.length > maxLength ? text.slice(0, maxLength) : text;
-  return narrow.test(short) ? short : sanitizeLine(short).replace(joiners, '');
+  return singleWidthPattern.test(short) ? short : sanitizeLine(short).replace(joiners, '');
 }
 
 /** Returns the display width of sanitized text. */
-export const widthOf = width;
+export const widthOf = displayWidth;
 
 /** Truncates sanitized text to at most `columns`, ending in … if it was shortened. */
 export function truncateEnd(text: string, columns: number): string {
   if (columns <= 0) return '';
-  if (!narrow.test(text)) return clip(text, columns);
+  if (!singleWidthPattern.test(text)) return clip(text, columns);
   return text.length <= columns ? text : `${text.slice(0, columns - 1)}…`;
 }
 
@@ -43,7 +43,7 @@ export function padToWidth(text: string, columns: number, align: 'left' | 'right
 }
 
 /** Wraps sanitized text into lines of at most `columns`, breaking between words where possible. */
-export function wrap(text: string, columns: number): readonly string[] {
+export function wrapText(text: string, columns: number): readonly string[] {
   const lines: string[] = [];
   let rest = text;
   while (widthOf(rest) > columns && columns > 1) {

@@ -1,12 +1,12 @@
-import { width } from '../base/format.ts';
+import { displayWidth } from '../base/format.ts';
 import { isUtf8 } from '../base/locale.ts';
-import { type ServiceHue, serviceHues } from './service-hues.ts';
+import { type ServiceColour, serviceColours } from './service-hues.ts';
 
 /**
  * Semantic styles rather than colours. Normal text is unstyled, so that problems stand out on dark and light
  * backgrounds. Yellow is unreadable on white, so a warning's text is `strong` and only its symbol is coloured.
  */
-export type Style = 'plain' | 'faint' | 'strong' | 'good' | 'warning' | 'bad' | 'inverse' | ServiceHue;
+export type Style = 'plain' | 'faint' | 'strong' | 'good' | 'warning' | 'bad' | 'inverse' | ServiceColour;
 
 /** The terminal's display capabilities. All styling decisions are made here. */
 export type Theme = {
@@ -35,21 +35,21 @@ const styleCodes: Record<Style, StyleCodes> = {
   ...hueStyleCodes(),
 };
 
-function hueStyleCodes(): Record<ServiceHue, StyleCodes> {
-  const entries = Object.entries(serviceHues).map(([hue, codes]): [string, StyleCodes] => {
+function hueStyleCodes(): Record<ServiceColour, StyleCodes> {
+  const entries = Object.entries(serviceColours).map(([hue, codes]): [string, StyleCodes] => {
     const [color = '', strong] = codes.split(';').reverse();
     return [hue, strong === undefined ? { color } : { on: strong, off: '22', color }];
   });
-  return Object.fromEntries(entries) as Record<ServiceHue, StyleCodes>;
+  return Object.fromEntries(entries) as Record<ServiceColour, StyleCodes>;
 }
 
 /** Builds the theme from the environment. NO_COLOR and FORCE_COLOR=0 disable colours; a non-UTF-8 locale forces ASCII. */
-export function themeFor(env: Readonly<Record<string, string | undefined>>): Theme {
+export function createTheme(env: Readonly<Record<string, string | undefined>>): Theme {
   const colored = (env.NO_COLOR ?? '') === '' && env.FORCE_COLOR !== '0' && env.FORCE_COLOR !== 'false';
   const ascii = !isUtf8(env, process.platform);
   const paint = Object.fromEntries(
     Object.entries(styleCodes).map(([style, sgrCodes]) => {
-      if (!colored && style in serviceHues) return [style, (text: string) => text];
+      if (!colored && style in serviceColours) return [style, (text: string) => text];
       const color = colored ? sgrCodes.color : undefined;
       const on = [sgrCodes.on, color].filter(Boolean).join(';');
       const off = [sgrCodes.off, color && '39'].filter(Boolean).join(';');
@@ -74,6 +74,6 @@ const substitutes: Record<string, string> = Object.fromEntries(
 
 function toAscii(line: string): string {
   return line.replace(/[^\x00-\x7f]+/gu, (run) =>
-    [...run].map((character) => substitutes[character] ?? '?'.repeat(width(character))).join(''),
+    [...run].map((character) => substitutes[character] ?? '?'.repeat(displayWidth(character))).join(''),
   );
 }

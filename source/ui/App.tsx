@@ -3,34 +3,34 @@ import { useEffect, useState } from 'react';
 import { toProblem } from '../base/errors.ts';
 import { chordsOf } from '../keys/chord.ts';
 import { resolveChord } from '../keys/resolve.ts';
-import type { Intent } from '../keys/types.ts';
+import type { KeyIntent } from '../keys/types.ts';
 import { sanitizeText } from '../text/text.ts';
-import { withNote } from './connections/state-connections.ts';
+import { withStatusMessage } from './connections/state-connections.ts';
 import { Rows } from './frame/Rows.tsx';
 import { useMouse } from './frame/use-mouse.ts';
 import { type ScreenProps, useScreen } from './frame/use-screen.ts';
 import { createInputQueue } from './input-queue.ts';
-import type { Mouse } from './mouse.ts';
-import { insertText, reduce } from './state.ts';
-import { isIntentEnabled, scopesOf } from './state-keys.ts';
+import type { MouseEmitter } from './mouse.ts';
+import { insertText, reduceUiState } from './state.ts';
+import { activeKeyScopes, isIntentEnabled } from './state-keys.ts';
 
 type AppProps = ScreenProps & {
   /** null leaves mouse handling to the terminal. */
-  readonly mouse: Mouse | null;
+  readonly mouse: MouseEmitter | null;
   readonly onQuit: () => void;
   readonly onFirstFrame: () => void;
 };
 
 /** The only stateful component. It translates all keys into intents and draws every frame from a single model. */
 export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
-  const { ground, hands, drawn } = useScreen(props);
-  const { state, change, shown } = ground;
+  const { context, effects, drawn } = useScreen(props);
+  const { state, setState, layout } = context;
 
-  const [{ take, wait }] = useState(createInputQueue);
-  const failed = (error: unknown): void => change(withNote(state(), toProblem(error).message, true));
+  const [{ enqueue, wait }] = useState(createInputQueue);
+  const failed = (error: unknown): void => setState(withStatusMessage(state(), toProblem(error).message, true));
 
-  const perform = (intent: Intent): void => {
-    for (const handler of hands) {
+  const perform = (intent: KeyIntent): void => {
+    for (const handler of effects) {
       const loading = handler.load?.(intent) ?? null;
       if (loading !== null) {
         wait(loading, () => perform(intent), failed);
@@ -38,33 +38,33 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
       }
     }
     const before = state();
-    let next: Intent | boolean = false;
-    for (const handler of hands) if (next === false) next = handler.perform?.(intent) ?? false;
-    if (next !== true) change(reduce(state(), intent, shown()));
-    for (const handler of hands) handler.follow?.(before, state());
+    let next: KeyIntent | boolean = false;
+    for (const handler of effects) if (next === false) next = handler.perform?.(intent) ?? false;
+    if (next !== true) setState(reduceUiState(state(), intent, layout()));
+    for (const handler of effects) handler.afterIntent?.(before, state());
     if (typeof next === 'object') perform(next);
     // While waiting for a drill to heal, a second `quit-now` exits immediately; a second q does not.
-    else if (state().ended && (!before.ended || intent.ui === 'quit-now')) onQuit();
+    else if (state().shouldQuit && (!before.shouldQuit || intent.ui === 'quit-now')) onQuit();
   };
 
   const press = (chord: string): void => {
-    const resolved = resolveChord(chord, scopesOf(state()), ({ intent }) => isIntentEnabled(state(), intent));
+    const resolved = resolveChord(chord, activeKeyScopes(state()), ({ intent }) => isIntentEnabled(state(), intent));
     if (resolved === null) return;
-    if ('text' in resolved) change(insertText(state(), resolved.text));
+    if ('text' in resolved) setState(insertText(state(), resolved.text));
     else perform(resolved.binding.intent);
   };
 
   useInput((input, key) => {
     for (const chord of chordsOf(input, key)) {
       if (isQuitNowKey(chord)) press(chord);
-      else take(() => press(chord));
+      else enqueue(() => press(chord));
     }
   });
-  useMouse(mouse, ground, take);
+  useMouse(mouse, context, enqueue);
   // Pasted text is never treated as key presses; it is used only in a text input.
   usePaste((text) =>
-    take(() => {
-      if (scopesOf(state())[0] === 'text') change(insertText(state(), sanitizeText(text)));
+    enqueue(() => {
+      if (activeKeyScopes(state())[0] === 'text') setState(insertText(state(), sanitizeText(text)));
     }),
   );
   // biome-ignore lint/correctness/useExhaustiveDependencies: runs once, after the first frame is drawn

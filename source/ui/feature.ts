@@ -1,4 +1,4 @@
-import type { Intent, KeyScope } from '../keys/types.ts';
+import type { KeyIntent, KeyScope } from '../keys/types.ts';
 import type { Monitor, StackView } from '../monitor/types.ts';
 import type { TerminalHandover } from './connections/terminal-handover.ts';
 import type { UiDependencies } from './dependencies.ts';
@@ -10,49 +10,49 @@ import type { FramePacer } from './terminal/frame-pacer.ts';
 /** A self-contained part of the UI, with its own keys and side effects. */
 export type Feature = {
   /** The feature's key handlers, by intent. */
-  readonly keys?: { readonly [Ui in Intent['ui']]?: KeyHandler<Intent & { readonly ui: Ui }> };
+  readonly keys?: { readonly [Ui in KeyIntent['ui']]?: KeyHandler<KeyIntent & { readonly ui: Ui }> };
   /** The active key scopes in the feature's layers, innermost first. Omit a layer that uses the default list keys. */
   readonly scopes?: {
     readonly [Kind in Layer['kind']]?: (layer: Extract<Layer, { kind: Kind }>, state: UiState) => readonly KeyScope[];
   };
   /** Creates the feature's side effects and background work. Called once per screen. */
-  readonly hands: (context: FeatureContext) => FeatureEffects;
+  readonly createEffects: (context: FeatureContext) => FeatureEffects;
 };
 
 /** Handles one intent. All its functions are pure. */
 export type KeyHandler<I> = {
   /** Whether the key is available at all. With --read-only, keys that change the stack are not. */
-  there(state: UiState): boolean;
+  isAvailable(state: UiState): boolean;
   /** Whether the key can do anything in this state. If omitted, it is enabled whenever it is available. */
-  enabled?(state: UiState, intent: I): boolean;
+  isEnabled?(state: UiState, intent: I): boolean;
   /** Returns the state after the key press. If omitted, the state is unchanged. */
   reduce?(state: UiState, intent: I, shown: ScreenLayout): UiState;
 };
 
 export type FeatureEffects = {
   /** Lazily loads the code a key needs; that key and later ones wait for it. Returns null if there is nothing to load. */
-  load?(intent: Intent): Promise<void> | null;
+  load?(intent: KeyIntent): Promise<void> | null;
   /**
    * Handles a key. Returning true consumes it, so other features and the reducer do not see it. A returned intent is
    * dispatched after the reducer has processed this one.
    */
-  perform?(intent: Intent): boolean | Intent;
+  perform?(intent: KeyIntent): boolean | KeyIntent;
   /** Adjusts a new state before it is stored, e.g. to sync a log with its search text or history with its position. */
   adjust?(before: UiState, after: UiState): UiState;
   /** Runs the follow-up effects of a key press, such as starting streams or searches, or dismissing a result. */
-  follow?(before: UiState, after: UiState): void;
+  afterIntent?(before: UiState, after: UiState): void;
   /** Starts background work after the first frame. Returns a function that stops it. */
-  begin?(): (() => void) | undefined;
+  start?(): (() => void) | undefined;
   /** React hooks that run on every render. */
   useFrame?(drawn: { readonly state: UiState; readonly shown: ScreenLayout }): void;
 };
 
 /** The dependencies that the screen is opened with. */
 export type ScreenEnvironment = {
-  readonly means: UiDependencies;
+  readonly dependencies: UiDependencies;
   readonly monitor: Pick<Monitor, 'store' | 'refresh' | 'sampleOnly'>;
   readonly clock: Clock;
-  readonly pace: FramePacer;
+  readonly pacer: FramePacer;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Writes an escape sequence directly to the terminal, bypassing the renderer. */
   readonly write: (sequence: string) => void;
@@ -60,13 +60,13 @@ export type ScreenEnvironment = {
 
 export type FeatureContext = ScreenEnvironment & {
   /** Hands the terminal over while `during` runs, then redraws the whole screen. */
-  readonly lend: (during: Parameters<TerminalHandover['lend']>[1]) => Promise<void>;
+  readonly handOver: (during: Parameters<TerminalHandover['handOver']>[1]) => Promise<void>;
   readonly state: () => UiState;
-  readonly change: (next: UiState) => void;
+  readonly setState: (next: UiState) => void;
   /** The displayed view. `model` and `shown` reflect the latest state, even if it has not been drawn yet. */
   readonly view: () => StackView | null;
   readonly model: () => ScreenModel;
-  readonly shown: () => ScreenLayout;
+  readonly layout: () => ScreenLayout;
   readonly redraw: () => void;
   readonly loaded: { current: LazyUiParts };
 };

@@ -1,4 +1,4 @@
-import type { Intent, KeyScope } from '../keys/types.ts';
+import type { KeyIntent, KeyScope } from '../keys/types.ts';
 import { actionsFeature } from './actions/feature.ts';
 import { connectionsFeature } from './connections/feature.ts';
 import { doctorFeature } from './doctor/feature.ts';
@@ -8,13 +8,13 @@ import type { Layer, UiState } from './layers.ts';
 import { logsFeature } from './logs/feature.ts';
 import { overviewFeature } from './overview/feature.ts';
 import { paletteFeature } from './palette/feature.ts';
-import { pastFeature } from './past/feature.ts';
+import { historyFeature } from './past/feature.ts';
 import { sessionsFeature } from './sessions/feature.ts';
 
-/** All features, in dispatch order. `pastFeature` is early so that it can block live-only keys while viewing history. */
+/** All features, in dispatch order. `historyFeature` is early so that it can block live-only keys while viewing history. */
 export const features: readonly Feature[] = [
   drillsFeature,
-  pastFeature,
+  historyFeature,
   overviewFeature,
   doctorFeature,
   sessionsFeature,
@@ -24,12 +24,12 @@ export const features: readonly Feature[] = [
   paletteFeature,
 ];
 
-const keys: ReadonlyMap<string, KeyHandler<Intent>> = new Map(
-  features.flatMap(({ keys: own = {} }) => Object.entries(own) as [string, KeyHandler<Intent>][]),
+const keys: ReadonlyMap<string, KeyHandler<KeyIntent>> = new Map(
+  features.flatMap(({ keys: own = {} }) => Object.entries(own) as [string, KeyHandler<KeyIntent>][]),
 );
 
 /** Returns the feature's handler for an intent, or undefined if the screen itself handles it. */
-export const keyHandlerOf = ({ ui }: Intent): KeyHandler<Intent> | undefined => keys.get(ui);
+export const keyHandlerOf = ({ ui }: KeyIntent): KeyHandler<KeyIntent> | undefined => keys.get(ui);
 
 type Scopes = (layer: Layer, state: UiState) => readonly KeyScope[];
 const scopes: ReadonlyMap<string, Scopes> = new Map(
@@ -37,5 +37,5 @@ const scopes: ReadonlyMap<string, Scopes> = new Map(
 );
 
 /** Returns the active key scopes of a layer, innermost first, or undefined for the default list keys. */
-export const scopesIn = (layer: Layer, state: UiState): readonly KeyScope[] | undefined =>
+export const keyScopesOfLayer = (layer: Layer, state: UiState): readonly KeyScope[] | undefined =>
   scopes.get(layer.kind)?.(layer, state);

@@ -5,7 +5,7 @@ export function createInputQueue() {
   const waiting: (() => void)[] = [];
   let loading = false;
   return {
-    take(handler: () => void): void {
+    enqueue(handler: () => void): void {
       if (loading) waiting.push(handler);
       else handler();
     },

@@ -1,10 +1,10 @@
-import type { Intent } from '../keys/types.ts';
+import type { KeyIntent } from '../keys/types.ts';
 import type { GraphSpan } from '../monitor/types.ts';
 import type { DrillPlan } from '../systems/kit/drills/types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
 import type { SessionView } from '../systems/kit/sessions.ts';
-import type { Sort, Sortable } from '../text/table.ts';
-import type { ActionLayer, ActionOffer } from './actions/action-types.ts';
+import type { SortableColumn, SortOrder } from '../text/table.ts';
+import type { ActionLayer, ActionMenuItem } from './actions/action-types.ts';
 import { availableKeysFor, noUiDependencies } from './dependencies.ts';
 import type { LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
 import type { SessionDetailLayer, SessionListLayer } from './sessions/feature.ts';
@@ -37,11 +37,11 @@ export type DrillLayer =
       readonly kind: 'confirm';
       readonly plan: DrillPlan;
       readonly typed: string;
-      readonly trouble: ConfirmError | null;
+      readonly error: ConfirmError | null;
     }
   /** A drill's progress. `top` is the first visible line; null shows the top plus the newest timeline entries. */
   | { readonly kind: 'drill'; readonly top: number | null }
-  | { readonly kind: 'heal'; readonly stage: 'confirming' | 'healing' | 'done'; readonly said: readonly string[] }
+  | { readonly kind: 'heal'; readonly stage: 'confirming' | 'healing' | 'done'; readonly message: readonly string[] }
   /** Shown when the user quits while a drill or action is running. */
   | { readonly kind: 'leave' };
 
@@ -49,7 +49,7 @@ export type DrillLayer =
 export type LogDialogLayer =
   /** A checkbox menu. `changed` is true once something was toggled, so that Enter keeps that selection. */
   | { readonly kind: 'log-levels' | 'log-services'; readonly index: number; readonly changed: boolean }
-  | { readonly kind: 'log-time' | 'log-save'; readonly typed: string; readonly trouble: string | null };
+  | { readonly kind: 'log-time' | 'log-save'; readonly typed: string; readonly error: string | null };
 
 export type ConfirmError =
   | { readonly kind: 'wrong' }
@@ -58,7 +58,7 @@ export type ConfirmError =
   | { readonly kind: 'refused'; readonly text: string };
 
 /** A message shown above all layers. `trouble` means something ended unexpectedly, so it stays until a key is pressed. */
-export type Note = { readonly text: string; readonly trouble: boolean };
+export type StatusMessage = { readonly text: string; readonly isError: boolean };
 
 export type UiState = ReturnType<typeof availableKeysFor> & {
   readonly layers: readonly Layer[];
@@ -67,27 +67,27 @@ export type UiState = ReturnType<typeof availableKeysFor> & {
   /** The selected row's key, per pane. The default is the first row, or the newest in the timeline. */
   readonly selected: Readonly<Partial<Record<PaneId, string>>>;
   /** The selected row's index, per pane. If that row disappears, the row now at this index is selected. */
-  readonly places: Readonly<Partial<Record<PaneId, number>>>;
+  readonly selectedIndexes: Readonly<Partial<Record<PaneId, number>>>;
   readonly filters: Readonly<Partial<Record<PaneId, string>>>;
-  readonly sorts: Readonly<Partial<Record<PaneId | SessionView, Sort>>>;
+  readonly sorts: Readonly<Partial<Record<PaneId | SessionView, SortOrder>>>;
   /** Whether printable keys go into the top filter. With `replace`, the first key replaces the existing text. */
   readonly typing: boolean | 'replace';
   readonly showStopped: boolean;
-  readonly holding: boolean;
-  readonly ended: boolean;
+  readonly isPaused: boolean;
+  readonly shouldQuit: boolean;
   /** True while a manual refresh polls all members. */
   readonly refreshing: boolean;
   /** The displayed moment in a live stack's history (epoch ms). Null in the live view and during a replay. */
   readonly past: number | null;
   /** The result of the last key press. The next key press clears it. */
-  readonly note: Note | null;
+  readonly statusMessage: StatusMessage | null;
   /** Keys of the marked rows, per pane. */
   readonly marks: Readonly<Partial<Record<PaneId, readonly string[]>>>;
   /** The time span of the graphs on the detail screen. */
   readonly graphSpan: GraphSpan;
-  readonly logLook: LogDisplayOptions;
+  readonly logDisplay: LogDisplayOptions;
   /** The time (epoch ms) that a newly opened log scrolls to once its lines have loaded. Null after that. */
-  readonly logGoal: number | null;
+  readonly pendingLogTime: number | null;
 };
 
 export const initialState: UiState = {
@@ -96,20 +96,20 @@ export const initialState: UiState = {
   pane: 'containers',
   zoomed: false,
   selected: {},
-  places: {},
+  selectedIndexes: {},
   filters: {},
   sorts: {},
   typing: false,
   showStopped: false,
-  holding: false,
-  ended: false,
+  isPaused: false,
+  shouldQuit: false,
   refreshing: false,
   past: null,
-  note: null,
+  statusMessage: null,
   marks: {},
   graphSpan: '10m',
-  logLook: { stamps: 'time', wrap: false, raw: false, ansi: true, context: 0 },
-  logGoal: null,
+  logDisplay: { timestamps: 'time', wrap: false, raw: false, ansi: true, context: 0 },
+  pendingLogTime: null,
 };
 
 /** The target under the mouse: a pane's row (`summary` if the pane is collapsed), or a selectable line of the top layer. */
@@ -128,7 +128,7 @@ export type ScreenLayout = {
   /** Number of lines visible at once. */
   readonly page: number;
   /** Columns that the focused pane can be sorted by. */
-  readonly sortable: readonly Sortable[];
+  readonly sortable: readonly SortableColumn[];
   /** Names of the visible containers, or null if no container list is shown. */
   readonly containers: readonly string[] | null;
   /** The drills in the open menu, in display order. */
@@ -138,9 +138,9 @@ export type ScreenLayout = {
   /** Whether an action is running, or has ended and is not yet dismissed. */
   readonly action: 'running' | 'ended' | null;
   /** The actions in the open menu, in display order. */
-  readonly offers: readonly ActionOffer[];
+  readonly actionMenuItems: readonly ActionMenuItem[];
   /** The intent of each line in the open command palette. */
-  readonly commands: readonly Intent[];
+  readonly commands: readonly KeyIntent[];
   /** Layout of the open log, even if a dialog covers it. */
   readonly log: LogLayout | null;
   /** The services that a log can show, in menu order. */
@@ -148,7 +148,7 @@ export type ScreenLayout = {
   /** Returns the lines that the row at this index in `keys` occupies when selected; `to` is exclusive. */
   readonly linesOf?: (index: number) => { readonly from: number; readonly to: number };
   /** Returns the mouse target at a zero-based row and column, or null if there is none. */
-  readonly spotAt: (row: number, column: number) => MouseTarget | null;
+  readonly mouseTargetAt: (row: number, column: number) => MouseTarget | null;
 };
 
 export const emptyLayout: ScreenLayout = {
@@ -161,19 +161,19 @@ export const emptyLayout: ScreenLayout = {
   plans: [],
   drill: null,
   action: null,
-  offers: [],
+  actionMenuItems: [],
   commands: [],
   log: null,
   services: [],
-  spotAt: () => ({ pane: null, index: null }),
+  mouseTargetAt: () => ({ pane: null, index: null }),
 };
 
 /** Returns the key of the focused pane's selected row, or undefined if the pane is empty. */
-export function selectedKey(state: UiState, keys: readonly string[]): string | undefined {
+export function selectedRowKey(state: UiState, keys: readonly string[]): string | undefined {
   const selected = state.selected[state.pane];
   if (selected !== undefined && keys.includes(selected)) return selected;
   if (state.pane === 'timeline') return keys.findLast((key) => !isIncident(key)) ?? keys.at(-1);
-  return keys[clamp(state.places[state.pane] ?? 0, keys.length - 1)];
+  return keys[clampIndex(state.selectedIndexes[state.pane] ?? 0, keys.length - 1)];
 }
 
 /** Moves the focus to the containers pane if the stack lacks the focused pane. Otherwise returns the same state. */
@@ -185,12 +185,12 @@ export const withAvailablePane = (state: UiState, panes: ScreenLayout['panes']):
  * is exempt: it follows the newest event until the user moves. Returns the same state if nothing changed.
  */
 export function withSelectionPinned(state: UiState, keys: readonly string[]): UiState {
-  const { pane, selected, places } = state;
-  const key = selectedKey(state, keys);
+  const { pane, selected, selectedIndexes } = state;
+  const key = selectedRowKey(state, keys);
   if (key === undefined || pane === 'timeline' || state.layers.length > 0) return state;
   const place = keys.indexOf(key);
-  if (selected[pane] === key && places[pane] === place) return state;
-  return { ...state, selected: { ...selected, [pane]: key }, places: { ...places, [pane]: place } };
+  if (selected[pane] === key && selectedIndexes[pane] === place) return state;
+  return { ...state, selected: { ...selected, [pane]: key }, selectedIndexes: { ...selectedIndexes, [pane]: place } };
 }
 
 /** Returns an incident's row key: the id of its first event, prefixed to distinguish it from that event's key. */
@@ -200,11 +200,11 @@ const isIncident = (key: string): boolean => key.startsWith('incident ');
 export const eventIdOf = (key: string): string => (isIncident(key) ? key.slice('incident '.length) : key);
 
 /** Returns the key of the selected event, which the timeline and the events screen share. */
-export const selectedEvent = (state: UiState, keys: readonly string[]): string | undefined =>
-  selectedKey({ ...state, pane: 'timeline' }, keys);
+export const selectedEventKey = (state: UiState, keys: readonly string[]): string | undefined =>
+  selectedRowKey({ ...state, pane: 'timeline' }, keys);
 
 /** Returns the filter of the top layer, or of the focused pane if no layer is open. */
-export function filterOf(state: UiState): string {
+export function activeFilterText(state: UiState): string {
   const top = state.layers.at(-1);
   if (top === undefined) return state.filters[state.pane] ?? '';
   return 'filter' in top ? top.filter : '';
@@ -214,25 +214,29 @@ export function filterOf(state: UiState): string {
 export const sortTargetOf = ({ layers, pane }: UiState): PaneId | SessionView =>
   layers.find((layer) => layer.kind === 'sessions')?.view ?? pane;
 
-export const closeTop = (state: UiState): UiState => ({ ...state, layers: state.layers.slice(0, -1), typing: false });
+export const closeTopLayer = (state: UiState): UiState => ({
+  ...state,
+  layers: state.layers.slice(0, -1),
+  typing: false,
+});
 
-export const replaceTop = (state: UiState, layer: Layer): UiState => ({
+export const replaceTopLayer = (state: UiState, layer: Layer): UiState => ({
   ...state,
   layers: [...state.layers.slice(0, -1), layer],
 });
 
 /** Pushes a layer, removing any lower layer of the same kind. If that kind is already on top, closes it instead. */
 export function toggleLayer(state: UiState, layer: Layer): UiState {
-  if (state.layers.at(-1)?.kind === layer.kind) return closeTop(state);
+  if (state.layers.at(-1)?.kind === layer.kind) return closeTopLayer(state);
   return { ...state, typing: false, layers: [...state.layers.filter(({ kind }) => kind !== layer.kind), layer] };
 }
 
-export const clamp = (value: number, last: number): number => Math.max(0, Math.min(value, last));
+export const clampIndex = (value: number, last: number): number => Math.max(0, Math.min(value, last));
 
 /** Moves the selection in the focused pane by `by` rows; a negative value moves up. */
 export function moveRowSelection(state: UiState, by: number, shown: ScreenLayout): UiState {
-  const selected = selectedKey(state, shown.keys);
+  const selected = selectedRowKey(state, shown.keys);
   if (selected === undefined) return state;
-  const index = clamp(shown.keys.indexOf(selected) + by, shown.keys.length - 1);
+  const index = clampIndex(shown.keys.indexOf(selected) + by, shown.keys.length - 1);
   return { ...state, selected: { ...state.selected, [state.pane]: shown.keys[index] ?? selected } };
 }

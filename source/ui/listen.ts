@@ -26,7 +26,7 @@ export function interceptTerminalReports(
       // On a busy machine the rest of the sequence may already have arrived, so let it be read first.
       setImmediate(() => {
         if (waiting !== token) return;
-        pieces.push(...input.giveUp());
+        pieces.push(...input.flush());
         if (pieces.length > 0) stdin.emit('readable');
       });
     }, ms);
@@ -51,7 +51,7 @@ export function interceptTerminalReports(
     if (typeof data !== 'string') return data;
     cancelWait();
     pieces.push(...input.push(data));
-    const timeoutMs = input.patience();
+    const timeoutMs = input.pendingTimeoutMs();
     if (timeoutMs !== null) wait(timeoutMs);
     return next() ?? '';
   };

@@ -1,10 +1,10 @@
 import type { Monitor } from '../monitor/types.ts';
-import { themeFor } from '../text/theme.ts';
+import { createTheme } from '../text/theme.ts';
 import { actionExitMessage, runningActionReason } from './actions/state-actions.ts';
 import { noUiDependencies, type UiDependencies } from './dependencies.ts';
 import { isDrillRunning } from './drills/state-drills.ts';
 import { type Clock, systemClock } from './frame/use-view.ts';
-import { createMouse } from './mouse.ts';
+import { createMouseEmitter } from './mouse.ts';
 import { createFramePacer } from './terminal/frame-pacer.ts';
 import type { NotificationMethod } from './terminal/notices.ts';
 import { guardTerminal, hangupExit } from './terminal/terminal.ts';
@@ -13,7 +13,7 @@ export type ScreenOptions = {
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
   readonly readOnly: boolean;
   /** Optional services besides monitoring. Features whose service is omitted are unavailable. */
-  readonly means?: Partial<UiDependencies>;
+  readonly dependencies?: Partial<UiDependencies>;
   /** How to notify the terminal when the verdict changes. The default, null, disables notifications. */
   readonly notify?: NotificationMethod | null;
   /** Set to false to leave mouse handling to the terminal. Defaults to true. */
@@ -40,7 +40,7 @@ export type ScreenOptions = {
 export async function runScreen(options: ScreenOptions): Promise<number> {
   const { monitor, readOnly, color, notify = null, mouse: usesMouse = true } = options;
   const { onFirstFrame = monitor.start, clock = systemClock, env = process.env } = options;
-  const means = { ...noUiDependencies, ...options.means };
+  const means = { ...noUiDependencies, ...options.dependencies };
   const { drills, actions } = means;
   const { stdin = process.stdin, stdout = process.stdout, stderr = process.stderr, exit = process.exit } = options;
   if (env.TERM === 'dumb') {
@@ -53,21 +53,21 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
     stdout.write(text);
   };
   const bytes = () => (stdout as { bytesWritten?: number }).bytesWritten ?? null;
-  const pace = createFramePacer({ clock, write, bytes });
-  const mouse = usesMouse ? createMouse() : null;
+  const pacer = createFramePacer({ clock, write, bytes });
+  const mouse = usesMouse ? createMouseEmitter() : null;
   let stopped = false;
   const terminal = guardTerminal({
     stdin,
     stdout,
     stderr,
     exit,
-    mend: () => {
+    healOrStop: () => {
       if (isDrillRunning(drills)) return drills?.stop() ?? null;
       stopped = runningActionReason(actions) !== null;
       return (stopped ? actions?.stop() : null) ?? null;
     },
     after: clock.after,
-    pace,
+    pacer,
     mouse,
   });
   let stopNotifications = (): void => {};
@@ -76,16 +76,19 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
       <App
         monitor={monitor}
         readOnly={readOnly}
-        means={{ ...means, frozen: means.frozen ?? (readOnly ? 'cannot change the stack in read-only mode' : null) }}
-        pace={pace}
+        dependencies={{
+          ...means,
+          readOnlyReason: means.readOnlyReason ?? (readOnly ? 'cannot change the stack in read-only mode' : null),
+        }}
+        pacer={pacer}
         mouse={mouse}
         write={write}
         env={env}
-        leaving={terminal.leaving}
-        lend={terminal.lend}
-        theme={themeFor(color ? env : { ...env, NO_COLOR: '1' })}
+        exitPending={terminal.exitPending}
+        handOver={terminal.handOver}
+        theme={createTheme(color ? env : { ...env, NO_COLOR: '1' })}
         clock={clock}
-        onQuit={() => terminal.leave({ code: 0 })}
+        onQuit={() => terminal.exitGracefully({ code: 0 })}
         onFirstFrame={onFirstFrame}
       />,
       {
@@ -97,7 +100,7 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
         maxFps: 60,
         exitOnCtrlC: false,
         patchConsole: true,
-        onRender: pace.written,
+        onRender: pacer.frameWritten,
       },
     );
     terminal.attach(app);

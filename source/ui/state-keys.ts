@@ -1,38 +1,39 @@
 import { isLogBinding } from '../keys/markdown.ts';
-import { changesStack } from '../keys/resolve.ts';
-import type { Binding, Intent, KeyScope } from '../keys/types.ts';
-import { marksOf } from './actions/state-marks.ts';
-import { keyHandlerOf, scopesIn } from './features.ts';
-import { filterOf, type Layer, type UiState } from './layers.ts';
+import { isStackChangingIntent } from '../keys/resolve.ts';
+import type { KeyBinding, KeyIntent, KeyScope } from '../keys/types.ts';
+import { markedRowKeys } from './actions/state-marks.ts';
+import { keyHandlerOf, keyScopesOfLayer } from './features.ts';
+import { activeFilterText, type Layer, type UiState } from './layers.ts';
 
 /** Returns the active key scopes, innermost first. The history keys come first, except in dialogs and text input. */
-export function scopesOf(state: UiState): readonly KeyScope[] {
+export function activeKeyScopes(state: UiState): readonly KeyScope[] {
   const scopes = topLayerScopes(state);
-  return !state.travel || scopes[0] === 'text' || scopes.includes('dialog') ? scopes : ['past', ...scopes];
+  return !state.timeTravel || scopes[0] === 'text' || scopes.includes('dialog') ? scopes : ['past', ...scopes];
 }
 
 function topLayerScopes(state: UiState): readonly KeyScope[] {
   const top = state.layers.at(-1);
-  const own = top && scopesIn(top, state);
+  const own = top && keyScopesOfLayer(top, state);
   return own ?? (state.typing ? ['text', 'list', 'global'] : ['list', 'global']);
 }
 
 /** Whether an intent can do anything now. Disabled intents are neither matched nor shown in the footer. */
-export function isIntentEnabled(state: UiState, intent: Intent): boolean {
+export function isIntentEnabled(state: UiState, intent: KeyIntent): boolean {
   const hasLayers = state.layers.length > 0;
   const top = state.layers.at(-1);
   // Keep refused keys enabled, so that pressing one shows the reason.
-  if (state.frozen !== null && changesStack(intent) && !scopesOf(state).includes('dialog')) return true;
+  if (state.readOnlyReason !== null && isStackChangingIntent(intent) && !activeKeyScopes(state).includes('dialog'))
+    return true;
   switch (intent.ui) {
     case 'back':
       return (
         hasLayers ||
         state.typing !== false ||
         state.zoomed ||
-        state.holding ||
-        state.note !== null ||
-        filterOf(state) !== '' ||
-        marksOf(state).length > 0
+        state.isPaused ||
+        state.statusMessage !== null ||
+        activeFilterText(state) !== '' ||
+        markedRowKeys(state).length > 0
       );
     case 'graph-span':
       return top?.kind === 'detail' || (!hasLayers && state.pane !== 'timeline');
@@ -58,7 +59,7 @@ export function isIntentEnabled(state: UiState, intent: Intent): boolean {
       return !state.replay;
     case 'pane-step':
       // Switching panes closes all layers, which would discard the typed text.
-      return scopesOf(state)[0] !== 'text';
+      return activeKeyScopes(state)[0] !== 'text';
     case 'pane':
     case 'refresh':
     case 'events':
@@ -71,7 +72,7 @@ export function isIntentEnabled(state: UiState, intent: Intent): boolean {
       return true;
     default: {
       const key = keyHandlerOf(intent);
-      return key?.enabled?.(state, intent) ?? key?.there(state) ?? true;
+      return key?.isEnabled?.(state, intent) ?? key?.isAvailable(state) ?? true;
     }
   }
 }
@@ -86,8 +87,8 @@ const staticDialogs: ReadonlySet<Layer['kind']> = new Set([
 ]);
 
 /** Whether a binding is available at all. For example, --read-only removes keys that change the stack. */
-export function isBindingAvailable(state: UiState, binding: Binding): boolean {
+export function isBindingAvailable(state: UiState, binding: KeyBinding): boolean {
   if (binding.scope === 'sessions') return state.sessions && !state.replay;
   if (binding.intent.ui === 'hold') return !state.replay;
-  return (keyHandlerOf(binding.intent)?.there(state) ?? true) && (state.logs || !isLogBinding(binding));
+  return (keyHandlerOf(binding.intent)?.isAvailable(state) ?? true) && (state.logs || !isLogBinding(binding));
 }

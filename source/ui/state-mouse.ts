@@ -1,6 +1,6 @@
-import { clamp, type MouseTarget, replaceTop, type ScreenLayout, type UiState } from './layers.ts';
+import { clampIndex, type MouseTarget, replaceTopLayer, type ScreenLayout, type UiState } from './layers.ts';
 import { moveToLogLine, scrollLog } from './logs/state-logs.ts';
-import { reduce } from './state.ts';
+import { reduceUiState } from './state.ts';
 import { isIntentEnabled } from './state-keys.ts';
 
 /** Lines of text scrolled per wheel step. Row and menu selections move by one. */
@@ -20,23 +20,23 @@ export function reduceClick(state: UiState, spot: MouseTarget, shown: ScreenLayo
       const line = shown.log?.ids[index];
       return line === undefined || shown.log === null
         ? state
-        : { ...moveToLogLine(state, line, shown.log), logGoal: null };
+        : { ...moveToLogLine(state, line, shown.log), pendingLogTime: null };
     }
     case 'events':
       return { ...state, selected: { ...state.selected, timeline: shown.keys[index] ?? '' } };
     case 'drills':
-      return replaceTop(state, { ...top, drill: shown.plans[index]?.drill.id ?? top.drill });
+      return replaceTopLayer(state, { ...top, drill: shown.plans[index]?.drill.id ?? top.drill });
     case 'sessions':
-      return replaceTop(state, { ...top, session: shown.keys[index] ?? top.session });
+      return replaceTopLayer(state, { ...top, session: shown.keys[index] ?? top.session });
     default:
-      return 'index' in top ? replaceTop(state, { ...top, index }) : state;
+      return 'index' in top ? replaceTopLayer(state, { ...top, index }) : state;
   }
 }
 
 /** Focuses the pane under the mouse. An open layer already has the focus. */
 export function focusMouseTarget(state: UiState, { pane }: MouseTarget, shown: ScreenLayout): UiState {
   if (pane === null || pane === state.pane) return state;
-  return reduce(state, { ui: 'pane', to: pane }, shown);
+  return reduceUiState(state, { ui: 'pane', to: pane }, shown);
 }
 
 /** Returns the state after `by` wheel steps, which move the selection in lists and scroll the view in texts. */
@@ -46,9 +46,9 @@ export function reduceWheel(state: UiState, by: number, shown: ScreenLayout): Ui
   if (top?.kind === 'log') return scrollLog(state, top, by * wheelLines, shown.log);
   if (top?.kind === 'events') {
     const last = Math.max(0, shown.lines - shown.page);
-    return replaceTop(state, { ...top, top: clamp(clamp(top.top, last) + by * wheelLines, last) });
+    return replaceTopLayer(state, { ...top, top: clampIndex(clampIndex(top.top, last) + by * wheelLines, last) });
   }
   const isList = top === undefined || top.kind === 'drills' || top.kind === 'sessions';
   const chooses = isList || ('index' in top && top.kind !== 'action');
-  return reduce(state, { ui: 'move', by: chooses ? by : by * wheelLines }, shown);
+  return reduceUiState(state, { ui: 'move', by: chooses ? by : by * wheelLines }, shown);
 }

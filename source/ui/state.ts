@@ -1,33 +1,33 @@
-import type { Intent } from '../keys/types.ts';
+import type { KeyIntent } from '../keys/types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
-import { sortAfter } from '../text/table.ts';
+import { nextSortOrder } from '../text/table.ts';
 import { moveInActionLayer } from './actions/state-actions.ts';
-import { clearRowMarks, marksOf } from './actions/state-marks.ts';
-import { withoutNote } from './connections/state-connections.ts';
+import { clearRowMarks, markedRowKeys } from './actions/state-marks.ts';
+import { withoutStatusMessage } from './connections/state-connections.ts';
 import { closeDrill, moveInDrillLayer } from './drills/state-drills.ts';
 import { keyHandlerOf } from './features.ts';
 import {
-  clamp,
-  closeTop,
-  filterOf,
+  activeFilterText,
+  clampIndex,
+  closeTopLayer,
   moveRowSelection,
-  replaceTop,
+  replaceTopLayer,
   type ScreenLayout,
-  selectedEvent,
-  selectedKey,
+  selectedEventKey,
+  selectedRowKey,
   sortTargetOf,
   toggleLayer,
   type UiState,
 } from './layers.ts';
-import { acceptToggles, applyLogSearch, moveInLog, pauseLog, withoutLogMessage } from './logs/state-logs.ts';
+import { acceptLogFilterMenu, applyLogSearch, moveInLog, pauseLog, withoutLogMessage } from './logs/state-logs.ts';
 
 /** Returns the state after an intent. Pure: the app performs side effects such as refreshing or exiting. */
-export function reduce(before: UiState, intent: Intent, shown: ScreenLayout): UiState {
-  const state = withoutNote(withoutLogMessage(before));
+export function reduceUiState(before: UiState, intent: KeyIntent, shown: ScreenLayout): UiState {
+  const state = withoutStatusMessage(withoutLogMessage(before));
   const top = state.layers.at(-1);
   switch (intent.ui) {
     case 'quit-now':
-      return { ...state, ended: true };
+      return { ...state, shouldQuit: true };
     case 'quit':
       return quit(state, shown);
     case 'back':
@@ -50,7 +50,7 @@ export function reduce(before: UiState, intent: Intent, shown: ScreenLayout): Ui
     case 'open':
       return openSelection(state, shown);
     case 'filter':
-      return { ...state, typing: filterOf(state) === '' || 'replace' };
+      return { ...state, typing: activeFilterText(state) === '' || 'replace' };
     case 'sort':
       return sortMenu(state, shown);
     case 'stopped':
@@ -58,7 +58,7 @@ export function reduce(before: UiState, intent: Intent, shown: ScreenLayout): Ui
     case 'graph-span':
       return top === undefined ? openSelection(state, shown) : { ...state, graphSpan: nextSpan[state.graphSpan] };
     case 'hold':
-      return { ...(state.holding ? state : pauseLog(state, shown.log)), holding: !state.holding };
+      return { ...(state.isPaused ? state : pauseLog(state, shown.log)), isPaused: !state.isPaused };
     case 'events':
     case 'help':
       return toggleLayer(state, { kind: intent.ui, top: intent.ui === 'events' ? Infinity : 0, filter: '' });
@@ -86,46 +86,47 @@ export const insertText = (state: UiState, text: string): UiState =>
 function editText(before: UiState, change: (text: string) => string): UiState {
   const state = { ...before, typing: before.typing !== false };
   const top = state.layers.at(-1);
-  if (top?.kind === 'confirm') return replaceTop(state, { ...top, typed: change(top.typed), trouble: null });
+  if (top?.kind === 'confirm') return replaceTopLayer(state, { ...top, typed: change(top.typed), error: null });
   if (top?.kind === 'log-time' || top?.kind === 'log-save' || top?.kind === 'action-input' || top?.kind === 'action')
-    return replaceTop(state, { ...top, typed: change(top.typed), trouble: null });
-  const filter = change(filterOf(state));
+    return replaceTopLayer(state, { ...top, typed: change(top.typed), error: null });
+  const filter = change(activeFilterText(state));
   if (top === undefined) {
     // If the filter hides the selected row, select the first match.
-    const places = { ...state.places, [state.pane]: 0 };
-    return { ...state, places, filters: { ...state.filters, [state.pane]: filter } };
+    const selectedIndexes = { ...state.selectedIndexes, [state.pane]: 0 };
+    return { ...state, selectedIndexes, filters: { ...state.filters, [state.pane]: filter } };
   }
-  if (top.kind === 'palette') return replaceTop(state, { ...top, filter, index: 0 });
-  if (top.kind === 'drills' || top.kind === 'sessions') return replaceTop(state, { ...top, filter });
-  if (top.kind === 'log') return replaceTop(state, { ...top, filter, only: top.only && filter !== '' });
-  if (top.kind === 'actions') return replaceTop(state, { ...top, filter, index: 0 });
-  return 'filter' in top ? replaceTop(state, { ...top, filter, top: 0 }) : state;
+  if (top.kind === 'palette') return replaceTopLayer(state, { ...top, filter, index: 0 });
+  if (top.kind === 'drills' || top.kind === 'sessions') return replaceTopLayer(state, { ...top, filter });
+  if (top.kind === 'log')
+    return replaceTopLayer(state, { ...top, filter, onlyMatches: top.onlyMatches && filter !== '' });
+  if (top.kind === 'actions') return replaceTopLayer(state, { ...top, filter, index: 0 });
+  return 'filter' in top ? replaceTopLayer(state, { ...top, filter, top: 0 }) : state;
 }
 
 /** `q` closes the top layer. On the overview it quits, asking first if a drill or an action is running. */
 function quit(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (top?.kind === 'leave') return { ...state, ended: true };
+  if (top?.kind === 'leave') return { ...state, shouldQuit: true };
   if (top?.kind === 'drill') return closeDrill(state, shown);
-  if (top !== undefined) return closeTop(state);
+  if (top !== undefined) return closeTopLayer(state);
   if (state.zoomed) return { ...state, zoomed: false };
   return shown.drill === 'running' || shown.action === 'running'
     ? toggleLayer(state, { kind: 'leave' })
-    : { ...state, ended: true };
+    : { ...state, shouldQuit: true };
 }
 
 /** Esc undoes one thing, the first that applies: typing, the filter or search, the pause, marks, or the top layer. */
 function back(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   const isDialog = top !== undefined && top.kind !== 'drill' && !('filter' in top);
-  if (isDialog || top?.kind === 'palette' || top?.kind === 'actions') return closeTop(state);
+  if (isDialog || top?.kind === 'palette' || top?.kind === 'actions') return closeTopLayer(state);
   if (state.typing) return { ...state, typing: false };
-  if (filterOf(state) !== '') return editText(state, () => '');
-  if (state.holding) return { ...state, holding: false };
+  if (activeFilterText(state) !== '') return editText(state, () => '');
+  if (state.isPaused) return { ...state, isPaused: false };
   if (top?.kind === 'drill') return closeDrill(state, shown);
-  if (top?.kind === 'log' && top.marked.length > 0) return replaceTop(state, { ...top, marked: [] });
-  if (top !== undefined) return closeTop(state);
-  if (marksOf(state).length > 0) return clearRowMarks(state);
+  if (top?.kind === 'log' && top.marked.length > 0) return replaceTopLayer(state, { ...top, marked: [] });
+  if (top !== undefined) return closeTopLayer(state);
+  if (markedRowKeys(state).length > 0) return clearRowMarks(state);
   return { ...state, zoomed: false };
 }
 
@@ -135,25 +136,26 @@ function move(state: UiState, by: number, shown: ScreenLayout): UiState {
   const inActions = moveInActionLayer(state, by, shown);
   if (inActions !== null) return inActions;
   if ('index' in top) {
-    return replaceTop(state, { ...top, index: clamp(top.index + by, shown.lines - 1) });
+    return replaceTopLayer(state, { ...top, index: clampIndex(top.index + by, shown.lines - 1) });
   }
   if (top.kind === 'sessions') {
-    const at = clamp(Math.max(0, shown.keys.indexOf(top.session ?? '')) + by, shown.keys.length - 1);
-    return replaceTop(state, { ...top, session: shown.keys[at] ?? null });
+    const at = clampIndex(Math.max(0, shown.keys.indexOf(top.session ?? '')) + by, shown.keys.length - 1);
+    return replaceTopLayer(state, { ...top, session: shown.keys[at] ?? null });
   }
   const inDrills = moveInDrillLayer(state, by, shown);
   if (inDrills !== null) return inDrills;
   if (top.kind === 'log' || !('top' in top) || top.top === null) return state;
   const last = Math.max(0, shown.lines - shown.page);
-  const first = clamp(top.top, last);
-  const at = shown.keys.indexOf(selectedEvent(state, shown.keys) ?? '');
-  const to = clamp(at + by, shown.keys.length - 1);
+  const first = clampIndex(top.top, last);
+  const at = shown.keys.indexOf(selectedEventKey(state, shown.keys) ?? '');
+  const to = clampIndex(at + by, shown.keys.length - 1);
   // The events screen moves its selection. Past either end, or without a selection, the lines scroll instead.
-  if (top.kind !== 'events' || at < 0 || to === at) return replaceTop(state, { ...top, top: clamp(first + by, last) });
+  if (top.kind !== 'events' || at < 0 || to === at)
+    return replaceTopLayer(state, { ...top, top: clampIndex(first + by, last) });
   const selected = { ...state.selected, timeline: shown.keys[to] ?? '' };
   const range = shown.linesOf?.(to) ?? { from: to, to: to + 1 };
   const line = by === Infinity ? by : scrollIntoView(range, first, shown.page);
-  return { ...replaceTop(state, { ...top, top: line }), selected };
+  return { ...replaceTopLayer(state, { ...top, top: line }), selected };
 }
 
 /** Returns the top line that brings the range into view with the least scrolling. */
@@ -168,7 +170,7 @@ function focus(state: UiState, pane: PaneId | undefined, shown: ScreenLayout): U
 
 function openSelection(state: UiState, shown: ScreenLayout): UiState {
   if (state.pane === 'timeline') return toggleLayer(state, { kind: 'events', top: Infinity, filter: '' });
-  const key = selectedKey(state, shown.keys);
+  const key = selectedRowKey(state, shown.keys);
   return key === undefined ? state : toggleLayer(state, { kind: 'detail', pane: state.pane, key, top: 0, filter: '' });
 }
 
@@ -183,12 +185,12 @@ function sortMenu(state: UiState, shown: ScreenLayout): UiState {
 
 function accept(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (top?.kind === 'palette' || top?.kind === 'heal') return closeTop(state);
-  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return acceptToggles(state, top, shown);
+  if (top?.kind === 'palette' || top?.kind === 'heal') return closeTopLayer(state);
+  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return acceptLogFilterMenu(state, top, shown);
   if (top?.kind === 'log') return applyLogSearch({ ...state, typing: false }, top, shown.log);
   if (top?.kind !== 'sort') return { ...state, typing: false };
   const chosen = shown.sortable[top.index];
-  if (chosen === undefined) return closeTop(state);
-  const sort = sortAfter(chosen, state.sorts[sortTargetOf(state)]);
-  return { ...closeTop(state), sorts: { ...state.sorts, [sortTargetOf(state)]: sort } };
+  if (chosen === undefined) return closeTopLayer(state);
+  const sort = nextSortOrder(chosen, state.sorts[sortTargetOf(state)]);
+  return { ...closeTopLayer(state), sorts: { ...state.sorts, [sortTargetOf(state)]: sort } };
 }

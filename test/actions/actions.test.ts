@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { createActions } from '../../source/actions/actions.ts';
-import { previewOf } from '../../source/systems/kit/preview.ts';
+import { createActionPreview } from '../../source/systems/kit/preview.ts';
 import type { Action, ActionController, ActionProgress, ActionRunContext } from '../../source/systems/kit/types.ts';
 import { errorWith } from '../engine/error-with.ts';
-import { having, healthySnapshot, stopped } from '../helpers/snapshots.ts';
+import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
 import { fakeActionDependencies, serviceTarget } from './fake-means.ts';
 
 /** Sets up an action whose preview names the leader and that runs until it is released or stopped. */
@@ -15,31 +15,31 @@ function setUpAction({ obstacle = null as string | null } = {}) {
   const action: Action = {
     id: 'test.act',
     label: 'Act',
-    does: 'Does something.',
+    description: 'Does something.',
     scope: 'container',
     system: null,
     danger: 'disrupts',
-    many: false,
-    ask: null,
+    acceptsMultiple: false,
+    prompt: null,
     unavailable: () => null,
-    preview: async ({ seen }) =>
-      previewOf({ effects: [`${seen.report.patroni?.leader} is the leader`], literal: ['POST /act'] }),
-    run: ({ say, signal }: ActionRunContext) => {
-      say('first step');
+    preview: async ({ stackState }) =>
+      createActionPreview({ effects: [`${stackState.report.patroni?.leader} is the leader`], commands: ['POST /act'] }),
+    run: ({ log, signal }: ActionRunContext) => {
+      log('first step');
       signal.addEventListener('abort', () => release.reject(signal.reason));
       return release.promise;
     },
   };
   let opened = 0;
   const actions = createActions({
-    table: () => [action],
+    builtInActions: () => [action],
     open: async () => {
       opened += 1;
-      return { means: world.means, close: async () => {} };
+      return { dependencies: world.dependencies, close: async () => {} };
     },
-    more: async () => [{ ...action, id: 'profile.full' }],
-    obstacle: async () => obstacle,
-    tell(text, subject, level, code, ends) {
+    loadProfileActions: async () => [{ ...action, id: 'profile.full' }],
+    findBlocker: async () => obstacle,
+    logEvent(text, subject, level, code, ends) {
       timeline.push(`${code} ${level} ${subject}: ${text}`);
       if (ends !== undefined) endedActions.push(ends);
     },
@@ -47,7 +47,7 @@ function setUpAction({ obstacle = null as string | null } = {}) {
   });
   const start = async () => {
     const targets = [serviceTarget('patroni2')];
-    const preview = await actions.preview(action, targets, '', world.running([]).seen);
+    const preview = await actions.preview(action, targets, '', world.runContext([]).stackState);
     actions.start(action, { targets, input: '', choice: 'go', preview });
   };
   return { actions, action, world, release, timeline, endedActions, start, opened: () => opened };
@@ -65,7 +65,7 @@ test('the timeline shows the request, each step and the result of an action', as
   release.resolve('succeeded');
   expect(await waitForEnd(actions)).toMatchObject({
     action: { id: 'test.act', label: 'Act', danger: 'disrupts' },
-    literal: ['POST /act'],
+    commands: ['POST /act'],
     steps: [{ at: 1_000, text: 'first step' }],
     stage: 'done',
     result: 'succeeded',
@@ -81,11 +81,11 @@ test('the timeline shows the request, each step and the result of an action', as
 
 test('only the redacted form of user input is put on the timeline', async () => {
   const { actions, action, release, timeline, start } = setUpAction();
-  const preview = previewOf({ effects: [], literal: ['POST /act hush'], kept: ['POST /act …'] });
+  const preview = createActionPreview({ effects: [], commands: ['POST /act hush'], redactedCommands: ['POST /act …'] });
   Object.assign(action, { preview: async () => preview });
   await start();
   release.resolve('done');
-  expect((await waitForEnd(actions))?.literal).toEqual(['POST /act hush']);
+  expect((await waitForEnd(actions))?.commands).toEqual(['POST /act hush']);
   expect(timeline).toContain('action.command info patroni2: POST /act …');
   expect(timeline.join()).not.toContain('hush');
 });
@@ -103,14 +103,14 @@ test('only one action runs at a time', async () => {
 test('an action sends nothing and reports it if the leader changed since the preview', async () => {
   const { actions, action, world, timeline } = setUpAction();
   const targets = [serviceTarget('patroni2')];
-  const preview = await actions.preview(action, targets, '', world.running([]).seen);
+  const preview = await actions.preview(action, targets, '', world.runContext([]).stackState);
   world.change(
-    having(healthySnapshot({}, { patroniLeader: 'patroni3', syncStandbys: ['patroni1'] }), stopped('backend')),
+    withChanges(healthySnapshot({}, { patroniLeader: 'patroni3', syncStandbys: ['patroni1'] }), stopped('backend')),
   );
   actions.start(action, { targets, input: '', choice: 'go', preview });
   const progress = await waitForEnd(actions);
   expect(progress).toMatchObject({ stage: 'failed', result: expect.stringContaining('patroni3 is the leader') });
-  expect(progress?.fresh?.effects).toEqual(['patroni3 is the leader']);
+  expect(progress?.changedPreview?.effects).toEqual(['patroni3 is the leader']);
   expect(progress?.steps).toEqual([]);
   expect(timeline).toEqual([expect.stringMatching(/^action\.not-started info /)]);
 });

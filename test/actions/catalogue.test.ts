@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { Action, ComposeDependencies, Target } from '../../source/systems/kit/types.ts';
+import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
 import { fullStack } from '../engine/containers.ts';
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';
 import {
   container,
-  having,
   healthySnapshot,
   stopped,
+  withChanges,
   withContainerFields,
   withMemberStatus,
 } from '../helpers/snapshots.ts';
@@ -41,31 +41,31 @@ function withProxies(pool: Parameters<typeof pgbouncerMember>[1] = {}): Snapshot
 
 /** For each action id, a stack state in which the action is available. */
 const snapshotsByAction: Readonly<Record<string, Snapshot>> = {
-  'container.start': having(healthySnapshot(), stopped('patroni3')),
-  'container.unpause': having(healthySnapshot(), withContainerFields('patroni3', { state: 'paused' })),
-  'patroni.restart-pending': having(
+  'container.start': withChanges(healthySnapshot(), stopped('patroni3')),
+  'container.unpause': withChanges(healthySnapshot(), withContainerFields('patroni3', { state: 'paused' })),
+  'patroni.restart-pending': withChanges(
     healthySnapshot(),
     withMemberStatus('patroni', 'patroni3', () => ({ pendingRestart: true })),
   ),
-  'patroni.resume': having(
+  'patroni.resume': withChanges(
     healthySnapshot(),
     withMemberStatus('patroni', 'patroni2', ({ cluster: seen }) => ({
       paused: true,
       cluster: seen === null ? null : { ...seen, paused: true },
     })),
   ),
-  'etcd.rejoin': having(healthySnapshot(), stopped('etcd3')),
-  'etcd.disarm': having(
+  'etcd.rejoin': withChanges(healthySnapshot(), stopped('etcd3')),
+  'etcd.disarm': withChanges(
     healthySnapshot(),
     withMemberStatus('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'NOSPACE' }] })),
   ),
   ...Object.fromEntries(proxied.map((id) => [id, withProxies()])),
   'pgbouncer.resume': withProxies({ paused: true }),
-  'stack.up': having(healthySnapshot(), stopped('patroni3')),
-  'stack.resume': having(healthySnapshot(), withContainerFields('patroni3', { state: 'paused' })),
+  'stack.up': withChanges(healthySnapshot(), stopped('patroni3')),
+  'stack.resume': withChanges(healthySnapshot(), withContainerFields('patroni3', { state: 'paused' })),
 };
 
-const targetFor = ({ scope, system }: Action): Target => {
+const targetFor = ({ scope, system }: Action): ActionTarget => {
   if (scope === 'container' || scope === 'member')
     return serviceTarget(
       system === 'etcd' ? 'etcd3' : system === 'haproxy' || system === 'pgbouncer' ? system : 'patroni3',
@@ -80,8 +80,11 @@ test('each action has a unique id, a label of at most three words and a short de
   const ids = catalogue.map(({ id }) => id);
   expect(new Set(ids).size).toBe(ids.length);
   const wrong = catalogue.filter(
-    ({ id, label, does }) =>
-      !/^[a-z]+\.[a-z-]+$/.test(id) || label.split(' ').length > 3 || !/^[A-Z].*\.$/.test(does) || does.length > 130,
+    ({ id, label, description }) =>
+      !/^[a-z]+\.[a-z-]+$/.test(id) ||
+      label.split(' ').length > 3 ||
+      !/^[A-Z].*\.$/.test(description) ||
+      description.length > 130,
   );
   expect(wrong.map(({ id }) => id)).toEqual([]);
 });
@@ -101,35 +104,36 @@ test.each(catalogue.filter(({ id }) => !testedElsewhere.has(id)).map((action) =>
   async (id, action) => {
     const { access, changes } = await fakePatroni({ config: { ttl: 20, postgresql: { parameters: {} } } });
     const snapshot = snapshotsByAction[id] ?? healthySnapshot();
-    const { means, calls, running } = fakeActionDependencies(snapshot, {
+    const { dependencies, calls, runContext } = fakeActionDependencies(snapshot, {
       access,
       compose: compose as unknown as ComposeDependencies,
       containers: fullStack(),
     });
     const target = targetFor(action);
-    const { seen } = running([target]);
-    expect(action.unavailable(target, seen)).toBeNull();
-    const input = action.ask === null ? '' : action.system === 'haproxy' ? 'primary/patroni1' : 'max_connections = 60';
-    const preview = await action.preview({ targets: [target], input, seen, means });
+    const { stackState } = runContext([target]);
+    expect(action.unavailable(target, stackState)).toBeNull();
+    const input =
+      action.prompt === null ? '' : action.system === 'haproxy' ? 'primary/patroni1' : 'max_connections = 60';
+    const preview = await action.preview({ targets: [target], input, stackState, dependencies });
     expect(preview.refused).toBeNull();
     expect([calls, changes]).toEqual([[], []]);
-    expect(preview.literal.length).toBeGreaterThan(0);
+    expect(preview.commands.length).toBeGreaterThan(0);
     expect(preview.effects.length).toBeGreaterThan(0);
     expect(preview.choices.length).toBeGreaterThan(0);
     expect(JSON.stringify(preview)).not.toContain('hush-hush');
     if (!readOnlyActions.has(id)) expect(preview.effects.join(' ')).not.toContain('Nothing is changed');
     // Two previews of the same state must be equal, or the user could never confirm one.
-    expect(await action.preview({ targets: [target], input, seen, means })).toEqual(preview);
+    expect(await action.preview({ targets: [target], input, stackState, dependencies })).toEqual(preview);
   },
 );
 
 test('invalid input is refused before anything is sent', async () => {
   const edit = catalogue.find(({ id }) => id === 'patroni.edit');
   const { access } = await fakePatroni({ config: { ttl: 20, loop_wait: 2 } });
-  const { means, running } = fakeActionDependencies(healthySnapshot(), { access });
-  const { seen } = running([]);
+  const { dependencies, runContext } = fakeActionDependencies(healthySnapshot(), { access });
+  const { stackState } = runContext([]);
   const refusedBy = async (input: string) =>
-    (await edit?.preview({ targets: [clusterTarget('patroni')], input, seen, means }))?.refused;
+    (await edit?.preview({ targets: [clusterTarget('patroni')], input, stackState, dependencies }))?.refused;
   expect(await refusedBy('faster please')).toContain('NAME = VALUE');
   expect(await refusedBy('ttl = 20')).toMatch(/^ttl already/);
   expect(await refusedBy('port = 5433')).toMatch(/port.*Patroni/);

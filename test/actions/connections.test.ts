@@ -1,23 +1,23 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { connectionStrings, createConnections } from '../../source/actions/connections.ts';
-import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
-import type { Access, ContainerDetails } from '../../source/engine/types.ts';
-import { report } from '../../source/stack/assess.ts';
-import { discover } from '../../source/systems/find/discovery.ts';
+import { buildConnectionStrings, createConnections } from '../../source/actions/connections.ts';
+import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
+import type { ContainerDetails, MemberAccess } from '../../source/engine/types.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
+import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { parseHaproxy } from '../../source/systems/haproxy/configuration.ts';
 import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
 import { containerWith, fullStack } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
-const seen = report(healthySnapshot());
-const systems = await loadOperableSystems();
+const seen = assessSnapshot(healthySnapshot());
+const systems = await loadSystemOperations();
 
 /** Connection details of the captured full stack as with a remote engine: published ports only. */
 async function discoverConnections(change: (details: ContainerDetails) => ContainerDetails = (details) => details) {
   const containers = fullStack().map(change);
-  const { access } = await discover(await fakeEngine(containers).connect(), containers, { project: 'paws' });
+  const { access } = await discoverTopology(await fakeEngine(containers).connect(), containers, { project: 'paws' });
   // The Sentinels' password comes from their config file, which the fake engine does not have.
   const guarded = { username: null, password: 'secret-of-sentinels' };
   const known = access.map((one) => (one.member.system === 'sentinel' ? { ...one, credentials: guarded } : one));
@@ -31,20 +31,20 @@ const findByTitle = (connections: readonly ConnectionString[], title: string): C
 };
 
 test('PostgreSQL strings use the application user and all published ports, and target a writable server', async () => {
-  const all = connectionStrings(systems, await discoverConnections(), seen);
+  const all = buildConnectionStrings(systems, await discoverConnections(), seen);
   const hosts = '127.0.0.1:5432,127.0.0.1:5433,127.0.0.1:5434';
   expect(findByTitle(all, 'psql, libpq: writes')).toMatchObject({
-    shown: `postgresql://paws:…@${hosts}/paws?target_session_attrs=read-write&connect_timeout=3`,
-    secret: `postgresql://paws:secret-of-paws-app-password@${hosts}/paws?target_session_attrs=read-write&connect_timeout=3`,
+    redacted: `postgresql://paws:…@${hosts}/paws?target_session_attrs=read-write&connect_timeout=3`,
+    withPassword: `postgresql://paws:secret-of-paws-app-password@${hosts}/paws?target_session_attrs=read-write&connect_timeout=3`,
   });
-  expect(findByTitle(all, 'psql, libpq: reads').shown).toContain('?target_session_attrs=prefer-standby&');
-  expect(findByTitle(all, 'JDBC').secret).toBe(
+  expect(findByTitle(all, 'psql, libpq: reads').redacted).toContain('?target_session_attrs=prefer-standby&');
+  expect(findByTitle(all, 'JDBC').withPassword).toBe(
     `jdbc:postgresql://${hosts}/paws?user=paws&password=secret-of-paws-app-password&targetServerType=primary&connectTimeout=3&hostRecheckSeconds=2`,
   );
-  expect(findByTitle(all, 'SQLAlchemy').shown).toBe(
+  expect(findByTitle(all, 'SQLAlchemy').redacted).toBe(
     'postgresql+psycopg://paws:…@/paws?host=127.0.0.1,127.0.0.1,127.0.0.1&port=5432,5433,5434&target_session_attrs=read-write&connect_timeout=3',
   );
-  expect(findByTitle(all, `current leader, ${seen.patroni?.leader}`).shown).toMatch(
+  expect(findByTitle(all, `current leader, ${seen.patroni?.leader}`).redacted).toMatch(
     /^postgresql:\/\/paws:…@127\.0\.0\.1:543\d\/paws\?connect_timeout=3$/,
   );
 });
@@ -53,42 +53,50 @@ test('node-postgres is offered only single-host strings, including the shipped H
   const { access, containers } = await discoverConnections();
   const ports = [5_000, 5_001, 7_000].map((port) => ({ port, hostIp: '127.0.0.1', hostPort: port + 10_000 }));
   const configuration = readFileSync(new URL('../../compose/proxy/haproxy.cfg', import.meta.url), 'utf8');
-  const proxy: Access = {
+  const proxy: MemberAccess = {
     member: { name: 'haproxy', system: 'haproxy', container: 'paws-haproxy-1', aliases: [] },
     endpoint: { via: 'published', host: '127.0.0.1', port: 17_000 },
     credentials: { username: null, password: null },
     postgres: null,
     tls: false,
-    told: parseHaproxy(configuration, {}).routes,
+    configured: parseHaproxy(configuration, {}).routes,
   };
   const container = containerWith({ ports, container: { name: 'paws-haproxy-1', service: 'haproxy' } });
-  const all = connectionStrings(systems, { access: [...access, proxy], containers: [...containers, container] }, seen);
-  const hosts = all.flatMap(({ clients, shown }) =>
-    clients.includes('node-postgres') ? (/@([^/]+)/.exec(shown)?.[1] ?? []) : [],
+  const all = buildConnectionStrings(
+    systems,
+    { access: [...access, proxy], containers: [...containers, container] },
+    seen,
+  );
+  const hosts = all.flatMap(({ clients, redacted }) =>
+    clients.includes('node-postgres') ? (/@([^/]+)/.exec(redacted)?.[1] ?? []) : [],
   );
   expect(hosts).toEqual([expect.stringMatching(/^127\.0\.0\.1:543\d$/), '127.0.0.1:15000', 'haproxy:5000']);
-  expect(findByTitle(all, 'node-postgres').shown).toContain('user: "paws", password: "…", database: "paws"');
+  expect(findByTitle(all, 'node-postgres').redacted).toContain('user: "paws", password: "…", database: "paws"');
 });
 
 test('Redis strings use the Sentinels in each client’s syntax, with addresses mapped to published ports', async () => {
-  const all = connectionStrings(systems, await discoverConnections(), seen);
+  const all = buildConnectionStrings(systems, await discoverConnections(), seen);
   const ioredis = findByTitle(all, 'ioredis');
-  expect(ioredis.shown).toContain('sentinels: [{ host: "127.0.0.1", port: 26379 }, { host: "127.0.0.1", port: 26380 }');
-  expect(ioredis.shown).toContain(
+  expect(ioredis.redacted).toContain(
+    'sentinels: [{ host: "127.0.0.1", port: 26379 }, { host: "127.0.0.1", port: 26380 }',
+  );
+  expect(ioredis.redacted).toContain(
     'password: "…", sentinelPassword: "…", natMap: { "172.28.3.1:6379": { host: "127.0.0.1", port: 6379 }',
   );
-  expect(ioredis.secret).toContain('password: "secret-of-redis-password", sentinelPassword: "secret-of-sentinels"');
-  expect(findByTitle(all, 'redis-py').secret).toBe(
+  expect(ioredis.withPassword).toContain(
+    'password: "secret-of-redis-password", sentinelPassword: "secret-of-sentinels"',
+  );
+  expect(findByTitle(all, 'redis-py').withPassword).toBe(
     'Sentinel([("127.0.0.1", 26379), ("127.0.0.1", 26380), ("127.0.0.1", 26381)], sentinel_kwargs={"password": "secret-of-sentinels", "socket_timeout": 3}, password="secret-of-redis-password", socket_timeout=3).master_for("paws-redis-master")',
   );
   expect(findByTitle(all, 'redis-py').note).toContain('Docker Desktop');
-  expect(findByTitle(all, 'Spring').secret.split('\n')).toEqual([
+  expect(findByTitle(all, 'Spring').withPassword.split('\n')).toEqual([
     'spring.data.redis.sentinel.master=paws-redis-master',
     'spring.data.redis.sentinel.nodes=127.0.0.1:26379,127.0.0.1:26380,127.0.0.1:26381',
     'spring.data.redis.sentinel.password=secret-of-sentinels',
     'spring.data.redis.password=secret-of-redis-password',
   ]);
-  expect(findByTitle(all, `current Redis master, ${seen.redis?.master}`).secret).toMatch(
+  expect(findByTitle(all, `current Redis master, ${seen.redis?.master}`).withPassword).toMatch(
     /^redis:\/\/default:secret-of-redis-password@127\.0\.0\.1:63(79|80|81)\/0$/,
   );
 });
@@ -101,37 +109,37 @@ test('a standalone Redis with its own password is left out of the Sentinel strin
   if (redis === undefined || node?.reading.value == null) throw new Error('there is no Redis');
   const alone = { role: 'master' as const, masterAddress: null, replicas: [], replicationIds: [] };
   const cache = { ...node, name: 'cache', reading: { ...node.reading, value: { ...node.reading.value, ...alone } } };
-  const stackReport = report({ ...base, redis: [{ ...cache, aliases: ['cache'] }, ...(base.redis ?? [])] });
-  const cacheAccess: Access = {
+  const stackReport = assessSnapshot({ ...base, redis: [{ ...cache, aliases: ['cache'] }, ...(base.redis ?? [])] });
+  const cacheAccess: MemberAccess = {
     ...redis,
     member: { ...redis.member, name: 'cache' },
     endpoint: { via: 'published', host: '127.0.0.1', port: 7_000 },
     credentials: { username: null, password: 'of-the-cache' },
   };
-  const all = connectionStrings(systems, { access: [cacheAccess, ...access], containers }, stackReport);
-  expect(findByTitle(all, 'ioredis').secret).toContain('password: "secret-of-redis-password"');
-  expect(findByTitle(all, 'ioredis').secret).not.toContain('7000');
+  const all = buildConnectionStrings(systems, { access: [cacheAccess, ...access], containers }, stackReport);
+  expect(findByTitle(all, 'ioredis').withPassword).toContain('password: "secret-of-redis-password"');
+  expect(findByTitle(all, 'ioredis').withPassword).not.toContain('7000');
 });
 
 test('etcd uses published ports, and in-network strings use service names and container ports', async () => {
-  const all = connectionStrings(systems, await discoverConnections(), seen);
-  expect(findByTitle(all, 'etcd').secret).toBe(
+  const all = buildConnectionStrings(systems, await discoverConnections(), seen);
+  expect(findByTitle(all, 'etcd').withPassword).toBe(
     'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379,http://127.0.0.1:2479,http://127.0.0.1:2579',
   );
-  expect(findByTitle(all, 'inside the network: libpq').shown).toMatch(
+  expect(findByTitle(all, 'inside the network: libpq').redacted).toMatch(
     /@patroni1:5432,patroni2:5432,patroni3:5432\/paws\?/,
   );
-  expect(findByTitle(all, 'inside the network: Sentinels').shown).toBe(
+  expect(findByTitle(all, 'inside the network: Sentinels').redacted).toBe(
     'sentinel1:26379,sentinel2:26379,sentinel3:26379',
   );
-  expect(findByTitle(all, 'inside the network: etcd').shown).toBe(
+  expect(findByTitle(all, 'inside the network: etcd').redacted).toBe(
     'ETCDCTL_ENDPOINTS=http://etcd1:2379,http://etcd2:2379,http://etcd3:2379',
   );
 });
 
 test('special characters in passwords are escaped for each syntax, and displayed strings are redacted', async () => {
   const odd = 'p@ss/w "or\\d"&?%…';
-  const without = (access: Access): Access => ({
+  const without = (access: MemberAccess): MemberAccess => ({
     ...access,
     credentials: { username: null, password: odd },
     postgres: access.postgres && { ...access.postgres, credentials: { username: 'post gres', password: odd } },
@@ -140,38 +148,38 @@ test('special characters in passwords are escaped for each syntax, and displayed
     const { PAWS_APP_PASSWORD: _, ...rest } = env;
     return { ...details, env: rest };
   });
-  const all = connectionStrings(systems, { access: access.map(without), containers }, seen);
+  const all = buildConnectionStrings(systems, { access: access.map(without), containers }, seen);
   const encoded = encodeURIComponent(odd);
-  expect(findByTitle(all, 'psql, libpq: writes').secret).toContain(`//post%20gres:${encoded}@`);
-  expect(findByTitle(all, 'psql, libpq: writes').secret).toContain('/postgres?');
-  expect(findByTitle(all, 'JDBC').secret).toContain(`user=post%20gres&password=${encoded}&`);
-  expect(findByTitle(all, 'ioredis').secret).toContain(`password: ${JSON.stringify(odd)}`);
-  expect(findByTitle(all, 'Spring').secret).toContain('password=p@ss/w "or\\\\d"&?%\\u2026');
-  expect(findByTitle(all, 'etcd').secret).toContain(` ETCDCTL_USER=root:'${odd}'`);
-  for (const { shown } of all) expect(shown).not.toMatch(/p@ss|p%40ss/);
+  expect(findByTitle(all, 'psql, libpq: writes').withPassword).toContain(`//post%20gres:${encoded}@`);
+  expect(findByTitle(all, 'psql, libpq: writes').withPassword).toContain('/postgres?');
+  expect(findByTitle(all, 'JDBC').withPassword).toContain(`user=post%20gres&password=${encoded}&`);
+  expect(findByTitle(all, 'ioredis').withPassword).toContain(`password: ${JSON.stringify(odd)}`);
+  expect(findByTitle(all, 'Spring').withPassword).toContain('password=p@ss/w "or\\\\d"&?%\\u2026');
+  expect(findByTitle(all, 'etcd').withPassword).toContain(` ETCDCTL_USER=root:'${odd}'`);
+  for (const { redacted } of all) expect(redacted).not.toMatch(/p@ss|p%40ss/);
 });
 
 test('a Redis without password or Sentinels gets a plain URL, or no string without a published port', async () => {
   const containers = [containerWith({ argv: ['redis-server'], container: { name: 'cache', service: 'cache' } })];
-  const bare = await discover(await fakeEngine(containers).connect(), containers, { project: null });
-  expect(connectionStrings(systems, { access: bare.access, containers }, null)).toEqual([]);
+  const bare = await discoverTopology(await fakeEngine(containers).connect(), containers, { project: null });
+  expect(buildConnectionStrings(systems, { access: bare.access, containers }, null)).toEqual([]);
   const open = [containerWith({ ...containers[0], ports: [{ port: 6379, hostIp: '::1', hostPort: 7000 }] })];
-  const { access } = await discover(await fakeEngine(open).connect(), open, { project: null });
+  const { access } = await discoverTopology(await fakeEngine(open).connect(), open, { project: null });
   const snapshot = {
     ...seen,
     redis: seen.redis && { ...seen.redis, master: access[0]?.member.name ?? null, masterName: null },
   };
-  expect(connectionStrings(systems, { access, containers: open }, snapshot).map(({ secret }) => secret)).toEqual([
-    'redis://[::1]:7000/0',
-  ]);
+  expect(
+    buildConnectionStrings(systems, { access, containers: open }, snapshot).map(({ withPassword }) => withPassword),
+  ).toEqual(['redis://[::1]:7000/0']);
 });
 
 test('the list reflects the last refresh and the current leader', async () => {
   let currentReport = seen;
-  const connections = createConnections({ survey: () => discoverConnections(), report: () => currentReport });
+  const connections = createConnections({ discover: () => discoverConnections(), report: () => currentReport });
   expect(connections.list()).toEqual([]);
   await connections.refresh();
   expect(findByTitle(connections.list(), 'current leader').title).toBe(`current leader, ${seen.patroni?.leader}`);
   currentReport = { ...seen, patroni: seen.patroni && { ...seen.patroni, leader: 'patroni3' } };
-  expect(findByTitle(connections.list(), 'current leader').shown).toContain('127.0.0.1:5434');
+  expect(findByTitle(connections.list(), 'current leader').redacted).toContain('127.0.0.1:5434');
 });

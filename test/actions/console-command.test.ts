@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { execArgv, shellCommand } from '../../source/actions/console-command.ts';
-import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
+import { consoleExecArgs, shellCommand } from '../../source/actions/console-command.ts';
+import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
-import type { Access, Endpoint } from '../../source/engine/types.ts';
+import type { Endpoint, MemberAccess } from '../../source/engine/types.ts';
 import type { ConsoleCommand, ConsoleContext } from '../../source/systems/kit/actions/console.ts';
-import { patronictl } from '../../source/systems/patroni/console.ts';
+import { patronictlConsole } from '../../source/systems/patroni/console.ts';
 import { containerWith } from '../engine/containers.ts';
 
 const published = (port: number): Endpoint => ({ via: 'published', host: '127.0.0.1', port });
 
-function accessTo(system: SystemName, parts: Partial<Access> = {}): Access {
+function accessTo(system: SystemName, parts: Partial<MemberAccess> = {}): MemberAccess {
   return {
     member: { name: 'one', system, container: 'one', aliases: [] },
     endpoint: null,
@@ -20,7 +20,7 @@ function accessTo(system: SystemName, parts: Partial<Access> = {}): Access {
   };
 }
 
-const consoleContext = (access: Access, parts: Partial<ConsoleContext> = {}): ConsoleContext => ({
+const consoleContext = (access: MemberAccess, parts: Partial<ConsoleContext> = {}): ConsoleContext => ({
   access,
   details: containerWith({ networks: [{ name: 'paws', address: '172.28.2.1', aliases: [] }] }),
   client: 'client',
@@ -28,7 +28,7 @@ const consoleContext = (access: Access, parts: Partial<ConsoleContext> = {}): Co
   ...parts,
 });
 
-const systems = await loadOperableSystems();
+const systems = await loadSystemOperations();
 
 function clientCommand(given: ConsoleContext): ConsoleCommand {
   const own = systems.find(({ system }) => system === given.access.member.system);
@@ -109,24 +109,27 @@ describe('etcd', () => {
   test('without a shell, prints only the status table, which stays visible until it is read', () => {
     const command = clientCommand(consoleContext(access, { details, shell: null }));
     expect(command.argv).toEqual('etcdctl --command-timeout=3s endpoint status --cluster -w table'.split(' '));
-    expect(command.leave).toBe('');
+    expect(command.exitHint).toBe('');
   });
 });
 
 test('patronictl gets Patroni’s config file, and psql in the same shell gets the database credentials', () => {
   const access = accessTo('patroni', { postgres: { endpoint: null, credentials: superuser, database: 'postgres' } });
   const details = containerWith({ argv: ['tini', '--', 'patroni', '/etc/patroni.yml'] });
-  const command = patronictl.command(consoleContext(access, { details, shell: ['busybox', 'sh'] }));
+  const command = patronictlConsole.command(consoleContext(access, { details, shell: ['busybox', 'sh'] }));
   expect(command.argv).toEqual(['busybox', 'sh', '-c', 'patronictl list; exec busybox sh']);
   expect(command.env).toMatchObject({ PATRONICTL_CONFIG_FILE: '/etc/patroni.yml', PGPASSWORD: 's3cret' });
   const withOwnConfig = containerWith({ ...details, env: { PATRONICTL_CONFIG_FILE: '/its/own.yml' } });
-  expect(patronictl.command(consoleContext(access, { details: withOwnConfig })).env).not.toHaveProperty(
+  expect(patronictlConsole.command(consoleContext(access, { details: withOwnConfig })).env).not.toHaveProperty(
     'PATRONICTL_CONFIG_FILE',
   );
 });
 
 test('the command line has variable names but no values, and Ctrl+P reaches the shell', () => {
-  const argv = execArgv('paws-redis1-1', { argv: ['redis-cli', '-p', '6379'], env: { REDISCLI_AUTH: 's3cret' } });
+  const argv = consoleExecArgs('paws-redis1-1', {
+    argv: ['redis-cli', '-p', '6379'],
+    env: { REDISCLI_AUTH: 's3cret' },
+  });
   expect(argv).toEqual([
     'exec',
     '-it',
@@ -138,5 +141,5 @@ test('the command line has variable names but no values, and Ctrl+P reaches the 
     '-p',
     '6379',
   ]);
-  expect(execArgv('x', shellCommand(['busybox', 'sh']))).toEqual([...argv.slice(0, 3), 'x', 'busybox', 'sh']);
+  expect(consoleExecArgs('x', shellCommand(['busybox', 'sh']))).toEqual([...argv.slice(0, 3), 'x', 'busybox', 'sh']);
 });

@@ -2,13 +2,13 @@ import { describe, expect, test } from 'vitest';
 import { type ConsoleDependencies, createConsoles } from '../../source/actions/consoles.ts';
 import type { ErrorCode } from '../../source/base/errors.ts';
 import type { SystemName } from '../../source/base/topology.ts';
-import type { Access, ContainerDetails } from '../../source/engine/types.ts';
+import type { ContainerDetails, MemberAccess } from '../../source/engine/types.ts';
 import type { ConsoleKind } from '../../source/systems/kit/console-types.ts';
-import type { Target } from '../../source/systems/kit/types.ts';
+import type { ActionTarget } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../engine/containers.ts';
 import { errorWith } from '../engine/error-with.ts';
 
-const redis: Target = { name: 'redis1', system: 'redis', member: 'redis1', container: 'paws-redis1-1' };
+const redis: ActionTarget = { name: 'redis1', system: 'redis', member: 'redis1', container: 'paws-redis1-1' };
 
 type Scenario = {
   readonly container?: Partial<ContainerDetails['container']>;
@@ -31,7 +31,7 @@ function setUp({
   after = {},
 }: Scenario = {}) {
   const details = containerWith({ container: { id: 'id1', name: 'paws-redis1-1', ...container } });
-  const access: Access[] =
+  const access: MemberAccess[] =
     system === null
       ? []
       : [
@@ -54,7 +54,7 @@ function setUp({
         },
       },
     },
-    survey: async () => ({ access, containers: container?.name === 'another' ? [] : [details] }),
+    discover: async () => ({ access, containers: container?.name === 'another' ? [] : [details] }),
     toolsFor: () => ({
       cli: async () => ({ exitCode: cli, stdout: '', stderr: '' }),
       interactive: async (argv, { env }) => {
@@ -64,7 +64,7 @@ function setUp({
     }),
   };
   const consoles = createConsoles(async () => dependencies);
-  const opened = async (kind: ConsoleKind, subject: Target = redis) => {
+  const opened = async (kind: ConsoleKind, subject: ActionTarget = redis) => {
     const found = await consoles.find(kind, subject);
     return { found, end: await found.run(new AbortController().signal) };
   };
@@ -82,7 +82,7 @@ describe('the best available shell is chosen', () => {
     const { opened, ran } = setUp({ programs });
     const { found } = await opened('shell');
     expect(ran[0]?.argv.slice(-shell.length - 1)).toEqual(['paws-redis1-1', ...shell]);
-    expect(found).toMatchObject({ title: `${shell.join(' ')} on redis1`, leave: 'exit or Ctrl+D' });
+    expect(found).toMatchObject({ title: `${shell.join(' ')} on redis1`, exitHint: 'exit or Ctrl+D' });
   });
 
   test('an image without a shell is reported', async () => {
@@ -103,7 +103,7 @@ test('the system’s client opens even without a shell, and its password is not 
 });
 
 test('the cluster console is patronictl if it is installed, and otherwise the database client', async () => {
-  const patroni: Target = { ...redis, system: 'patroni' };
+  const patroni: ActionTarget = { ...redis, system: 'patroni' };
   const both = setUp({ system: 'patroni', programs: ['sh', 'psql', 'patronictl'] });
   expect((await both.opened('cluster', patroni)).found.title).toBe('patronictl on redis1');
   expect((await both.opened('client', patroni)).found.title).toBe('psql on redis1');
@@ -113,8 +113,8 @@ test('the cluster console is patronictl if it is installed, and otherwise the da
 });
 
 describe('a console that cannot open reports why and what to do', () => {
-  const cluster: Target = { ...redis, name: 'redis', container: null };
-  test.each<[string, Scenario, ConsoleKind, Target, ErrorCode, RegExp]>([
+  const cluster: ActionTarget = { ...redis, name: 'redis', container: null };
+  test.each<[string, Scenario, ConsoleKind, ActionTarget, ErrorCode, RegExp]>([
     ['a cluster', {}, 'shell', cluster, 'precondition.no-container', /^redis /],
     ['stopped', { container: { state: 'exited' } }, 'shell', redis, 'not-running.console', /redis1.*stopped.* S /],
     ['paused', { container: { state: 'paused' } }, 'client', redis, 'not-running.console', /redis1.*paused.* S /],
@@ -140,18 +140,18 @@ describe('the exit of a console is reported', () => {
     ['its container was removed', { ends: 137, after: null }, 'shell', false],
   ])('%s', async (_name, given, kind, unread) => {
     const { end } = await setUp(given).opened(kind);
-    expect(end.unread).toBe(unread);
-    expect(end.said).toMatchSnapshot();
+    expect(end.hasUnreadOutput).toBe(unread);
+    expect(end.message).toMatchSnapshot();
   });
 
   test('a table that has not been read yet stays on screen', async () => {
-    const etcd: Target = { ...redis, system: 'etcd' };
+    const etcd: ActionTarget = { ...redis, system: 'etcd' };
     const { end } = await setUp({ system: 'etcd', programs: ['etcdctl'] }).opened('client', etcd);
-    expect(end).toEqual({ said: null, unread: true });
+    expect(end).toEqual({ message: null, hasUnreadOutput: true });
   });
 
   test('no message is shown when the console is aborted', async () => {
     const found = await setUp({ ends: 143 }).consoles.find('client', redis);
-    expect(await found.run(AbortSignal.abort())).toEqual({ said: null, unread: false });
+    expect(await found.run(AbortSignal.abort())).toEqual({ message: null, hasUnreadOutput: false });
   });
 });

@@ -6,7 +6,7 @@ import { cancelledMessage } from '../../source/systems/kit/preview.ts';
 import type { Action } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../engine/containers.ts';
 import { errorWith } from '../engine/error-with.ts';
-import { having, healthySnapshot, missing, stopped, withContainerFields } from '../helpers/snapshots.ts';
+import { healthySnapshot, missing, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-means.ts';
 
 const all = [...containerActions, ...recreateActions];
@@ -25,19 +25,19 @@ function setUp(control: Partial<ContainerControl> = {}) {
 }
 
 test('several containers restart one by one, with the sync standby last among the replicas', async () => {
-  const { calls, running } = setUp();
-  const given = running([serviceTarget('patroni1'), serviceTarget('patroni3')]);
+  const { calls, runContext } = setUp();
+  const given = runContext([serviceTarget('patroni1'), serviceTarget('patroni3')]);
   expect(await findAction('container.restart').run(given)).toContain('patroni3 and patroni1');
   expect(calls).toEqual(['restart paws-patroni3-1', 'restart paws-patroni1-1']);
-  expect(given.said).toMatchSnapshot();
+  expect(given.logged).toMatchSnapshot();
 });
 
 test('the next restart waits until the previous container is healthy again', async () => {
   const restarted = Promise.withResolvers<void>();
   const fake = setUp({ restart: async () => restarted.resolve() });
-  const done = findAction('container.restart').run(fake.running([serviceTarget('redis2'), serviceTarget('redis3')]));
+  const done = findAction('container.restart').run(fake.runContext([serviceTarget('redis2'), serviceTarget('redis3')]));
   await restarted.promise;
-  fake.change(having(healthySnapshot(), withContainerFields('redis2', { health: 'starting' })));
+  fake.change(withChanges(healthySnapshot(), withContainerFields('redis2', { health: 'starting' })));
   expect(fake.calls).toEqual(['restart paws-redis2-1']);
   fake.change(healthySnapshot());
   await expect.poll(() => fake.calls).toEqual(['restart paws-redis2-1', 'restart paws-redis3-1']);
@@ -49,7 +49,7 @@ test('an aborted restart reports which containers were restarted and which were 
   const stop = new AbortController();
   const fake = setUp({ restart: async () => stop.abort(new Error('enough')) });
   const { signal } = stop;
-  const given = fake.running([serviceTarget('redis2'), serviceTarget('redis3')], { signal });
+  const given = fake.runContext([serviceTarget('redis2'), serviceTarget('redis3')], { signal });
   await expect(findAction('container.restart').run(given)).rejects.toThrow(
     errorWith('precondition.interrupted', /redis2 restarted.*redis3.* not /),
   );
@@ -57,21 +57,21 @@ test('an aborted restart reports which containers were restarted and which were 
 });
 
 test('a container that does not recover is reported with the timeout', async () => {
-  const fake = setUp({ restart: async () => fake.change(having(healthySnapshot(), stopped('redis2'))) });
-  await expect(findAction('container.restart').run(fake.running([serviceTarget('redis2')]))).rejects.toThrow(
+  const fake = setUp({ restart: async () => fake.change(withChanges(healthySnapshot(), stopped('redis2'))) });
+  await expect(findAction('container.restart').run(fake.runContext([serviceTarget('redis2')]))).rejects.toThrow(
     errorWith('timeout.condition', /120 s.*redis2/),
   );
 });
 
 test('choosing to cancel sends nothing', async () => {
-  const { calls, running } = setUp();
-  const left = await findAction('container.stop').run(running([serviceTarget('etcd1')], { choice: 'leave' }));
+  const { calls, runContext } = setUp();
+  const left = await findAction('container.stop').run(runContext([serviceTarget('etcd1')], { choice: 'leave' }));
   expect([left, calls]).toEqual([cancelledMessage, []]);
 });
 
 test('remove stops the container first and keeps its volumes', async () => {
-  const { calls, running } = setUp();
-  await findAction('container.remove').run(running([serviceTarget('sentinel3')]));
+  const { calls, runContext } = setUp();
+  await findAction('container.remove').run(runContext([serviceTarget('sentinel3')]));
   expect(calls).toEqual(['stop paws-sentinel3-1', 'cli rm paws-sentinel3-1']);
 });
 
@@ -88,12 +88,12 @@ test.each<[string, readonly string[], string | null]>([
     return { type, name: name === '-' ? null : name, destination };
   });
   const container = { name: 'paws-redis2-1', service: 'redis2', image: 'redis:7' };
-  const { means, running } = fakeActionDependencies(healthySnapshot(), {
+  const { dependencies, runContext } = fakeActionDependencies(healthySnapshot(), {
     containers: [containerWith({ mounts, container })],
   });
   const { effects, choices } = await findAction(`container.${verb}`).preview({
-    ...running([serviceTarget('redis2')]),
-    means,
+    ...runContext([serviceTarget('redis2')]),
+    dependencies,
   });
   expect(choices[0]?.id).toBe(expected ?? 'go');
   expect(effects.some((effect) => /^redis2 .*no volume/.test(effect))).toBe(expected !== null);
@@ -117,8 +117,8 @@ test.each([
 ])('%s is available depending on whether the container is running, stopped or missing', (verb, ...expected) => {
   const worlds = [
     healthySnapshot(),
-    having(healthySnapshot(), stopped('redis2')),
-    having(healthySnapshot(), missing('redis2')),
+    withChanges(healthySnapshot(), stopped('redis2')),
+    withChanges(healthySnapshot(), missing('redis2')),
   ];
   const why = worlds.map((snapshot) =>
     findAction(`container.${verb}`).unavailable(serviceTarget('redis2'), stateFromSnapshot(snapshot)),

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { containerActions } from '../../source/actions/container-actions.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { ActionPreview } from '../../source/systems/kit/types.ts';
-import { having, healthySnapshot, stopped } from '../helpers/snapshots.ts';
+import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-means.ts';
 
 /** Previews the container action `verb` (stop, pause, restart) on these services. */
@@ -13,8 +13,13 @@ function previewOf(
 ): Promise<ActionPreview> {
   const action = containerActions.find(({ id }) => id === `container.${verb}`);
   if (action === undefined) throw new Error(`no container.${verb}`);
-  const { means } = fakeActionDependencies(snapshot);
-  return action.preview({ targets: names.map(serviceTarget), input: '', seen: stateFromSnapshot(snapshot), means });
+  const { dependencies } = fakeActionDependencies(snapshot);
+  return action.preview({
+    targets: names.map(serviceTarget),
+    input: '',
+    stackState: stateFromSnapshot(snapshot),
+    dependencies,
+  });
 }
 
 const choiceIds = ({ choices }: ActionPreview) => choices.map(({ id }) => id);
@@ -22,7 +27,7 @@ const choiceIds = ({ choices }: ActionPreview) => choices.map(({ id }) => id);
 test('stopping the Patroni leader shows the downtime and defaults to a switchover first', async () => {
   const preview = await previewOf('stop', ['patroni2']);
   expect(choiceIds(preview)).toEqual(['handover', 'anyway']);
-  expect([preview.effects, preview.choices.map(({ label }) => label), preview.literal]).toMatchSnapshot();
+  expect([preview.effects, preview.choices.map(({ label }) => label), preview.commands]).toMatchSnapshot();
 });
 
 test('a paused leader blocks writes until its lease expires', async () => {
@@ -31,7 +36,7 @@ test('a paused leader blocks writes until its lease expires', async () => {
 });
 
 test('stopping a leader without a failover candidate defaults to cancelling', async () => {
-  const snapshot = having(healthySnapshot(), stopped('patroni1'), stopped('patroni3'));
+  const snapshot = withChanges(healthySnapshot(), stopped('patroni1'), stopped('patroni3'));
   const preview = await previewOf('stop', ['patroni2'], snapshot);
   expect(choiceIds(preview)).toEqual(['leave', 'anyway']);
   expect(preview.effects).toMatchSnapshot();
@@ -45,9 +50,9 @@ test('stopping a sync standby stalls commits briefly; stopping an async replica 
 });
 
 test('when the leader and the sync standby both stop, the remaining replica takes over', async () => {
-  const { literal, choices } = await previewOf('stop', ['patroni2', 'patroni1']);
+  const { commands, choices } = await previewOf('stop', ['patroni2', 'patroni1']);
   expect(choices[0]?.id).toBe('handover');
-  expect(literal).toEqual([
+  expect(commands).toEqual([
     'POST /containers/paws-patroni1-1/stop',
     expect.stringContaining('POST /switchover {"leader":"patroni2","candidate":"patroni3"}   # '),
     'POST /containers/paws-patroni2-1/stop',
@@ -65,7 +70,7 @@ test('stopping a second etcd member warns of quorum loss and its effect on Patro
 });
 
 test('with one etcd member down, restarting another warns of temporary quorum loss', async () => {
-  const { effects, choices } = await previewOf('restart', ['etcd1'], having(healthySnapshot(), stopped('etcd3')));
+  const { effects, choices } = await previewOf('restart', ['etcd1'], withChanges(healthySnapshot(), stopped('etcd3')));
   expect(effects).toMatchSnapshot();
   expect(choices[0]?.id).toBe('leave');
 });

@@ -1,5 +1,5 @@
 import { Duplex } from 'node:stream';
-import type { Access, ContainerDetails, Engine, ExecOptions } from '../../source/engine/types.ts';
+import type { ContainerDetails, Engine, ExecOptions, MemberAccess } from '../../source/engine/types.ts';
 import { containerWith } from '../engine/containers.ts';
 
 export type FakeProcess = {
@@ -7,11 +7,11 @@ export type FakeProcess = {
   readonly env: Readonly<Record<string, string>>;
   /** Resolves with everything written to stdin, once stdin has ended. */
   readonly stdin: Promise<string>;
-  say(text: string): void;
-  complain(text: string): void;
+  writeStdout(text: string): void;
+  writeStderr(text: string): void;
   exit(code: number): void;
   /** Simulates a lost connection. */
-  lose(): void;
+  dropConnection(): void;
 };
 
 /** A fake engine exec whose processes are controlled by `act`. */
@@ -34,13 +34,13 @@ export function fakeExec(act: (process: FakeProcess) => void): Engine['exec'] {
       argv,
       env: options.env ?? {},
       stdin: stdin.promise,
-      say: (text) => void stdio.push(text),
-      complain: (text) => options.onStderr?.(Buffer.from(text)),
+      writeStdout: (text) => void stdio.push(text),
+      writeStderr: (text) => options.onStderr?.(Buffer.from(text)),
       exit(code) {
         options.onExit?.(code);
         stdio.push(null);
       },
-      lose: () => void stdio.destroy(new Error('the connection was closed')),
+      dropConnection: () => void stdio.destroy(new Error('the connection was closed')),
     };
     setImmediate(() => act(process));
     return stdio;
@@ -48,7 +48,9 @@ export function fakeExec(act: (process: FakeProcess) => void): Engine['exec'] {
 }
 
 /** Returns the connection details and the container of a Patroni member. */
-export const databaseOf = (name: string): { readonly access: Access; readonly details: ContainerDetails } => ({
+export const fakePatroniMember = (
+  name: string,
+): { readonly access: MemberAccess; readonly details: ContainerDetails } => ({
   access: {
     member: { name, system: 'patroni', container: `paws-${name}-1`, aliases: [] },
     endpoint: null,

@@ -1,19 +1,19 @@
 import { StackError } from '../../source/base/errors.ts';
 import type { Reading } from '../../source/base/reading.ts';
 import type { SystemName } from '../../source/base/topology.ts';
-import type { Access, ContainerControl, ContainerDetails, Engine } from '../../source/engine/types.ts';
-import { report } from '../../source/stack/assess.ts';
+import type { ContainerControl, ContainerDetails, Engine, MemberAccess } from '../../source/engine/types.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type {
   ActionDependencies,
   ActionRunContext,
+  ActionTarget,
   ComposeDependencies,
   StackState,
-  Target,
 } from '../../source/systems/kit/types.ts';
 import { fakeControl } from '../helpers/fake-control.ts';
 
-export const stateFromSnapshot = (snapshot: Snapshot): StackState => ({ snapshot, report: report(snapshot) });
+export const stateFromSnapshot = (snapshot: Snapshot): StackState => ({ snapshot, report: assessSnapshot(snapshot) });
 
 /** Returns the snapshot as if every healthy member had just responded. */
 function withFreshReadings(snapshot: Snapshot): Snapshot {
@@ -33,7 +33,7 @@ function withFreshReadings(snapshot: Snapshot): Snapshot {
 
 type Parts = {
   readonly control?: Partial<ContainerControl>;
-  readonly access?: readonly Access[];
+  readonly access?: readonly MemberAccess[];
   readonly compose?: ComposeDependencies;
   readonly containers?: readonly ContainerDetails[];
 };
@@ -49,14 +49,14 @@ export function fakeActionDependencies(
   const refuse = async (): Promise<never> => {
     throw new StackError('precondition', 'this test has no Compose');
   };
-  const means: ActionDependencies = {
+  const dependencies: ActionDependencies = {
     engine: { address: 'fake:', control, list: async () => containers } as unknown as Engine,
     env: {},
     project: 'paws',
     access: async () => access,
     containers: async () => containers,
-    seen: () => world,
-    until: (fulfilled, { deadlineMs, what, signal }) =>
+    stackState: () => world,
+    waitUntil: (fulfilled, { timeoutMs, what, signal }) =>
       new Promise((resolve, reject) => {
         const check = () => {
           if (fulfilled(world)) settle(() => resolve(world));
@@ -69,13 +69,13 @@ export function fakeActionDependencies(
           finish();
         };
         const aborted = () => settle(() => reject(signal?.reason));
-        const message = `timed out after ${deadlineMs / 1_000} s waiting until ${what}`;
+        const message = `timed out after ${timeoutMs / 1_000} s waiting until ${what}`;
         const late = () => settle(() => reject(new StackError('timeout.condition', message)));
         const answers = setInterval(() => {
           world = stateFromSnapshot(withFreshReadings(world.snapshot));
           check();
         }, 5);
-        const timer = setTimeout(late, Math.min(deadlineMs, 300));
+        const timer = setTimeout(late, Math.min(timeoutMs, 300));
         signal?.addEventListener('abort', aborted);
         waiters.add(check);
         check();
@@ -85,15 +85,15 @@ export function fakeActionDependencies(
       calls.push(`cli ${argv.join(' ')}`);
       return { exitCode: 0, stdout: '', stderr: '' };
     },
-    unsettled: async () => [],
-    settle: async () => {},
-    keep: async (what) => {
+    pendingChanges: async () => [],
+    undoLeftovers: async () => {},
+    journalUndo: async (what) => {
       calls.push(`keep ${what}`);
       return async () => {};
     },
   };
   return {
-    means,
+    dependencies,
     /** Every call made to the engine, Compose and the journal. */
     calls,
     change(next: Snapshot) {
@@ -101,22 +101,27 @@ export function fakeActionDependencies(
       for (const check of waiters) check();
     },
     /** Builds the argument of an action's `run`. */
-    running(
-      targets: readonly Target[],
+    runContext(
+      targets: readonly ActionTarget[],
       more: Partial<ActionRunContext> = {},
-    ): ActionRunContext & { readonly said: string[] } {
-      const said: string[] = [];
-      const say = (text: string) => said.push(text);
+    ): ActionRunContext & { readonly logged: string[] } {
+      const logged: string[] = [];
+      const log = (text: string) => logged.push(text);
       const signal = new AbortController().signal;
-      return { targets, input: '', seen: world, means, choice: 'go', say, signal, said, ...more };
+      return { targets, input: '', stackState: world, dependencies, choice: 'go', log, signal, logged, ...more };
     },
   };
 }
 
 /** The action target for a service's container, as a menu row would provide it. */
-export const serviceTarget = (name: string): Target => {
+export const serviceTarget = (name: string): ActionTarget => {
   const system = /^(etcd|patroni|redis|sentinel|haproxy|pgbouncer)/.exec(name)?.[0] as SystemName | undefined;
   return { name, system: system ?? null, member: system === undefined ? null : name, container: `paws-${name}-1` };
 };
 
-export const clusterTarget = (system: SystemName): Target => ({ name: system, system, member: null, container: null });
+export const clusterTarget = (system: SystemName): ActionTarget => ({
+  name: system,
+  system,
+  member: null,
+  container: null,
+});

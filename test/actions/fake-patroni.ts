@@ -1,22 +1,22 @@
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import { startHttp } from '../drills/fake-etcd.ts';
 import { threeMembersOf } from '../drills/signals.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
 export type RecordedPatroniRequest = { readonly member: string; readonly request: string; readonly body: unknown };
 
-/** A fake Patroni REST API on three members. `say` answers GET requests; all other requests are recorded. */
+/** A fake Patroni REST API on three members. `onGet` answers GET requests; all other requests are recorded. */
 export async function fakePatroni(options: {
   readonly config?: object;
-  readonly say?: (member: string, path: string) => object;
+  readonly onGet?: (member: string, path: string) => object;
   readonly onChange?: (recorded: RecordedPatroniRequest) => { readonly status?: number; readonly body: unknown };
-}): Promise<{ access: readonly Access[]; changes: RecordedPatroniRequest[] }> {
-  const { config = {}, say = () => ({}), onChange = () => ({ body: 'done' }) } = options;
+}): Promise<{ access: readonly MemberAccess[]; changes: RecordedPatroniRequest[] }> {
+  const { config = {}, onGet = () => ({}), onChange = () => ({ body: 'done' }) } = options;
   const changes: RecordedPatroniRequest[] = [];
-  const access: Access[] = [];
+  const access: MemberAccess[] = [];
   for (const member of threeMembersOf('patroni')) {
     const { port } = await startHttp((path, body, _response, { method }) => {
-      if (method === 'GET') return { body: path === '/config' ? config : say(member.name, path) };
+      if (method === 'GET') return { body: path === '/config' ? config : onGet(member.name, path) };
       const recorded = { member: member.name, request: `${method} ${path}`, body };
       changes.push(recorded);
       return onChange(recorded);

@@ -1,15 +1,15 @@
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import { threeMembersOf } from '../drills/signals.ts';
 import { type Reply, startRedis } from '../systems/fake-redis.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
 /** The current state of a fake Redis node; tests mutate it. */
-export type FakeNode = {
+export type FakeRedisNode = {
   role: 'master' | 'slave';
-  follows: string;
+  masterHost: string;
   priority: number;
   /** The priority from the Sentinel's last poll; defaults to the actual priority. */
-  seenPriority?: number;
+  reportedPriority?: number;
   offset: number;
   paused: boolean;
 };
@@ -19,14 +19,18 @@ export type FakeNode = {
  * fails over but drops the reply, `late` replies and fails over 4.5 s later. `alone` adds the standalone master
  * `redis-queue4`.
  */
-export async function startSentinels({ failover = 'OK' as Reply, alone = false } = {}) {
-  const nodes: Record<string, FakeNode> = {};
+export async function startFakeSentinelCluster({ failover = 'OK' as Reply, alone = false } = {}) {
+  const nodes: Record<string, FakeRedisNode> = {};
   const log: string[] = [];
-  const access: Access[] = [];
+  const access: MemberAccess[] = [];
   const addressOf = (name: string) => `10.0.0.${name.at(-1)}`;
   let master = 'redis1';
 
-  const redis = (name: string, node: FakeNode, [verb, sub = '', value = '', more = '']: readonly string[]): Reply => {
+  const redis = (
+    name: string,
+    node: FakeRedisNode,
+    [verb, sub = '', value = '', more = '']: readonly string[],
+  ): Reply => {
     const isChange = verb !== 'info' && sub !== 'get' && sub !== 'setname';
     if (isChange) log.push([name, verb, sub, value, more].filter(Boolean).join(' '));
     if (verb === 'info') return infoOf(node);
@@ -41,9 +45,9 @@ export async function startSentinels({ failover = 'OK' as Reply, alone = false }
   const queue = { name: 'redis-queue4', system: 'redis', container: 'redis-queue4', aliases: ['10.0.0.4'] } as const;
   for (const member of [...threeMembersOf('redis'), ...(alone ? [queue] : [])]) {
     const first = member.name === master || member === queue;
-    const node: FakeNode = {
+    const node: FakeRedisNode = {
       role: first ? 'master' : 'slave',
-      follows: '10.0.0.1',
+      masterHost: '10.0.0.1',
       priority: 100,
       offset: 500,
       paused: false,
@@ -66,7 +70,7 @@ export async function startSentinels({ failover = 'OK' as Reply, alone = false }
     if (next === undefined) return new Error('NOGOODSLAVE');
     master = next[0];
     next[1].role = 'master';
-    for (const node of Object.values(nodes)) if (node.role === 'slave') node.follows = addressOf(master);
+    for (const node of Object.values(nodes)) if (node.role === 'slave') node.masterHost = addressOf(master);
     return 'OK';
   };
   const sentinel = await startRedis(([verb, sub]) => {
@@ -79,17 +83,17 @@ export async function startSentinels({ failover = 'OK' as Reply, alone = false }
     }
     if (sub === 'get-master-addr-by-name') return [addressOf(master), '6379'];
     if (sub === 'failover') return promote();
-    return replicas().map(([name, { priority, seenPriority = priority }]) => [
+    return replicas().map(([name, { priority, reportedPriority = priority }]) => [
       'ip',
       addressOf(name),
       'port',
       '6379',
       'slave-priority',
-      String(seenPriority),
+      String(reportedPriority),
     ]);
   });
   access.push({ ...accessTo(sentinel.port, 'sentinel') });
-  const node = (name: string): FakeNode => {
+  const node = (name: string): FakeRedisNode => {
     const found = nodes[name];
     if (found === undefined) throw new Error(`no ${name}`);
     return found;
@@ -97,10 +101,10 @@ export async function startSentinels({ failover = 'OK' as Reply, alone = false }
   return { access, node, log: log as readonly string[] };
 }
 
-function infoOf({ role, follows, offset }: FakeNode): string {
+function infoOf({ role, masterHost, offset }: FakeRedisNode): string {
   const link =
     role === 'slave'
-      ? [`master_host:${follows}`, 'master_port:6379', 'master_link_status:up', `slave_repl_offset:${offset}`]
+      ? [`master_host:${masterHost}`, 'master_port:6379', 'master_link_status:up', `slave_repl_offset:${offset}`]
       : [];
   return ['# Replication', `role:${role}`, ...link, `master_repl_offset:${offset}`, ''].join('\r\n');
 }

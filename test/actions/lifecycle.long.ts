@@ -36,7 +36,7 @@ afterAll(async () => {
   await closed;
 });
 
-const patroni = () => acting.seen().report.patroni;
+const patroni = () => acting.stackState().report.patroni;
 const maxConnections = () => (patroni()?.members ?? []).map(({ postgres }) => postgres.maxConnections);
 
 /** Edits max_connections and resolves when every member has a pending restart. */
@@ -89,7 +89,7 @@ test('a rolling restart of Patroni with a pending setting causes at most 5 s of 
 }) => {
   const wanted = (maxConnections()[0] ?? 0) - 10;
   await editMaxConnections(wanted);
-  const startedAt = new Map(acting.seen().report.containers.map((row) => [row.name, row.startedAt]));
+  const startedAt = new Map(acting.stackState().report.containers.map((row) => [row.name, row.startedAt]));
   const leader = patroni()?.leader ?? '';
   await acting.until(({ report }) => report.verdict.level === 'ok', 'the stack is ok');
   const writer = await startOutsideWriter();
@@ -101,7 +101,7 @@ test('a rolling restart of Patroni with a pending setting causes at most 5 s of 
     expect(postgres.lost).toBe(0);
     expectWithinMs(postgres.longestGap.ms, 5_000);
     const restarted = acting
-      .seen()
+      .stackState()
       .report.containers.filter((row) => row.role === 'patroni' && row.startedAt !== startedAt.get(row.name));
     expect(restarted).toHaveLength(3);
     expect(progress.steps.at(-1)?.text).toBe(`${leader} restarted`);
@@ -112,5 +112,5 @@ test('a rolling restart of Patroni with a pending setting causes at most 5 s of 
   if (patroni()?.members.some((row) => row.pendingRestart)) await applyMaxConnections(wanted);
   expect(maxConnections()).toEqual([wanted, wanted, wanted]);
   await acting.until(({ report }) => report.verdict.level === 'ok', 'the stack is ok');
-  expect(acting.told).toEqual(expect.arrayContaining(['rolling restart patroni', `${leader} restarted`]));
+  expect(acting.timelineMessages).toEqual(expect.arrayContaining(['rolling restart patroni', `${leader} restarted`]));
 });

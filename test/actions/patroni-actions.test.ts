@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { Action } from '../../source/systems/kit/types.ts';
-import { having, healthySnapshot, withMemberStatus } from '../helpers/snapshots.ts';
+import { healthySnapshot, withChanges, withMemberStatus } from '../helpers/snapshots.ts';
 import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-means.ts';
 import { fakePatroni } from './fake-patroni.ts';
 
@@ -15,7 +15,7 @@ const findAction = (id: string): Action => {
 };
 
 const pending = (...names: readonly string[]): Snapshot =>
-  having(
+  withChanges(
     healthySnapshot(),
     ...names.map((name) => withMemberStatus('patroni', name, () => ({ pendingRestart: true }))),
   );
@@ -29,10 +29,10 @@ test('the requests sent are exactly those shown in the preview', async () => {
   });
   const fake = fakeActionDependencies(healthySnapshot(), patroni);
   const targets = [serviceTarget('patroni3'), serviceTarget('patroni1')];
-  const given = fake.running(targets);
-  const { literal } = await findAction('patroni.restart').preview(given);
+  const given = fake.runContext(targets);
+  const { commands } = await findAction('patroni.restart').preview(given);
   await findAction('patroni.restart').run(given);
-  expect(literal).toEqual(['POST /restart {}   # on patroni3', 'POST /restart {}   # on patroni1']);
+  expect(commands).toEqual(['POST /restart {}   # on patroni3', 'POST /restart {}   # on patroni1']);
   expect(patroni.changes).toEqual([
     { member: 'patroni3', request: 'POST /restart', body: {} },
     { member: 'patroni1', request: 'POST /restart', body: {} },
@@ -41,14 +41,14 @@ test('the requests sent are exactly those shown in the preview', async () => {
 
 test('a value typed by the user is sent, but redacted on the timeline because it may be a secret', async () => {
   let polls = 0;
-  const patroni = await fakePatroni({ say: () => ({ dcs_last_seen: polls++ }) });
+  const patroni = await fakePatroni({ onGet: () => ({ dcs_last_seen: polls++ }) });
   const input = 'standby_cluster.restore_command = KEY=hush fetch';
-  const given = fakeActionDependencies(healthySnapshot(), patroni).running([clusterTarget('patroni')], { input });
-  const { kept } = await findAction('patroni.edit').preview(given);
+  const given = fakeActionDependencies(healthySnapshot(), patroni).runContext([clusterTarget('patroni')], { input });
+  const { redactedCommands } = await findAction('patroni.edit').preview(given);
   const result = await findAction('patroni.edit').run(given);
   expect(patroni.changes[0]?.body).toEqual({ standby_cluster: { restore_command: 'KEY=hush fetch' } });
-  expect(kept).toEqual(['PATCH /config {"standby_cluster":{"restore_command":"…"}}']);
-  expect([...given.said, result].join()).not.toContain('hush');
+  expect(redactedCommands).toEqual(['PATCH /config {"standby_cluster":{"restore_command":"…"}}']);
+  expect([...given.logged, result].join()).not.toContain('hush');
 });
 
 test('pending restarts run on the replicas first and on the leader last', async () => {
@@ -61,7 +61,7 @@ test('pending restarts run on the replicas first and on the leader last', async 
     },
   });
   const fake = fakeActionDependencies(pending(...left), patroni);
-  const result = await findAction('patroni.restart-pending').run(fake.running([clusterTarget('patroni')]));
+  const result = await findAction('patroni.restart-pending').run(fake.runContext([clusterTarget('patroni')]));
   expect(patroni.changes.map(({ member, body }) => `${member} ${JSON.stringify(body)}`)).toEqual([
     'patroni3 {"restart_pending":true}',
     'patroni2 {"restart_pending":true}',
@@ -72,7 +72,7 @@ test('pending restarts run on the replicas first and on the leader last', async 
 test('after a setting is lowered, a replica that is still pending restarts again after the leader', async () => {
   const left = new Set(['patroni1', 'patroni2', 'patroni3']);
   const patroni = await fakePatroni({
-    say: (member) => ({ pending_restart: left.has(member) }),
+    onGet: (member) => ({ pending_restart: left.has(member) }),
     onChange: ({ member }) => {
       if (member === 'patroni2' || !left.has('patroni2')) left.delete(member);
       fake.change(pending(...left));
@@ -80,7 +80,7 @@ test('after a setting is lowered, a replica that is still pending restarts again
     },
   });
   const fake = fakeActionDependencies(pending(...left), patroni);
-  await findAction('patroni.restart-pending').run(fake.running([clusterTarget('patroni')]));
+  await findAction('patroni.restart-pending').run(fake.runContext([clusterTarget('patroni')]));
   expect(patroni.changes.map(({ member }) => member)).toEqual(['patroni3', 'patroni2', 'patroni1', 'patroni3']);
 });
 
@@ -88,8 +88,8 @@ test('a rejected request is reported with Patroni’s own message', async () => 
   const patroni = await fakePatroni({
     onChange: () => ({ status: 503, body: 'restart conditions are not satisfied' }),
   });
-  const { running } = fakeActionDependencies(healthySnapshot(), patroni);
-  await expect(findAction('patroni.restart').run(running([serviceTarget('patroni3')]))).rejects.toMatchObject({
+  const { runContext } = fakeActionDependencies(healthySnapshot(), patroni);
+  await expect(findAction('patroni.restart').run(runContext([serviceTarget('patroni3')]))).rejects.toMatchObject({
     code: 'rejected',
     message: expect.stringMatching(/^patroni3 .*HTTP 503, restart conditions are not satisfied/),
   });
@@ -98,7 +98,7 @@ test('a rejected request is reported with Patroni’s own message', async () => 
 test('entering maintenance mode completes only when every member reports it', async () => {
   const patroni = await fakePatroni({});
   const fake = fakeActionDependencies(healthySnapshot(), patroni);
-  const done = findAction('patroni.pause').run(fake.running([clusterTarget('patroni')]));
+  const done = findAction('patroni.pause').run(fake.runContext([clusterTarget('patroni')]));
   await expect
     .poll(() => patroni.changes)
     .toEqual([{ member: 'patroni2', request: 'PATCH /config', body: { pause: true } }]);
@@ -107,10 +107,10 @@ test('entering maintenance mode completes only when every member reports it', as
   done.finally(() => {
     ended = true;
   });
-  fake.change(having(healthySnapshot(), reportsPaused('patroni1'), reportsPaused('patroni2')));
+  fake.change(withChanges(healthySnapshot(), reportsPaused('patroni1'), reportsPaused('patroni2')));
   expect(ended).toBe(false);
   fake.change(
-    having(healthySnapshot(), reportsPaused('patroni1'), reportsPaused('patroni2'), reportsPaused('patroni3')),
+    withChanges(healthySnapshot(), reportsPaused('patroni1'), reportsPaused('patroni2'), reportsPaused('patroni3')),
   );
   expect(await done).toContain('in maintenance mode');
 });
@@ -118,46 +118,46 @@ test('entering maintenance mode completes only when every member reports it', as
 test('reinitialising a replica completes when its PostgreSQL has restarted and is streaming', async () => {
   let polls = 0;
   const patroni = await fakePatroni({
-    say: () => ({ postmaster_start_time: polls++ < 2 ? 'before' : 'after', replication_state: 'streaming' }),
+    onGet: () => ({ postmaster_start_time: polls++ < 2 ? 'before' : 'after', replication_state: 'streaming' }),
     onChange: () => {
       fake.change(healthySnapshot());
       return { body: 'reinitialize started' };
     },
   });
   const fake = fakeActionDependencies(healthySnapshot(), patroni);
-  const result = await findAction('patroni.reinitialise').run(fake.running([serviceTarget('patroni3')]));
+  const result = await findAction('patroni.reinitialise').run(fake.runContext([serviceTarget('patroni3')]));
   expect(patroni.changes).toEqual([{ member: 'patroni3', request: 'POST /reinitialize', body: { force: true } }]);
   expect([result, polls]).toEqual([expect.stringMatching(/^patroni3 .*streaming/), 3]);
 });
 
 test('a reinitialised replica is recognised without replication_state, which Patroni 3.0.2 lacks', async () => {
-  const old = having(
+  const old = withChanges(
     healthySnapshot(),
     withMemberStatus('patroni', 'patroni3', () => ({ version: '3.0.2', state: 'running', replicationState: null })),
   );
   let started = 'before';
   const patroni = await fakePatroni({
-    say: () => ({ postmaster_start_time: started, replication_state: undefined }),
+    onGet: () => ({ postmaster_start_time: started, replication_state: undefined }),
     onChange: () => {
       started = 'after';
       return { body: 'reinitialize started' };
     },
   });
-  const running = fakeActionDependencies(old, patroni).running([serviceTarget('patroni3')]);
+  const running = fakeActionDependencies(old, patroni).runContext([serviceTarget('patroni3')]);
   expect(await findAction('patroni.reinitialise').run(running)).toMatch(/^patroni3 .*streaming/);
 });
 
 test('the leader is never reinitialised', () => {
-  const { seen } = fakeActionDependencies(healthySnapshot()).running([]);
+  const { stackState } = fakeActionDependencies(healthySnapshot()).runContext([]);
   const { unavailable } = findAction('patroni.reinitialise');
-  expect(unavailable(serviceTarget('patroni2'), seen)).toContain('leader');
-  expect(unavailable(serviceTarget('patroni3'), seen)).toBeNull();
+  expect(unavailable(serviceTarget('patroni2'), stackState)).toContain('leader');
+  expect(unavailable(serviceTarget('patroni3'), stackState)).toBeNull();
 });
 
 test('a switchover offers only the candidates that Patroni would accept', async () => {
   const patroni = await fakePatroni({});
-  const { running } = fakeActionDependencies(healthySnapshot(), patroni);
-  const preview = await findAction('patroni.switchover').preview(running([clusterTarget('patroni')]));
+  const { runContext } = fakeActionDependencies(healthySnapshot(), patroni);
+  const preview = await findAction('patroni.switchover').preview(runContext([clusterTarget('patroni')]));
   expect(preview.choices).toEqual([{ id: 'patroni1', label: 'to patroni1 (sync standby)' }]);
   expect(preview.effects[1]).toMatch(/sync standby.*patroni3/);
 });

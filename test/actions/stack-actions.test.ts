@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest';
-import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
-import { rollingRestart } from '../../source/actions/rolling-restart.ts';
-import { freezeActions } from '../../source/actions/stack-freeze.ts';
-import { upDownActions } from '../../source/actions/stack-up-down.ts';
+import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
+import { rollingRestartAction } from '../../source/actions/rolling-restart.ts';
+import { stackPauseActions } from '../../source/actions/stack-freeze.ts';
+import { stackUpDownActions } from '../../source/actions/stack-up-down.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { cancelledMessage } from '../../source/systems/kit/preview.ts';
-import type { Action, ComposeDependencies, Target } from '../../source/systems/kit/types.ts';
+import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../engine/containers.ts';
 import { errorWith } from '../engine/error-with.ts';
-import { having, healthySnapshot, missing, noLeader, stopped, withContainerFields } from '../helpers/snapshots.ts';
+import { healthySnapshot, missing, noLeader, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { clusterTarget, fakeActionDependencies, stateFromSnapshot } from './fake-means.ts';
 
-const rollingRestarts = (await loadOperableSystems()).map(rollingRestart);
-const stack: Target = { name: 'paws', system: null, member: null, container: null };
+const rollingRestarts = (await loadSystemOperations()).map(rollingRestartAction);
+const stack: ActionTarget = { name: 'paws', system: null, member: null, container: null };
 const findAction = (id: string): Action => {
-  const found = [...freezeActions, ...upDownActions, ...rollingRestarts].find((action) => action.id === id);
+  const found = [...stackPauseActions, ...stackUpDownActions, ...rollingRestarts].find((action) => action.id === id);
   if (found === undefined) throw new Error(`no ${id}`);
   return found;
 };
@@ -33,59 +33,59 @@ function compose(ran: string[]): ComposeDependencies {
 }
 
 test('the stack is paused from the clients down to etcd, and resumed in reverse', async () => {
-  const { calls, running } = fakeActionDependencies(healthySnapshot());
-  await findAction('stack.pause').run(running([stack]));
+  const { calls, runContext } = fakeActionDependencies(healthySnapshot());
+  await findAction('stack.pause').run(runContext([stack]));
   const order = calls.map((call) => /^pause paws-([a-z]+)/.exec(call)?.[1]);
   expect([...new Set(order)]).toEqual(['backend', 'sentinel', 'redis', 'patroni', 'etcd']);
   expect(order).toHaveLength(13);
 
   const services = healthySnapshot().containers.map(({ service }) => service ?? '');
-  const frozen = having(
+  const frozen = withChanges(
     healthySnapshot(),
     ...services.map((service) => withContainerFields(service, { state: 'paused' })),
   );
   const thawing = fakeActionDependencies(frozen, {
     control: { unpause: async (id) => (id === 'paws-backend-1' ? thawing.change(healthySnapshot()) : undefined) },
   });
-  expect(await findAction('stack.resume').run(thawing.running([stack]))).toContain('13 containers');
+  expect(await findAction('stack.resume').run(thawing.runContext([stack]))).toContain('13 containers');
   expect(thawing.calls).toEqual(calls.toReversed().map((call) => call.replace('pause', 'unpause')));
 });
 
 test('an aborted pause reports its progress and how to recover', async () => {
   const stop = new AbortController();
-  const { running } = fakeActionDependencies(healthySnapshot(), { control: { pause: async () => stop.abort() } });
-  await expect(findAction('stack.pause').run(running([stack], { signal: stop.signal }))).rejects.toThrow(
+  const { runContext } = fakeActionDependencies(healthySnapshot(), { control: { pause: async () => stop.abort() } });
+  await expect(findAction('stack.pause').run(runContext([stack], { signal: stop.signal }))).rejects.toThrow(
     errorWith('precondition.interrupted', /1 of 13.*Resume stack/),
   );
 });
 
 test('stopped containers are started and missing ones are created by Compose', async () => {
-  const snapshot = having(healthySnapshot(), stopped('redis2'), missing('sentinel3'));
+  const snapshot = withChanges(healthySnapshot(), stopped('redis2'), missing('sentinel3'));
   const ran: string[] = [];
   const fake = fakeActionDependencies(snapshot, { compose: compose(ran) });
-  const given = fake.running([stack], { say: () => fake.change(healthySnapshot()) });
-  const { literal } = await findAction('stack.up').preview(given);
+  const given = fake.runContext([stack], { log: () => fake.change(healthySnapshot()) });
+  const { commands } = await findAction('stack.up').preview(given);
   expect(await findAction('stack.up').run(given)).toContain('2 containers');
   expect(fake.calls).toEqual(['start paws-redis2-1']);
   expect(ran).toEqual(['compose minimal+full: up --detach --no-build --no-recreate sentinel3']);
-  expect(literal).toEqual([
+  expect(commands).toEqual([
     'POST /containers/paws-redis2-1/start',
     'docker compose up --detach --no-build --no-recreate sentinel3',
   ]);
 });
 
 test('a stack that does not become healthy times out with the reason', async () => {
-  const unhealthy = having(healthySnapshot(), stopped('redis2'), noLeader);
-  const { running } = fakeActionDependencies(unhealthy);
-  await expect(findAction('stack.up').run(running([stack]))).rejects.toThrow(
+  const unhealthy = withChanges(healthySnapshot(), stopped('redis2'), noLeader);
+  const { runContext } = fakeActionDependencies(unhealthy);
+  await expect(findAction('stack.up').run(runContext([stack]))).rejects.toThrow(
     errorWith('timeout.condition', /180 s.*no leader/),
   );
 });
 
 test('taking the stack down proceeds even if leadership cannot be moved', async () => {
   const ran: string[] = [];
-  const fake = fakeActionDependencies(having(healthySnapshot(), noLeader), { compose: compose(ran) });
-  const given = fake.running([stack]);
+  const fake = fakeActionDependencies(withChanges(healthySnapshot(), noLeader), { compose: compose(ran) });
+  const given = fake.runContext([stack]);
   const preview = await findAction('stack.down').preview(given);
   expect(preview.effects[0]).toMatchSnapshot();
   expect(await findAction('stack.down').run(given)).toContain('13 containers');
@@ -99,7 +99,7 @@ test('taking the stack down stops non-core services first, so that none of them 
   );
   const stops = { stop: async (id: string) => void ran.push(`stop ${id}`) };
   const fake = fakeActionDependencies(healthySnapshot(), { compose: compose(ran), containers, control: stops });
-  await expect(findAction('stack.down').run(fake.running([stack]))).rejects.toThrow(
+  await expect(findAction('stack.down').run(fake.runContext([stack]))).rejects.toThrow(
     errorWith('rejected.containers-remain'),
   );
   expect(ran).toEqual(['stop sentinel3', 'compose minimal+full: down --remove-orphans']);
@@ -108,31 +108,31 @@ test('taking the stack down stops non-core services first, so that none of them 
 test('taking the stack down warns of data loss without a volume and defaults to cancelling', async () => {
   const etcd = containerWith({ mounts: [], container: { service: 'etcd1', image: 'etcd' } });
   const fake = fakeActionDependencies(healthySnapshot(), { compose: compose([]), containers: [etcd] });
-  const { effects, choices } = await findAction('stack.down').preview(fake.running([stack]));
+  const { effects, choices } = await findAction('stack.down').preview(fake.runContext([stack]));
   expect(effects).toMatchSnapshot();
   expect(choices.map(({ id }) => id)).toEqual(['leave', 'go']);
-  expect(await findAction('stack.down').run(fake.running([stack], { choice: 'leave' }))).toBe(cancelledMessage);
+  expect(await findAction('stack.down').run(fake.runContext([stack], { choice: 'leave' }))).toBe(cancelledMessage);
 });
 
 test.each<[string, Snapshot, unknown]>([
   ['healthy', healthySnapshot(), null],
-  ['with a member down', having(healthySnapshot(), stopped('patroni3')), expect.stringMatching(/^patroni3 /)],
-  ['without a leader', having(healthySnapshot(), noLeader), expect.stringContaining('no leader')],
+  ['with a member down', withChanges(healthySnapshot(), stopped('patroni3')), expect.stringMatching(/^patroni3 /)],
+  ['without a leader', withChanges(healthySnapshot(), noLeader), expect.stringContaining('no leader')],
 ])('a rolling restart of Patroni needs a healthy cluster: %s', async (_, snapshot, why) => {
   const action = findAction('patroni.rolling-restart');
   expect(action.unavailable(clusterTarget('patroni'), stateFromSnapshot(snapshot))).toEqual(why);
 });
 
 test('a rolling restart ends with the leader, which switches over first', async () => {
-  const { means, running } = fakeActionDependencies(healthySnapshot());
-  const { seen } = running([]);
+  const { dependencies, runContext } = fakeActionDependencies(healthySnapshot());
+  const { stackState } = runContext([]);
   const preview = await findAction('patroni.rolling-restart').preview({
     targets: [clusterTarget('patroni')],
     input: '',
-    seen,
-    means,
+    stackState,
+    dependencies,
   });
-  expect(preview.literal).toEqual([
+  expect(preview.commands).toEqual([
     'POST /containers/paws-patroni3-1/restart',
     'POST /containers/paws-patroni1-1/restart',
     'POST /switchover {"leader":"patroni2","candidate":"patroni3"}',
@@ -142,8 +142,8 @@ test('a rolling restart ends with the leader, which switches over first', async 
 });
 
 test('Sentinels restart one by one, waiting for each', async () => {
-  const { calls, running } = fakeActionDependencies(healthySnapshot());
-  expect(await findAction('sentinel.rolling-restart').run(running([clusterTarget('sentinel')]))).toMatch(
+  const { calls, runContext } = fakeActionDependencies(healthySnapshot());
+  expect(await findAction('sentinel.rolling-restart').run(runContext([clusterTarget('sentinel')]))).toMatch(
     /^sentinel1, sentinel2 and sentinel3 .* \d+ s$/,
   );
   expect(calls).toEqual(['restart paws-sentinel1-1', 'restart paws-sentinel2-1', 'restart paws-sentinel3-1']);

@@ -1,9 +1,9 @@
 import { beforeAll, expect, test } from 'vitest';
-import { connectionStrings } from '../../source/actions/connections.ts';
-import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
+import { buildConnectionStrings } from '../../source/actions/connections.ts';
+import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
-import type { Access } from '../../source/engine/types.ts';
-import { report } from '../../source/stack/assess.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { parseHaproxy } from '../../source/systems/haproxy/configuration.ts';
 import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
 import { postgresClientRemedies } from '../../source/systems/patroni/clients/remedies.ts';
@@ -28,15 +28,15 @@ import {
 
 beforeAll(() => Promise.all([installClients(), installServers()]).then(() => {}), 900_000);
 
-const systems = await loadOperableSystems();
-const healthy = report(healthySnapshot());
+const systems = await loadSystemOperations();
+const healthy = assessSnapshot(healthySnapshot());
 const stackReport = {
   ...healthy,
   patroni: healthy.patroni && { ...healthy.patroni, leader: 'patroni3' },
   redis: healthy.redis && { ...healthy.redis, master: 'redis2', masterName: 'shop' },
 };
 
-function member(system: SystemName, number: number, port: number, more: Partial<Access> = {}): Access {
+function member(system: SystemName, number: number, port: number, more: Partial<MemberAccess> = {}): MemberAccess {
   const name = `${system}${number}`;
   const endpoint = { via: 'published', host: '127.0.0.1', port } as const;
   return {
@@ -50,7 +50,7 @@ function member(system: SystemName, number: number, port: number, more: Partial<
 }
 
 /** Every service is named 127.0.0.1, so that the in-network strings also work from this machine. */
-function stringsFor(access: readonly Access[], address: string | null = null): readonly ConnectionString[] {
+function stringsFor(access: readonly MemberAccess[], address: string | null = null): readonly ConnectionString[] {
   const containers = access.map(({ member: { name }, endpoint }) =>
     containerWith({
       container: { id: name, name, service: '127.0.0.1' },
@@ -58,11 +58,11 @@ function stringsFor(access: readonly Access[], address: string | null = null): r
       networks: [{ name: 'network', address, aliases: [] }],
     }),
   );
-  return connectionStrings(systems, { access, containers }, stackReport);
+  return buildConnectionStrings(systems, { access, containers }, stackReport);
 }
 
 const textOf = (all: readonly ConnectionString[], title: string): string =>
-  all.find((one) => one.title.startsWith(title))?.secret ?? '';
+  all.find((one) => one.title.startsWith(title))?.withPassword ?? '';
 
 async function expectAllToReach(
   all: readonly ConnectionString[],
@@ -70,10 +70,12 @@ async function expectAllToReach(
   env: Env = {},
 ): Promise<void> {
   expect(all).not.toEqual([]);
-  for (const { title, clients, secret } of all) {
+  for (const { title, clients, withPassword } of all) {
     expect(clients, `${title} names no client`).not.toEqual([]);
     for (const client of clients) {
-      expect.soft(await runners[client](secret, env).catch(String), `${title}, with ${client}`).toBe(portOf(title));
+      expect
+        .soft(await runners[client](withPassword, env).catch(String), `${title}, with ${client}`)
+        .toBe(portOf(title));
     }
   }
 }
@@ -97,7 +99,7 @@ test('PostgreSQL: writers reach the primary and readers the standby', { timeout:
   const haproxy = await startHaproxy(standby.port, primary.port);
   const all = stringsFor([
     ...members,
-    member('haproxy', 1, haproxy.port, { told: parseHaproxy(haproxy.configuration, {}).routes }),
+    member('haproxy', 1, haproxy.port, { configured: parseHaproxy(haproxy.configuration, {}).routes }),
   ]);
   // HAProxy starts with all servers up.
   const through = () => runners.psql(textOf(all, 'through haproxy1'));
@@ -207,7 +209,7 @@ test.each([
   // The Sentinel list is only one property value, so append it to the full properties; the last line for a key wins.
   const asProperties = (one: ConnectionString): ConnectionString =>
     one.title === 'inside the network: Sentinels'
-      ? { ...one, secret: `${textOf(all, 'Spring')}\nspring.data.redis.sentinel.nodes=${one.secret}` }
+      ? { ...one, withPassword: `${textOf(all, 'Spring')}\nspring.data.redis.sentinel.nodes=${one.withPassword}` }
       : one;
   await expectAllToReach(all.map(asProperties), () => master, { SSL_CERT_FILE: ca, NODE_EXTRA_CA_CERTS: ca });
 });

@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { type Alert, updateAlerts } from '../../source/alerts/alert.ts';
 import { toAlertMessage } from '../../source/alerts/message.ts';
 import { engineLost, leaderless, noLeader, silent, stopped } from '../helpers/snapshots.ts';
-import { messagesOf, type Scene, viewsOf } from './story.ts';
+import { type AlertScenarioStep, simulateAlertMessages, simulateMonitorViews } from './story.ts';
 
-const summarize = (...scenes: readonly Scene[]): string[] =>
-  messagesOf(...scenes).map(({ event, level, systems }) => `${event} ${level} ${systems}`);
+const summarize = (...scenes: readonly AlertScenarioStep[]): string[] =>
+  simulateAlertMessages(...scenes).map(({ event, level, systems }) => `${event} ${level} ${systems}`);
 const noQuorum = [stopped('etcd1'), stopped('etcd3'), leaderless('etcd2')];
 
 test('a killed leader produces two alerts: one with the cause and one with the downtime', () => {
-  const messages = messagesOf([22, stopped('patroni2'), noLeader], [20]);
+  const messages = simulateAlertMessages([22, stopped('patroni2'), noLeader], [20]);
   expect(messages.map(({ title, text }) => `${title}\n${text}`)).toMatchSnapshot();
   const codes = { causeCode: 'container.killed', reasonCodes: ['patroni.no-leader', 'patroni.member-down'] };
   expect(messages).toMatchObject([codes, codes]);
@@ -17,17 +17,19 @@ test('a killed leader produces two alerts: one with the cause and one with the d
 });
 
 test('a flapping member produces a single alert', () => {
-  const flap: Scene[] = [[2, stopped('redis3')], [8]];
-  expect(messagesOf(...flap, ...flap, ...flap, [20])).toMatchObject([
+  const flap: AlertScenarioStep[] = [[2, stopped('redis3')], [8]];
+  expect(simulateAlertMessages(...flap, ...flap, ...flap, [20])).toMatchObject([
     { event: 'opened', level: 'degraded', cause: 'redis3 killed' },
     { event: 'closed', times: 3, durationMs: 22_000, outages: [] },
   ]);
 });
 
 test('one slow response sends no alert, but repeated ones do', () => {
-  const slow: Scene[] = [[2, silent('redis3')], [5]];
+  const slow: AlertScenarioStep[] = [[2, silent('redis3')], [5]];
   expect(summarize(...slow, [30])).toEqual([]);
-  expect(messagesOf(...slow, [6, stopped('redis2')])).toMatchObject([{ durationMs: 5_000, members: ['redis2'] }]);
+  expect(simulateAlertMessages(...slow, [6, stopped('redis2')])).toMatchObject([
+    { durationMs: 5_000, members: ['redis2'] },
+  ]);
   expect(summarize(...slow, ...slow, ...slow, [30])).toEqual(['opened degraded redis', 'closed ok redis']);
 });
 
@@ -49,7 +51,7 @@ test('a long-running alert does not hide a new failure', () => {
 
 test('a worsening is sent quickly, an improvement only once it lasts', () => {
   const old = stopped('patroni3');
-  const scenes: Scene[] = [
+  const scenes: AlertScenarioStep[] = [
     [60, old],
     [6, old, stopped('patroni2'), noLeader],
     [100, old],
@@ -60,19 +62,19 @@ test('a worsening is sent quickly, an improvement only once it lasts', () => {
 
 test('an alert keeps its cause and start time across a restart of paws-top', () => {
   const dead = [stopped('patroni2'), noLeader];
-  expect(messagesOf([8, ...dead], { away: 4 }, [10, ...dead], [20])).toMatchObject([
+  expect(simulateAlertMessages([8, ...dead], { away: 4 }, [10, ...dead], [20])).toMatchObject([
     { event: 'opened' },
     { event: 'closed', cause: 'patroni2 killed', durationMs: 22_000, outages: [{ ms: 22_000 }], unwatchedMs: 5_000 },
   ]);
 });
 
 test('an alert that ended during a monitoring gap is closed and mentions the gap', () => {
-  const [, closed] = messagesOf([8, stopped('redis3')], { away: 599 }, [20]);
+  const [, closed] = simulateAlertMessages([8, stopped('redis3')], { away: 599 }, [20]);
   expect(closed).toMatchObject({ event: 'closed', unwatchedMs: 600_000, text: expect.stringContaining('10 min 0 s') });
 });
 
 test('a problem that predates startup is reported by its reason', () => {
-  expect(messagesOf({ away: 0 }, [6, stopped('redis3')])).toMatchObject([
+  expect(simulateAlertMessages({ away: 0 }, [6, stopped('redis3')])).toMatchObject([
     {
       cause: null,
       causeCode: null,
@@ -83,20 +85,20 @@ test('a problem that predates startup is reported by its reason', () => {
 });
 
 test('without a cause, the text does not repeat the title, and the closing title is in the past tense', () => {
-  const [opened, closed] = messagesOf({ away: 0 }, [22, noLeader], [20]);
+  const [opened, closed] = simulateAlertMessages({ away: 0 }, [22, noLeader], [20]);
   expect(opened).toMatchObject({ cause: null, title: `paws: down – ${opened?.reasons[0]}` });
   expect(opened?.text).not.toContain('no leader');
   expect(closed?.title).toMatch(/^paws: patroni recovered after \d+ s \(was: no leader\)$/);
 });
 
 test('an alert saved by a version without codes is still closed', () => {
-  const views = [...viewsOf([6, stopped('redis3')], [20])];
+  const views = [...simulateMonitorViews([6, stopped('redis3')], [20])];
   let alerts: readonly Alert[] = [];
   const messages = views.flatMap((view) => {
     const saved = JSON.parse(JSON.stringify(alerts, (key, value) => (key === 'reasonCodes' ? undefined : value)));
     const next = updateAlerts(saved, view, view.at);
     alerts = next.alerts;
-    return next.news.map((notification) => toAlertMessage(notification, 'paws'));
+    return next.notifications.map((notification) => toAlertMessage(notification, 'paws'));
   });
   expect(messages.at(-1)).toMatchObject({ event: 'closed', reasons: [expect.any(String)], reasonCodes: [] });
 });

@@ -19,7 +19,7 @@ test('only one of two processes sends alerts; when it is killed, the UI takes ov
   await screen.waitFor((text) => /watching/.test(text) && /already sending/.test(text), 30_000);
 
   const undo = await injectFaultForTest('kill', replica);
-  await eventually(() => (replicaAlerts().length > 0 && metrics.said().includes('webhook: sent')) || null, 30_000);
+  await eventually(() => (replicaAlerts().length > 0 && metrics.stderr().includes('webhook: sent')) || null, 30_000);
   expect(await metrics.value(`member_up{system="redis",member="${replica}"}`)).toBe(0);
   await metrics.end('SIGKILL');
   await undo();
@@ -31,7 +31,7 @@ test('only one of two processes sends alerts; when it is killed, the UI takes ov
     { event: 'opened' },
     { event: 'closed' },
   ]);
-  expect(metrics.said() + screen.sent()).not.toContain('s3cret');
+  expect(metrics.stderr() + screen.sent()).not.toContain('s3cret');
   screen.press('^C');
   await screen.exit;
   expect(screen.leftovers()).toEqual([]);

@@ -3,19 +3,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { deliver } from '../../source/alerts/deliver.ts';
+import { deliverAlert } from '../../source/alerts/deliver.ts';
 import type { AlertMessage } from '../../source/alerts/message.ts';
 import { openOutbox } from '../../source/alerts/outbox.ts';
-import { loadReceiver, type Receiver } from '../../source/alerts/receivers.ts';
+import { type AlertReceiver, loadAlertReceiver } from '../../source/alerts/receivers.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
 import { stopped } from '../helpers/snapshots.ts';
-import { openReceiver } from './receiver.ts';
-import { messagesOf, sanitizedHostileName, withHostileName } from './story.ts';
+import { startWebhookReceiver } from './receiver.ts';
+import { sanitizedHostileName, simulateAlertMessages, withHostileName } from './story.ts';
 
-const messages = messagesOf({ away: 0 }, [6, stopped('redis3'), withHostileName('redis3')], [20]);
+const messages = simulateAlertMessages({ away: 0 }, [6, stopped('redis3'), withHostileName('redis3')], [20]);
 const [opened, closed] = messages as [AlertMessage, AlertMessage];
-const attempt = { env: process.env, deadlineMs: 10_000, onHanded() {} };
-const webhook = ({ url }: { readonly url: string }): Receiver => ({ kind: 'webhook', url, headers: {} });
+const attempt = { env: process.env, timeoutMs: 10_000, onSent() {} };
+const webhook = ({ url }: { readonly url: string }): AlertReceiver => ({ kind: 'webhook', url, headers: {} });
 
 function newPath(): string {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-outbox-'));
@@ -23,21 +23,21 @@ function newPath(): string {
   return join(folder, 'outbox.json');
 }
 
-async function outboxFor(receiver: Receiver, { path = newPath(), deadlineMs = attempt.deadlineMs } = {}) {
+async function outboxFor(receiver: AlertReceiver, { path = newPath(), timeoutMs = attempt.timeoutMs } = {}) {
   const logged: string[] = [];
   const outbox = await openOutbox({
     path,
-    send: (message, onHanded) => deliver(receiver, message, { ...attempt, deadlineMs, onHanded }),
-    say: (text) => logged.push(text),
+    send: (message, onSent) => deliverAlert(receiver, message, { ...attempt, timeoutMs: timeoutMs, onSent }),
+    log: (text) => logged.push(text),
   });
   onTestFinished(outbox.close);
   return { ...outbox, path, logged, queued: (): AlertMessage[] => JSON.parse(readFileSync(path, 'utf8')).queue };
 }
 
 test('names and reasons arrive as plain text at every service', async () => {
-  const { url, requests } = await openReceiver();
+  const { url, requests } = await startWebhookReceiver();
   for (const kind of ['webhook', 'slack', 'teams', 'ntfy'] as const) {
-    expect(await deliver({ kind, url, headers: { 'X-Secret': 'key' } }, opened, attempt)).toBeNull();
+    expect(await deliverAlert({ kind, url, headers: { 'X-Secret': 'key' } }, opened, attempt)).toBeNull();
   }
   const [json, slack, teams] = requests.slice(0, 3).map(({ body }) => JSON.parse(body));
   expect(json).toMatchObject({
@@ -55,18 +55,18 @@ test('names and reasons arrive as plain text at every service', async () => {
 
 test('a command gets the message on stdin and in variables, and is retried after a failure but not after a timeout', async () => {
   const path = newPath();
-  const run = (command: string, deadlineMs = 10_000) =>
-    deliver({ kind: 'command', command }, opened, { ...attempt, deadlineMs });
+  const run = (command: string, timeoutMs = 10_000) =>
+    deliverAlert({ kind: 'command', command }, opened, { ...attempt, timeoutMs: timeoutMs });
   expect(await run(`{ cat; printf %s "$PAWS_TITLE"; } > ${path}`)).toBeNull();
   expect(readFileSync(path, 'utf8')).toBe(`${JSON.stringify(opened)}\n${opened.title}`);
-  expect(await run('exit 3')).toEqual({ why: expect.stringMatching(/^exit.* 3$/), again: true });
-  expect(await run('sleep 60', 100)).toMatchObject({ again: false });
+  expect(await run('exit 3')).toEqual({ message: expect.stringMatching(/^exit.* 3$/), isRetryable: true });
+  expect(await run('sleep 60', 100)).toMatchObject({ isRetryable: false });
 });
 
 test('HTTP 500 is retried with backoff, and message order is preserved', async () => {
-  const receiver = await openReceiver((response, count) => response.writeHead(count < 3 ? 500 : 204).end());
-  const { keep, logged } = await outboxFor(webhook(receiver));
-  keep([], messages);
+  const receiver = await startWebhookReceiver((response, count) => response.writeHead(count < 3 ? 500 : 204).end());
+  const { update, logged } = await outboxFor(webhook(receiver));
+  update([], messages);
   await expect
     .poll(() => logged)
     .toEqual([expect.stringMatching(/^HTTP 500.*queued/), `sent: ${opened.title}`, `sent: ${closed.title}`]);
@@ -76,10 +76,12 @@ test('HTTP 500 is retried with backoff, and message order is preserved', async (
 });
 
 test.each([307, 400])('HTTP %i is neither followed nor retried, and does not block later messages', async (status) => {
-  const redirectTarget = await openReceiver();
-  const receiver = await openReceiver((response) => response.writeHead(status, { location: redirectTarget.url }).end());
-  const { keep, logged } = await outboxFor(webhook(receiver));
-  keep([], messages);
+  const redirectTarget = await startWebhookReceiver();
+  const receiver = await startWebhookReceiver((response) =>
+    response.writeHead(status, { location: redirectTarget.url }).end(),
+  );
+  const { update, logged } = await outboxFor(webhook(receiver));
+  update([], messages);
   await expect.poll(() => logged.length).toBe(2);
   expect([receiver.messages(), redirectTarget.requests]).toEqual([messages, []]);
 });
@@ -91,9 +93,9 @@ test.each([
   [410, 'channel_is_archived', 'channel_is_archived'],
   [404, 's3cret', 'not found'],
 ])("Slack's HTTP %i %j is reported with its cause and not retried", async (status, body, cause) => {
-  const receiver = await openReceiver((response) => response.writeHead(status).end(body));
-  const { keep, logged, queued } = await outboxFor({ kind: 'slack', url: receiver.url, headers: {} });
-  keep([], messages);
+  const receiver = await startWebhookReceiver((response) => response.writeHead(status).end(body));
+  const { update, logged, queued } = await outboxFor({ kind: 'slack', url: receiver.url, headers: {} });
+  update([], messages);
   await expect.poll(() => logged).toEqual(messages.map(() => expect.stringContaining(cause)));
   expect([receiver.requests.length, queued()]).toEqual([2, []]);
   expect(logged.join()).not.toContain('s3cret');
@@ -106,15 +108,15 @@ test.each([
   ['ntfy', 403, false],
   ['webhook', 404, true],
   ['webhook', 410, false],
-] as const)('%s answers HTTP %i; retried: %s', async (kind, status, again) => {
-  const { url } = await openReceiver((response) => response.writeHead(status).end());
-  expect(await deliver({ kind, url, headers: {} }, opened, attempt)).toMatchObject({ again });
+] as const)('%s answers HTTP %i; retried: %s', async (kind, status, isRetryable) => {
+  const { url } = await startWebhookReceiver((response) => response.writeHead(status).end());
+  expect(await deliverAlert({ kind, url, headers: {} }, opened, attempt)).toMatchObject({ isRetryable });
 });
 
 test('the status is used even if the body of a Slack error never ends', async () => {
-  const { url } = await openReceiver((response) => response.writeHead(429).write('rate'));
-  const failure = await deliver({ kind: 'slack', url, headers: {} }, opened, { ...attempt, deadlineMs: 1_500 });
-  expect(failure).toMatchObject({ why: 'HTTP 429', again: true });
+  const { url } = await startWebhookReceiver((response) => response.writeHead(429).write('rate'));
+  const failure = await deliverAlert({ kind: 'slack', url, headers: {} }, opened, { ...attempt, timeoutMs: 1_500 });
+  expect(failure).toMatchObject({ message: 'HTTP 429', isRetryable: true });
 });
 
 test('a 1 GB response is not read beyond the socket buffers', async () => {
@@ -123,35 +125,37 @@ test('a 1 GB response is not read beyond the socket buffers', async () => {
   function* gigabyte() {
     for (; megabytes < 1_024; megabytes += 1) yield Buffer.alloc(2 ** 20);
   }
-  const receiver = await openReceiver((response) => pipeline(gigabyte, response).then(ended.resolve, ended.resolve));
-  expect(await deliver(webhook(receiver), opened, attempt)).toBeNull();
+  const receiver = await startWebhookReceiver((response) =>
+    pipeline(gigabyte, response).then(ended.resolve, ended.resolve),
+  );
+  expect(await deliverAlert(webhook(receiver), opened, attempt)).toBeNull();
   await ended.promise;
   expect(megabytes).toBeLessThan(32);
 });
 
 test('a receiver that never responds gets each message once', async () => {
-  const receiver = await openReceiver(() => {});
-  const { keep, logged } = await outboxFor(webhook(receiver), { deadlineMs: 1_500 });
-  keep([], messages);
+  const receiver = await startWebhookReceiver(() => {});
+  const { update, logged } = await outboxFor(webhook(receiver), { timeoutMs: 1_500 });
+  update([], messages);
   await expect.poll(() => logged.filter((text) => text.includes('not be retried')).length).toBe(2);
   expect(receiver.messages()).toEqual(messages);
 });
 
 test('a message that a slow receiver is processing leaves the saved queue, and returns if it is rejected', async () => {
   const refuse = Promise.withResolvers<void>();
-  const receiver = await openReceiver((response) => refuse.promise.then(() => response.writeHead(503).end()));
-  const { keep, queued } = await outboxFor(webhook(receiver));
-  keep([], messages);
+  const receiver = await startWebhookReceiver((response) => refuse.promise.then(() => response.writeHead(503).end()));
+  const { update, queued } = await outboxFor(webhook(receiver));
+  update([], messages);
   await expect.poll(queued).toEqual([closed]);
   refuse.resolve();
   await expect.poll(queued).toEqual(messages);
 });
 
 test('the queue is bounded, contains no secret, and is sent by the next process', async () => {
-  const receiver = await openReceiver();
+  const receiver = await startWebhookReceiver();
   receiver.down();
   const first = await outboxFor(webhook(receiver));
-  first.keep(
+  first.update(
     [],
     Array.from({ length: 203 }, (_, index) => ({ ...opened, id: String(index) })),
   );
@@ -169,7 +173,7 @@ test.each(['{"version":1,"al', 'null', '{"version":2,"alerts":[],"queue":[]}'])(
   async (text) => {
     const path = newPath();
     writeFileSync(path, text);
-    const { logged } = await outboxFor(webhook(await openReceiver()), { path });
+    const { logged } = await outboxFor(webhook(await startWebhookReceiver()), { path });
     expect([logged, existsSync(`${path}.unread`)]).toEqual([[expect.stringContaining(`${path}.unread`)], true]);
   },
 );
@@ -177,15 +181,15 @@ test.each(['{"version":1,"al', 'null', '{"version":2,"alerts":[],"queue":[]}'])(
 test('messages are still sent if the queue cannot be written to disk', async () => {
   const file = newPath();
   writeFileSync(file, '');
-  const receiver = await openReceiver();
-  const { keep, logged } = await outboxFor(webhook(receiver), { path: join(file, 'below') });
-  keep([], messages);
+  const receiver = await startWebhookReceiver();
+  const { update, logged } = await outboxFor(webhook(receiver), { path: join(file, 'below') });
+  update([], messages);
   await expect.poll(receiver.messages).toEqual(messages);
   expect(logged[0]).toContain('cannot save');
 });
 
 const fromFile = (text: string, env: NodeJS.ProcessEnv = {}) =>
-  loadReceiver('webhook', env, async (kind) => parseProjectFile(`notify: ${text}`, 'file', env).notify?.(kind));
+  loadAlertReceiver('webhook', env, async (kind) => parseProjectFile(`notify: ${text}`, 'file', env).notify?.(kind));
 
 test('the environment overrides the file, and only the selected receiver’s variables must be set', async () => {
   const text = '{ slack: $UNSET, webhook: { url: "http://localhost/$KEY", header: "X-Key: $KEY" } }';

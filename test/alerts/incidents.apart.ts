@@ -2,13 +2,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { AlertMessage } from '../../source/alerts/message.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
-import { ownStack } from '../helpers/own-stack.ts';
+import { setUpSeparateStack } from '../helpers/own-stack.ts';
 import { eventually, injectFaultForTest, okReport, status, waitUntilHealthy } from '../helpers/stack.ts';
 import { setUpAlertReceiver } from './watched.ts';
 
 vi.hoisted(() => vi.stubEnv('PAWS_PROJECT', `${process.env.PAWS_PROJECT ?? 'paws'}-notified`));
 vi.setConfig({ testTimeout: 300_000 });
-ownStack('10.221', 22_100, ['full']);
+setUpSeparateStack('10.221', 22_100, ['full']);
 
 /** Injects a fault, waits for `meanwhile` and undoes the fault. Resolves with the expected opening message. */
 type Scenario = (begin: () => void, meanwhile: () => Promise<void>) => Promise<Partial<AlertMessage>>;
@@ -67,7 +67,7 @@ for (const [name, scenario] of Object.entries(scenarios)) {
         () => (from = Date.now()),
         async () => {
           if (!hasAlertingFaults) return;
-          await eventually(() => metrics.said().includes('queued') || null, 30_000);
+          await eventually(() => metrics.stderr().includes('queued') || null, 30_000);
           await metrics.end('SIGKILL');
           metrics = await start();
         },

@@ -2,11 +2,11 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { notify } from '../../source/alerts/notifier.ts';
-import { engineVariable, stateDir, writePrivately } from '../../source/engine/state-dir.ts';
+import { runAlertNotifier } from '../../source/alerts/notifier.ts';
+import { selectedEngineEnvVar, stateDir, writePrivateFile } from '../../source/engine/state-dir.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { tempStateEnv } from '../drills/journal-entries.ts';
-import { openReceiver } from './receiver.ts';
+import { startWebhookReceiver } from './receiver.ts';
 
 /** Starts a notifier for the project "shop" on an engine, and returns what it has logged. */
 function startNotifier(env: NodeJS.ProcessEnv, engine: string, url: string) {
@@ -18,13 +18,13 @@ function startNotifier(env: NodeJS.ProcessEnv, engine: string, url: string) {
     subscribed.resolve();
     return store.subscribe(listener);
   };
-  const running = notify({ kind: 'webhook', url } as Parameters<typeof notify>[0], {
+  const running = runAlertNotifier({ kind: 'webhook', url } as Parameters<typeof runAlertNotifier>[0], {
     store: { ...store, subscribe },
-    env: { ...env, [engineVariable]: engine },
+    env: { ...env, [selectedEngineEnvVar]: engine },
     project: 'shop',
     cluster: null,
     signal: stop.signal,
-    say: (text) => logged.push(text),
+    log: (text) => logged.push(text),
   });
   onTestFinished(async () => {
     stop.abort();
@@ -34,7 +34,7 @@ function startNotifier(env: NodeJS.ProcessEnv, engine: string, url: string) {
 }
 
 test('same-named stacks on two engines both send alerts; on one engine the second notifier waits', async () => {
-  const [env, { url }] = [tempStateEnv(), await openReceiver()];
+  const [env, { url }] = [tempStateEnv(), await startWebhookReceiver()];
   await startNotifier(env, 'ssh://a', url).lockAcquired;
   await startNotifier(env, 'ssh://b', url).lockAcquired;
   const { logged } = startNotifier(env, 'ssh://a', url);
@@ -42,11 +42,11 @@ test('same-named stacks on two engines both send alerts; on one engine the secon
 });
 
 test('the queue of version 0.1.0 is taken over by the first notifier, and sent once', async () => {
-  const [env, receiver] = [tempStateEnv(), await openReceiver()];
+  const [env, receiver] = [tempStateEnv(), await startWebhookReceiver()];
   const key = createHash('sha256').update(`null ${receiver.url}`).digest('hex').slice(0, 16);
   const legacy = join(stateDir(env, 'shop'), 'alerts', `webhook-${key}`, 'outbox.json');
   const queue = [{ schema: 1, id: 'queued', title: 'shop is down', text: 'no leader' }];
-  await writePrivately(legacy, JSON.stringify({ version: 1, alerts: [], queue }));
+  await writePrivateFile(legacy, JSON.stringify({ version: 1, alerts: [], queue }));
   const first = startNotifier(env, 'ssh://a', receiver.url);
   await first.lockAcquired;
   await startNotifier(env, 'ssh://b', receiver.url).lockAcquired;

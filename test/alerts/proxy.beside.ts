@@ -7,16 +7,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { deliver } from '../../source/alerts/deliver.ts';
+import { deliverAlert } from '../../source/alerts/deliver.ts';
 import type { AlertMessage } from '../../source/alerts/message.ts';
 import { certificatesFor } from '../helpers/certificates.ts';
 import { ensureDebianPackages, freePort } from '../helpers/programs.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { stopped } from '../helpers/snapshots.ts';
-import { openReceiver } from './receiver.ts';
-import { messagesOf } from './story.ts';
+import { startWebhookReceiver } from './receiver.ts';
+import { simulateAlertMessages } from './story.ts';
 
-const [message] = messagesOf([6, stopped('redis3')]) as [AlertMessage];
+const [message] = simulateAlertMessages([6, stopped('redis3')]) as [AlertMessage];
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-proxy-'));
 const certificates = certificatesFor();
 const longPollTimeout = { timeout: 60_000 };
@@ -40,13 +40,13 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-async function send(url: string, env: NodeJS.ProcessEnv, deadlineMs = 20_000) {
+async function send(url: string, env: NodeJS.ProcessEnv, timeoutMs = 20_000) {
   await expect.poll(log, longPollTimeout).toContain('Accepting connections');
-  return deliver({ kind: 'slack', url, headers: {} }, message, { env, deadlineMs, onHanded() {} });
+  return deliverAlert({ kind: 'slack', url, headers: {} }, message, { env, timeoutMs, onSent() {} });
 }
 
 test('an http receiver is reached through the proxy, unless NO_PROXY names it', async () => {
-  const { url, requests } = await openReceiver();
+  const { url, requests } = await startWebhookReceiver();
   const env = { HTTP_PROXY: `ann:hush@${address}` };
   expect([await send(url, env), await send(url, { ...env, NO_PROXY: 'localhost,127.0.0.0/8' })]).toEqual([null, null]);
   expect(requests.map(({ headers }) => headers.via)).toEqual([expect.stringContaining('tinyproxy'), undefined]);
@@ -63,7 +63,9 @@ test('the built command sends an alert to an https receiver through a tunnel tha
   onTestFinished(() => void server.close());
   const url = `https://localhost:${tlsPort}/tunnelled`;
   const proxied = { https_proxy: `http://ann:hush@${address}` };
-  expect(await send(url, proxied)).toMatchObject({ why: expect.stringContaining('UNABLE_TO_VERIFY_LEAF_SIGNATURE') });
+  expect(await send(url, proxied)).toMatchObject({
+    message: expect.stringContaining('UNABLE_TO_VERIFY_LEAF_SIGNATURE'),
+  });
 
   writeFileSync(join(folder, 'ca.pem'), certificates['ca.pem'] ?? '');
   writeFileSync(join(folder, 'stack.yaml'), `redis:\n  members: { cache: "127.0.0.1:${await freePort()}" }\n`);
@@ -85,9 +87,9 @@ test('a rejection by the proxy is not mistaken for one by Slack, and the message
     await send(url, { HTTPS_PROXY: `http://ann:hush@127.0.0.1:${await freePort()}` }),
   ];
   expect(failures).toMatchObject(
-    ['403', '407', 'ECONNREFUSED'].map((cause) => ({ again: true, why: expect.stringContaining(cause) })),
+    ['403', '407', 'ECONNREFUSED'].map((cause) => ({ isRetryable: true, message: expect.stringContaining(cause) })),
   );
-  for (const failure of failures) expect(failure?.why).toContain('HTTPS_PROXY');
+  for (const failure of failures) expect(failure?.message).toContain('HTTPS_PROXY');
   expect(JSON.stringify(failures)).not.toMatch(/hush|s3cret/);
 });
 
@@ -97,6 +99,6 @@ test('a proxy that never responds is disconnected at the timeout, and the messag
   onTestFinished(() => void silent.close());
   await once(silent, 'listening');
   const env = { HTTPS_PROXY: `127.0.0.1:${(silent.address() as AddressInfo).port}` };
-  expect(await send(`https://127.0.0.1:${tlsPort}/`, env, 1_000)).toMatchObject({ again: true });
+  expect(await send(`https://127.0.0.1:${tlsPort}/`, env, 1_000)).toMatchObject({ isRetryable: true });
   await closed.promise;
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findProxy } from '../../source/alerts/proxy.ts';
+import { findHttpProxy } from '../../source/alerts/proxy.ts';
 
 const proxy = 'http://proxy.example:3128/';
 
@@ -12,7 +12,7 @@ test.each([
   ['https://hooks.example', { HTTPS_PROXY: 'http://[' }, null],
   ['http://localhost:9000', { HTTP_PROXY: proxy }, undefined],
 ])('%s with %j uses %s', (target, env, expected) => {
-  const found = findProxy(new URL(target), env);
+  const found = findHttpProxy(new URL(target), env);
   expect(found === null ? undefined : (found.url?.href ?? null)).toBe(expected);
 });
 
@@ -28,5 +28,5 @@ test.each([
   ['[2001:db8::7]', '2001:db8::7', true],
   ['[2001:db8::7]', '[2001:db8::7]:443', true],
 ])('%s with NO_PROXY=%s is direct: %s', (host, NO_PROXY, isDirect) => {
-  expect(findProxy(new URL(`https://${host}`), { HTTPS_PROXY: proxy, NO_PROXY }) === null).toBe(isDirect);
+  expect(findHttpProxy(new URL(`https://${host}`), { HTTPS_PROXY: proxy, NO_PROXY }) === null).toBe(isDirect);
 });

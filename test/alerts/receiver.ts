@@ -13,7 +13,7 @@ type Request = {
 };
 
 /** Starts a webhook server on localhost for one test. `answer` receives the number of requests so far. */
-export async function openReceiver(
+export async function startWebhookReceiver(
   answer: (response: ServerResponse, count: number) => unknown = (response) => response.end(),
 ) {
   const requests: Request[] = [];

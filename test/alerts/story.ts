@@ -1,25 +1,25 @@
-import { type Alert, resumeAlert, updateAlerts } from '../../source/alerts/alert.ts';
+import { type Alert, adjustAlertForMonitoringGap, updateAlerts } from '../../source/alerts/alert.ts';
 import { type AlertMessage, toAlertMessage } from '../../source/alerts/message.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
-import { report as assess } from '../../source/stack/assess.ts';
+import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
-import { having, healthySnapshot, type Modifier, now } from '../helpers/snapshots.ts';
+import { healthySnapshot, type Modifier, now, withChanges } from '../helpers/snapshots.ts';
 
 /** A stack state that lasts `seconds`; or `away`, a monitoring gap in seconds, after which a new process monitors. */
-export type Scene = readonly [seconds: number, ...Modifier[]] | { readonly away: number };
+export type AlertScenarioStep = readonly [seconds: number, ...Modifier[]] | { readonly away: number };
 
 /** Yields the monitor's views for the scenes, one per second, starting with a healthy view. */
-export function* viewsOf(...scenes: readonly Scene[]) {
+export function* simulateMonitorViews(...scenes: readonly AlertScenarioStep[]) {
   let log = createEventLog();
   let known: DiffBaseline | null = null;
   let at = now;
-  for (const scene of [[1] as Scene, ...scenes]) {
+  for (const scene of [[1] as AlertScenarioStep, ...scenes]) {
     if ('away' in scene) {
       [log, known, at] = [createEventLog(), null, at + 1_000 * scene.away];
       continue;
     }
     const [seconds, ...modifiers] = scene;
-    const snapshot = having(healthySnapshot(), ...modifiers);
+    const snapshot = withChanges(healthySnapshot(), ...modifiers);
     const report = assess(snapshot);
     for (const end = at + 1_000 * seconds; at < end; at += 1_000) {
       const between = eventsBetween(known, report, at);
@@ -30,13 +30,17 @@ export function* viewsOf(...scenes: readonly Scene[]) {
   }
 }
 
-export function messagesOf(...scenes: readonly Scene[]): readonly AlertMessage[] {
+export function simulateAlertMessages(...scenes: readonly AlertScenarioStep[]): readonly AlertMessage[] {
   let alerts: readonly Alert[] = [];
-  return [...viewsOf(...scenes)].flatMap((view) => {
+  return [...simulateMonitorViews(...scenes)].flatMap((view) => {
     const kept: readonly Alert[] = JSON.parse(JSON.stringify(alerts));
-    const next = updateAlerts(view.isFirst ? kept.map((alert) => resumeAlert(alert, view.at)) : kept, view, view.at);
+    const next = updateAlerts(
+      view.isFirst ? kept.map((alert) => adjustAlertForMonitoringGap(alert, view.at)) : kept,
+      view,
+      view.at,
+    );
     alerts = next.alerts;
-    return next.news.map((news) => toAlertMessage(news, view.report.stack));
+    return next.notifications.map((news) => toAlertMessage(news, view.report.stack));
   });
 }
 

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { eventually } from '../helpers/stack.ts';
 import { runMetrics } from '../metrics/running.ts';
-import { openReceiver } from './receiver.ts';
+import { startWebhookReceiver } from './receiver.ts';
 
 /** Opens a webhook receiver and returns it with a function that starts a paws-top process that notifies it. */
 export async function setUpAlertReceiver() {
-  const receiver = await openReceiver();
+  const receiver = await startWebhookReceiver();
   const state = mkdtempSync(join(tmpdir(), 'paws-top-alerts-'));
   onTestFinished(() => rmSync(state, { recursive: true }));
   const env = { XDG_STATE_HOME: state, PAWS_WEBHOOK_URL: receiver.url, PAWS_WEBHOOK_HEADER: 'X-Key: s3cret' };

@@ -1,7 +1,7 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import * as format from '../../source/base/format.ts';
-import { narrow } from '../../source/base/narrow.ts';
+import { singleWidthPattern } from '../../source/base/narrow.ts';
 
 describe('numbers', () => {
   test.each([
@@ -17,12 +17,12 @@ describe('numbers', () => {
     [-2048, '-2.0k'],
     [3 * 2 ** 60, '999P'],
   ])('%s bytes are formatted as %s', (value, text) => {
-    expect(format.bytes(value)).toBe(text);
+    expect(format.formatBytes(value)).toBe(text);
   });
 
   test('bytes never take more than five columns, up to petabytes', () => {
     for (let value = 1; value < 2 ** 58; value = Math.ceil(value * 1.07)) {
-      expect(format.bytes(value).length).toBeLessThanOrEqual(5);
+      expect(format.formatBytes(value).length).toBeLessThanOrEqual(5);
     }
   });
 
@@ -33,7 +33,7 @@ describe('numbers', () => {
     [203.4, '203'],
     [null, '–'],
   ])('%s percent is formatted as %s', (value, text) => {
-    expect(format.percent(value)).toBe(text);
+    expect(format.formatPercent(value)).toBe(text);
   });
 
   test.each([
@@ -46,18 +46,18 @@ describe('numbers', () => {
     [5 * 86_400_000, '5d', '5d'],
     [null, '–', '–'],
   ])('%s ms is %s in a sentence and %s in a column', (ms, sentence, column) => {
-    expect(format.duration(ms)).toBe(sentence);
-    expect(format.age(ms)).toBe(column);
+    expect(format.formatDuration(ms)).toBe(sentence);
+    expect(format.formatAge(ms)).toBe(column);
   });
 
   test('counts have thousands separators, and small rates have one decimal', () => {
-    expect([format.count(18_204), format.count(204), format.count(1_234_567), format.count(null)]).toEqual([
-      '18 204',
-      '204',
-      '1 234 567',
-      '–',
-    ]);
-    expect([format.rate(0), format.rate(0.44), format.rate(41.5), format.rate(1204)]).toEqual([
+    expect([
+      format.formatCount(18_204),
+      format.formatCount(204),
+      format.formatCount(1_234_567),
+      format.formatCount(null),
+    ]).toEqual(['18 204', '204', '1 234 567', '–']);
+    expect([format.formatRate(0), format.formatRate(0.44), format.formatRate(41.5), format.formatRate(1204)]).toEqual([
       '0',
       '0.4',
       '42',
@@ -66,7 +66,7 @@ describe('numbers', () => {
   });
 
   test('names are joined into an English list', () => {
-    expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c'], [...'abcdefg']].map(format.list)).toEqual([
+    expect([[], ['a'], ['a', 'b'], ['a', 'b', 'c'], [...'abcdefg']].map(format.formatList)).toEqual([
       '',
       'a',
       'a and b',
@@ -92,16 +92,16 @@ describe('text', () => {
   test('clip never exceeds the width, and pad fills it exactly', () => {
     for (const text of texts) {
       for (let columns = 0; columns < 22; columns += 1) {
-        expect(format.width(format.clip(text, columns))).toBeLessThanOrEqual(columns);
-        expect(format.width(format.pad(text, columns))).toBe(columns);
-        expect(format.width(format.pad(text, columns, 'right', '...'))).toBe(columns);
+        expect(format.displayWidth(format.clip(text, columns))).toBeLessThanOrEqual(columns);
+        expect(format.displayWidth(format.pad(text, columns))).toBe(columns);
+        expect(format.displayWidth(format.pad(text, columns, 'right', '...'))).toBe(columns);
       }
     }
   });
 
   test('every character on the narrow fast path is one column wide', () => {
     const symbols = Array.from({ length: 0x10000 }, (_, code) => String.fromCharCode(code)).filter((text) =>
-      narrow.test(text),
+      singleWidthPattern.test(text),
     );
     expect(symbols.length).toBeGreaterThan(350);
     expect(symbols.filter((text) => stringWidth(text) !== 1)).toEqual([]);
@@ -131,5 +131,5 @@ test.each([
   [3_600_000, '1h 00m'],
   [10_920_000, '3h 02m'],
 ])('an elapsed time of %i ms is formatted as %s', (ms, text) => {
-  expect(format.elapsed(ms)).toBe(text);
+  expect(format.formatElapsed(ms)).toBe(text);
 });

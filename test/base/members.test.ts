@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { memberAt, mostFrequent } from '../../source/base/members.ts';
+import { findMemberByAddress, mostFrequent } from '../../source/base/members.ts';
 import { parseSyncNames, patroniTolerance } from '../../source/base/tolerance.ts';
 
 const members = [
@@ -23,7 +23,7 @@ test.each([
   ['', null],
   [null, null],
 ])('%s is %s', (address, name) => {
-  expect(memberAt(members, address)?.name ?? null).toBe(name);
+  expect(findMemberByAddress(members, address)?.name ?? null).toBe(name);
 });
 
 test('the most frequent value wins, and only nulls give null', () => {
@@ -54,8 +54,8 @@ test.each([
   ['quorum', 0, 0, 1, 2, 0],
 ] as const)(
   'mode %s with %i candidates, %i sync standbys and quorum %i of %i tolerates %i failures',
-  (mode, candidates, confirming, needed, of, tolerance) => {
-    const voters = { mode, candidates, confirming, quorum: { needed, of } };
+  (mode, candidates, syncCandidates, needed, of, tolerance) => {
+    const voters = { mode, candidates, syncCandidates, quorum: { needed, of } };
     expect(patroniTolerance({ ...voters, strict: false })).toBe(tolerance);
     // In strict mode, one more standby must remain to confirm the new leader's commits.
     const strict = mode === 'off' || mode === null ? tolerance : Math.max(0, Math.min(tolerance, candidates - 1));

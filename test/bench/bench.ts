@@ -14,7 +14,7 @@ const subjects: readonly BenchmarkSubject[] = [
   {
     name: 'paws-top',
     live: (screen) => ['etcd1', 'patroni1', 'redis1', 'sentinel1'].every((member) => screen.includes(member)),
-    keys: { there: '↓', back: '↑' },
+    keys: { forward: '↓', back: '↑' },
     quit: 'q',
   },
   {

@@ -41,7 +41,7 @@ function timeSearch(pattern: string): Promise<number | null> {
     const check = () => {
       const { state } = finder;
       const isOver = state?.pattern !== pattern;
-      if (!isOver && state.trouble === null && state.tested < state.total) return;
+      if (!isOver && state.error === null && state.tested < state.total) return;
       stop();
       resolve(isOver ? null : performance.now() - begun);
     };
@@ -139,7 +139,7 @@ const ticking = setInterval(() => {
 const given = await timeSearch('(a+)+$');
 clearInterval(ticking);
 out(
-  `(a+)+$: ${finder.state?.trouble} after ${given?.toFixed(0)} ms; the main thread was blocked for at most ${longest.toFixed(0)} ms`,
+  `(a+)+$: ${finder.state?.error} after ${given?.toFixed(0)} ms; the main thread was blocked for at most ${longest.toFixed(0)} ms`,
 );
 out(`next search: ${(await timeSearch('wrote'))?.toFixed(0)} ms`);
 finder.close();

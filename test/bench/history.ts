@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { createHistory } from '../../source/monitor/history.ts';
 import { createSnapshotHistory } from '../../source/monitor/recording/past.ts';
-import { report as assess } from '../../source/stack/assess.ts';
+import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import { simulatedSnapshot } from '../helpers/simulated.ts';
 import { quantile } from './quantile.ts';
 

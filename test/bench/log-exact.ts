@@ -7,11 +7,11 @@ import { cpuMeter, memory } from './processes.ts';
 export type LogAccuracyMetrics = {
   readonly lines: number;
   readonly missing: number;
-  readonly doubled: number;
+  readonly duplicated: number;
   /** The number of lines that arrived after a line that was written later. */
   readonly misplaced: number;
   readonly ownCpu: number;
-  readonly mostBytes: number;
+  readonly peakBytes: number;
 };
 
 /** Checks by sequence number that `paws-top logs --json` prints every line of a log flood exactly once. */
@@ -28,20 +28,20 @@ export async function measureLogAccuracy(rate: number, seconds: number): Promise
     const seen = new Uint8Array(generator.lines);
     const cpu = cpuMeter([pid]);
     const begun = performance.now();
-    let [doubled, misplaced, newest, mostBytes] = [0, 0, -1, 0];
+    let [duplicated, misplaced, newest, peakBytes] = [0, 0, -1, 0];
     for await (const line of createInterface(child.stdout)) {
       const number = Number(generatedLinePattern.exec(line)?.[1] ?? Number.NaN);
       if (Number.isNaN(number)) continue;
-      if (seen[number] === 1) doubled += 1;
+      if (seen[number] === 1) duplicated += 1;
       seen[number] = 1;
       if (number < newest) misplaced += 1;
       newest = Math.max(newest, number);
-      if (number % rate === 0) mostBytes = Math.max(mostBytes, memory(pid).residentBytes);
+      if (number % rate === 0) peakBytes = Math.max(peakBytes, memory(pid).residentBytes);
       if (number === generator.lines - 1) break;
     }
     const ownCpu = (cpu() / (performance.now() - begun)) * 100;
     const missing = seen.reduce((sum, times) => sum + (times === 0 ? 1 : 0), 0);
-    return { lines: generator.lines, missing, doubled, misplaced, ownCpu, mostBytes };
+    return { lines: generator.lines, missing, duplicated, misplaced, ownCpu, peakBytes };
   } finally {
     clearTimeout(late);
     child.kill();

@@ -21,9 +21,9 @@ export type FloodMetrics = {
   /** Age of the newest line on screen, sampled continuously. */
   readonly age: Quantiles;
   readonly keys: Quantiles | null;
-  readonly resident: { readonly start: number; readonly end: number; readonly most: number };
+  readonly resident: { readonly start: number; readonly end: number; readonly peak: number };
   /** The peak number of bytes in transit to the terminal. */
-  readonly underWay: number;
+  readonly peakBytesInTransit: number;
 };
 export type Quantiles = {
   readonly p50: number;
@@ -55,7 +55,7 @@ export async function measureLogFlood(
     const pids = processTree(terminal.pid);
     const residents: number[] = [];
     const ages: number[] = [];
-    let underWay = 0;
+    let peakBytesInTransit = 0;
     const begun = performance.now();
     const bytesBefore = terminal.bytes();
     const own = cpuMeter(pids);
@@ -65,7 +65,7 @@ export async function measureLogFlood(
       await pause(sampleMs + Math.random() * sampleMs);
       const newest = subject.newest(terminal);
       if (newest !== null) ages.push(now() - newest.at);
-      underWay = Math.max(underWay, terminal.underWay());
+      peakBytesInTransit = Math.max(peakBytesInTransit, terminal.bytesInTransit());
       if (residents.length < (performance.now() - begun) / 1_000) residents.push(residentOf(pids));
     }
     const elapsed = performance.now() - begun;
@@ -82,8 +82,8 @@ export async function measureLogFlood(
       bytesPerSecond,
       age: quantilesOf(ages) ?? fail('no line was ever on screen'),
       keys: quantilesOf(latencies),
-      resident: { start: residents[0] ?? 0, end: residents.at(-1) ?? 0, most: Math.max(...residents) },
-      underWay,
+      resident: { start: residents[0] ?? 0, end: residents.at(-1) ?? 0, peak: Math.max(...residents) },
+      peakBytesInTransit,
     };
   } finally {
     await terminal?.close();

@@ -65,13 +65,13 @@ if (wanted('exact')) {
   const {
     lines: written,
     missing,
-    doubled,
+    duplicated,
     misplaced,
     ownCpu,
-    mostBytes,
+    peakBytes,
   } = await measureLogAccuracy(rate, exactSeconds);
   print([
-    `paws-top logs --json: of ${written} lines, ${missing} missing, ${doubled} duplicated, ${misplaced} out of order; ${ownCpu.toFixed(1)} % of a core, ${(mostBytes / 1e6).toFixed(0)} MB`,
+    `paws-top logs --json: of ${written} lines, ${missing} missing, ${duplicated} duplicated, ${misplaced} out of order; ${ownCpu.toFixed(1)} % of a core, ${(peakBytes / 1e6).toFixed(0)} MB`,
   ]);
 }
 if (wanted('link')) {
@@ -105,7 +105,10 @@ function head(title: string): string[] {
   return [`| ${columns.join(' | ')} |`, `|${' --- |'.repeat(columns.length)}`];
 }
 
-function row(name: string, { ownCpu, engineCpu, bytesPerSecond, age, keys, resident, underWay }: FloodMetrics): string {
+function row(
+  name: string,
+  { ownCpu, engineCpu, bytesPerSecond, age, keys, resident, peakBytesInTransit }: FloodMetrics,
+): string {
   const megabytes = (bytes: number) => (bytes / 1e6).toFixed(0);
   const ms = ({ p50, p99, max }: Quantiles) => `${[p50, p99, max].map((value) => value.toFixed(0)).join(' / ')} ms`;
   const cells = [
@@ -114,9 +117,9 @@ function row(name: string, { ownCpu, engineCpu, bytesPerSecond, age, keys, resid
     `${engineCpu.toFixed(1)} %`,
     `${(bytesPerSecond / 1e3).toFixed(1)} kB/s`,
     `${ms(age)}, ${age.above200} of ${age.count} above 200 ms`,
-    `${[resident.start, resident.end, resident.most].map(megabytes).join(', ')} MB`,
+    `${[resident.start, resident.end, resident.peak].map(megabytes).join(', ')} MB`,
     keys === null ? '–' : ms(keys),
-    `${(underWay / 1e3).toFixed(1)} kB`,
+    `${(peakBytesInTransit / 1e3).toFixed(1)} kB`,
   ];
   return `| ${cells.join(' | ')} |`;
 }

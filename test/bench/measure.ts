@@ -11,7 +11,7 @@ export type BenchmarkSubject = {
   /** Whether all of its data is on screen. */
   readonly live: (screen: string) => boolean;
   /** Two keys that move the selection forward and back; null if the program takes no keys. */
-  readonly keys: { readonly there: string; readonly back: string } | null;
+  readonly keys: { readonly forward: string; readonly back: string } | null;
   readonly quit: string;
 };
 
@@ -88,7 +88,7 @@ async function pressKeys(terminal: PtyTerminal, keys: NonNullable<BenchmarkSubje
   for (let press = 0; press < presses; press++) {
     await pause(37 + ((press * 61) % 97));
     const was = terminal.inverseRow();
-    const pressed = terminal.press(press % 2 === 0 ? keys.there : keys.back);
+    const pressed = terminal.press(press % 2 === 0 ? keys.forward : keys.back);
     latencies.push((await terminal.waitFor(() => terminal.inverseRow() !== was, 5_000)) - pressed);
   }
   return latencies;

@@ -8,7 +8,7 @@ import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { openRecording } from '../../source/monitor/recording/recording.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import type { SnapshotHistory } from '../../source/monitor/types.ts';
-import { report as assess } from '../../source/stack/assess.ts';
+import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { cli } from '../helpers/pty.ts';
 import { simulatedSnapshot } from '../helpers/simulated.ts';

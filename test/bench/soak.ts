@@ -20,13 +20,13 @@ const running = startDrill(['random', '--seed', seed, '--steps', steps, '--yes',
 process.once('SIGINT', () => void running.end().then(() => process.exit(130)));
 
 /** Per drill: the last RSS sample before the next drill began, and the peak, in bytes. */
-const residents: { last: number; most: number }[] = [];
+const residents: { last: number; peak: number }[] = [];
 const timer = setInterval(() => {
   const { residentBytes } = memory(running.pid);
-  const drill = running.said().match(/^preparing:/gm)?.length ?? 0;
+  const drill = running.stderrSoFar().match(/^preparing:/gm)?.length ?? 0;
   if (drill === 0 || Number.isNaN(residentBytes)) return;
-  const { most = 0 } = residents[drill - 1] ?? {};
-  residents[drill - 1] = { last: residentBytes, most: Math.max(most, residentBytes) };
+  const { peak = 0 } = residents[drill - 1] ?? {};
+  residents[drill - 1] = { last: residentBytes, peak: Math.max(peak, residentBytes) };
 }, sampleMs);
 const { code, stdout, stderr, ms } = await running.finished;
 clearInterval(timer);
@@ -37,8 +37,8 @@ const rows = runs.map(({ drill, verdict, healed, systems }, index) => {
   const outages = systems.map(
     ({ system, outageMs, writes }) => `${system} ${outageMs ?? '–'} ms, ${writes.lost ?? '–'} lost`,
   );
-  const { last, most } = residents[index] ?? {};
-  return `| ${[index + 1, drill, verdict, healed ? 'yes' : 'NO', outages.join('; '), megabytes(last), megabytes(most)].join(' | ')} |`;
+  const { last, peak } = residents[index] ?? {};
+  return `| ${[index + 1, drill, verdict, healed ? 'yes' : 'NO', outages.join('; '), megabytes(last), megabytes(peak)].join(' | ')} |`;
 });
 process.stdout.write(
   `${['| # | drill | verdict | healed | downtime, data loss | MB (RSS) after | peak |', '|---|---|---|---|---|---|---|', ...rows].join('\n')}\n`,

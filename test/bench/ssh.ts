@@ -16,13 +16,13 @@ const falseAlarmPattern = /^.*(DEGRADED|DOWN|UNKNOWN|[▲✖]|no answer|stale|as
 const out = new Console(process.stdout);
 const site = await createSite('10.211.4', ['far']);
 const {
-  desk,
+  workstation,
   servers: { far },
 } = site;
 const near = ['--host', 'ssh://far-direct'];
-const up = await desk.cli(['up', 'full', ...near], { timeoutMs: 300_000 });
+const up = await workstation.cli(['up', 'full', ...near], { timeoutMs: 300_000 });
 if (up.code !== 0) throw new Error(up.stderr);
-far.wire.roundTripMs = 200;
+far.link.roundTripMs = 200;
 
 const folder = mkdtempSync('/tmp/paws-bench-');
 const logins = (): readonly string[] => globSync(`${folder}/*/control`);
@@ -31,7 +31,7 @@ async function watch(machine: Machine, args: readonly string[]) {
   const [begun, before] = [now(), logins()];
   const terminal = terminalOn(machine, args, { env: { TMPDIR: folder } });
   // ssh creates its control socket as soon as the login succeeds.
-  while (machine === desk && logins().every((one) => before.includes(one))) await sleep(10);
+  while (machine === workstation && logins().every((one) => before.includes(one))) await sleep(10);
   const connected = now();
   const firstData = await terminal.waitFor(/etcd1 +running/, 60_000);
   const okAt = await terminal.waitFor(/● OK/, 60_000);
@@ -40,8 +40,8 @@ async function watch(machine: Machine, args: readonly string[]) {
 
 const setups = [
   ['local', far, []],
-  ['ssh', desk, near],
-  ['ssh, 200 ms', desk, ['--host', 'ssh://far']],
+  ['ssh', workstation, near],
+  ['ssh, 200 ms', workstation, ['--host', 'ssh://far']],
 ] as const;
 await sleep(20_000); // let the stack settle
 for (const [setup, machine, args] of setups) {
@@ -92,7 +92,7 @@ for (const { setup, falseAlarms, before, terminal } of meters) {
 
 const docker = new Docker({ socketPath: `/proc/${far.pid}/root/run/docker.sock` });
 const flood = await startGenerator({ docker, rate: 10_000, seconds: 40 });
-const { terminal } = await watch(desk, near);
+const { terminal } = await watch(workstation, near);
 for (const key of ['/', 'flood', 'Enter', 'l']) terminal.press(key);
 await terminal.waitFor(generatedLinePattern, 60_000);
 const ages: number[] = [];

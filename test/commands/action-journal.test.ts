@@ -5,13 +5,13 @@ import { openActionJournal } from '../../source/commands/action-journal.ts';
 import type { ApplyUndo } from '../../source/drills/journal/heal.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
 import { type FileLock, tryLock } from '../../source/drills/journal/lock.ts';
-import { stackDir } from '../../source/engine/state-dir.ts';
+import { stackStateDir } from '../../source/engine/state-dir.ts';
 import type { Engine } from '../../source/engine/types.ts';
 import { tempStateEnv } from '../drills/journal-entries.ts';
 
-const journalIn = (env: NodeJS.ProcessEnv, mend: ApplyUndo = async () => null) =>
+const journalIn = (env: NodeJS.ProcessEnv, applyUndo: ApplyUndo = async () => null) =>
   openActionJournal({
-    mend,
+    applyUndo,
     connect: async () => ({ close: () => {} }) as Engine,
     env,
     project: 'shop',
@@ -26,28 +26,28 @@ const busy = { code: 'precondition.busy', message: expect.stringContaining(`proc
 test('only one of two concurrent changes gets the lock, but parts of one change may overlap', async () => {
   const env = tempStateEnv();
   const [one, other] = [journalIn(env), journalIn(env)];
-  const whole = await one.keep('change of profile to minimal', []);
-  const part = await one.keep('leadership moves to the remaining members', []);
-  await expect(other.keep('change of profile to full', [])).rejects.toMatchObject(busy);
+  const whole = await one.journalUndo('change of profile to minimal', []);
+  const part = await one.journalUndo('leadership moves to the remaining members', []);
+  await expect(other.journalUndo('change of profile to full', [])).rejects.toMatchObject(busy);
   await part();
-  await expect(other.keep('change of profile to full', [])).rejects.toMatchObject(busy);
-  expect(await other.unsettled()).toEqual([
+  await expect(other.journalUndo('change of profile to full', [])).rejects.toMatchObject(busy);
+  expect(await other.pendingChanges()).toEqual([
     expect.stringMatching(`process ${process.pid} .*change of profile to minimal`),
   ]);
   await whole();
-  await (await other.keep('change of profile to full', []))();
-  expect(await one.unsettled()).toEqual([]);
+  await (await other.journalUndo('change of profile to full', []))();
+  expect(await one.pendingChanges()).toEqual([]);
   expect((await openJournal({ env, project: 'shop' }).list()).entries).toEqual([]);
 });
 
 test('a change is refused while a drill holds the lock, even before the drill has journaled a fault', async () => {
   const env = tempStateEnv();
-  const drilling = (await tryLock(join(stackDir(env, 'shop'), 'drilling'))) as FileLock;
+  const drilling = (await tryLock(join(stackStateDir(env, 'shop'), 'drilling'))) as FileLock;
   const journal = journalIn(env);
-  expect(await journal.unsettled()).toEqual([expect.stringMatching(`process ${process.pid} .*drill`)]);
-  await expect(journal.keep('change of profile to minimal', [])).rejects.toMatchObject(busy);
+  expect(await journal.pendingChanges()).toEqual([expect.stringMatching(`process ${process.pid} .*drill`)]);
+  await expect(journal.journalUndo('change of profile to minimal', [])).rejects.toMatchObject(busy);
   await drilling.release();
-  await (await journal.keep('change of profile to minimal', []))();
+  await (await journal.journalUndo('change of profile to minimal', []))();
 });
 
 test('a temporary change starts only if the watchdog that would undo it is running', async () => {
@@ -58,12 +58,12 @@ test('a temporary change starts only if the watchdog that would undo it is runni
   const withoutWatchdog = openActionJournal({
     ...{ env, project: 'shop', host: null, engine: 'unix:///var/run/docker.sock' },
     program: [process.execPath, '-e', 'process.exit(3)'],
-    mend: async () => null,
+    applyUndo: async () => null,
     connect: async () => ({ close: () => {} }) as Engine,
   });
-  await expect(withoutWatchdog.keep('leadership moves', undo)).rejects.toThrow(/watchdog.*exit code 3/);
+  await expect(withoutWatchdog.journalUndo('leadership moves', undo)).rejects.toThrow(/watchdog.*exit code 3/);
   expect((await openJournal({ env, project: 'shop' }).list()).entries).toEqual([]);
-  const release = await journalIn(env).keep('leadership moves', undo);
+  const release = await journalIn(env).journalUndo('leadership moves', undo);
   expect((await openJournal({ env, project: 'shop' }).list()).entries).toMatchObject([{ undo }]);
   await release();
 });
@@ -76,16 +76,16 @@ test('a failed undo does not block a later change, which retries the undo first'
     if (!isReachable) throw new StackError('unreachable', 'redis1 refuses connections');
     return 'replica-priority of redis1 is 100 again';
   });
-  const release = await journal.keep('leadership moves', undo);
-  await release({ left: true });
-  expect(await journal.unsettled()).toEqual([]);
-  const whole = await journal.keep('change of profile to full', []);
-  await expect(journal.settle()).rejects.toMatchObject({
+  const release = await journal.journalUndo('leadership moves', undo);
+  await release({ keepEntry: true });
+  expect(await journal.pendingChanges()).toEqual([]);
+  const whole = await journal.journalUndo('change of profile to full', []);
+  await expect(journal.undoLeftovers()).rejects.toMatchObject({
     code: 'unreachable.undo-pending',
     message: expect.stringContaining('redis1 refuses connections'),
   });
   isReachable = true;
-  await journal.settle();
+  await journal.undoLeftovers();
   const { entries } = await openJournal({ env, project: 'shop' }).list();
   expect(entries.map(({ what }) => what)).toEqual(['change of profile to full']);
   await whole();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseArguments } from '../../source/commands/arguments.ts';
 import { commands } from '../../source/commands/command-table.ts';
-import { flagText } from '../../source/commands/flag-line.ts';
+import { formatFlagName } from '../../source/commands/flag-line.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { commandHelp, helpText } from '../../source/commands/help.ts';
 
@@ -11,14 +11,14 @@ const usageError = (code: string, values: RegExp) =>
   expect.objectContaining({ code: `usage.${code}`, message: expect.stringMatching(values) });
 
 test('no arguments select the UI with the default flags', () => {
-  expect(parse()).toEqual({ command: null, words: [], flags: defaultFlags });
+  expect(parse()).toEqual({ command: null, args: [], flags: defaultFlags });
 });
 
 test('flags may come before or after the command, with or without = before the value', () => {
   const flags = { ...defaultFlags, project: 'shop', json: true, interval: 2_000 };
   expect(parse('--project', 'shop', 'status', '--json', '--interval=2000')).toEqual({
     command: 'status',
-    words: [],
+    args: [],
     flags,
   });
 });
@@ -55,7 +55,7 @@ test('--from takes a directory for logs and a file for other commands', () => {
 });
 
 test('up takes a profile as its argument', () => {
-  expect(parse('up', 'minimal')).toMatchObject({ command: 'up', words: ['minimal'] });
+  expect(parse('up', 'minimal')).toMatchObject({ command: 'up', args: ['minimal'] });
 });
 
 test('--help and --version return text in any position', () => {
@@ -69,7 +69,7 @@ test.each(Object.keys(commands))('help %s matches --help for that command and fi
   const text = commandHelp(name) ?? '';
   expect(parse('help', name)).toEqual({ text });
   expect(parse(name, '--help')).toEqual({ text });
-  for (const flag of commands[name]?.flags ?? []) expect(text).toContain(flagText(flag, name));
+  for (const flag of commands[name]?.flags ?? []) expect(text).toContain(formatFlagName(flag, name));
   expect(text.split('\n').length).toBeLessThan(name === 'drill' ? 40 : 30);
   expect(Math.max(...text.split('\n').map(({ length }) => length))).toBeLessThanOrEqual(100);
 });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { httpEngine, standardEngineRoutes } from '../engine/http-engine.ts';
+import { standardEngineRoutes, startFakeHttpEngine } from '../engine/http-engine.ts';
 import { expectWithinMs } from '../helpers/within.ts';
 
 const cli = join(import.meta.dirname, '../../source/cli.ts');
@@ -19,7 +19,7 @@ test.each(['SIGINT', 'SIGTERM'] as const)(
     writeFileSync(join(folder, 'docker'), `#!/bin/sh\n(trap "" TERM; touch ${started}; exec sleep 3) &\nwait\n`, {
       mode: 0o755,
     });
-    const { address } = await httpEngine(standardEngineRoutes);
+    const { address } = await startFakeHttpEngine(standardEngineRoutes);
     const env = { PATH: `${folder}:${process.env.PATH}`, HOME: folder };
     const child = spawn(process.execPath, [cli, 'down', '--project', 'theirs', '--host', address], { env });
     const stderrText = text(child.stderr);

@@ -1,14 +1,19 @@
 import { type CommandSpec, commands } from '../../source/commands/command-table.ts';
-import { type FlagLine, flagLine } from '../../source/commands/flag-line.ts';
+import { type FlagHelpLine, flagHelpLine } from '../../source/commands/flag-line.ts';
 import { globalFlags, screenFlags } from '../../source/commands/flags.ts';
 import { aboutText, exitsText, usageOf } from '../../source/commands/help.ts';
 
 const cell = (text: string): string => text.replaceAll('|', '\\|');
 
-const flagRows = (lines: readonly FlagLine[]): string[] =>
+const flagRows = (lines: readonly FlagHelpLine[]): string[] =>
   lines.length === 0
     ? []
-    : ['', '| flag | |', '| --- | --- |', ...lines.map(({ typed, does }) => `| \`${cell(typed)}\` | ${cell(does)} |`)];
+    : [
+        '',
+        '| flag | |',
+        '| --- | --- |',
+        ...lines.map(({ usage, description }) => `| \`${cell(usage)}\` | ${cell(description)} |`),
+      ];
 
 const section = (name: string, command: CommandSpec): string[] => [
   '',
@@ -17,9 +22,9 @@ const section = (name: string, command: CommandSpec): string[] => [
   `\`${usageOf(name, command)}\``,
   '',
   aboutText(command),
-  ...flagRows(command.flags.map((flag) => flagLine(flag, name))),
+  ...flagRows(command.flags.map((flag) => flagHelpLine(flag, name))),
   '',
-  `Exits: ${exitsText(command.exits)}.`,
+  `Exits: ${exitsText(command.exitCodes)}.`,
   '',
   '```sh',
   ...command.examples,
@@ -33,13 +38,13 @@ export const commandsMarkdown = (): string =>
     '| --- | --- |',
     '| `paws-top` | open the full-screen monitor; without a terminal, print one report |',
     ...Object.entries(commands).map(
-      ([name, command]) => `| [\`${usageOf(name, command)}\`](#${name}) | ${cell(command.does)} |`,
+      ([name, command]) => `| [\`${usageOf(name, command)}\`](#${name}) | ${cell(command.description)} |`,
     ),
     '',
     '### The screen',
-    ...flagRows(screenFlags.map((flag) => flagLine(flag, null))),
+    ...flagRows(screenFlags.map((flag) => flagHelpLine(flag, null))),
     '',
     '### Everywhere',
-    ...flagRows([...globalFlags, 'version' as const, 'help' as const].map((flag) => flagLine(flag, null))),
+    ...flagRows([...globalFlags, 'version' as const, 'help' as const].map((flag) => flagHelpLine(flag, null))),
     ...Object.entries(commands).flatMap(([name, command]) => section(name, command)),
   ].join('\n');

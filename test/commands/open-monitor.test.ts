@@ -6,7 +6,7 @@ import { tempStateEnv } from '../drills/journal-entries.ts';
 test('past states are kept in memory only with keepsPast', async () => {
   const flags = { ...defaultFlags, host: 'unix:///nowhere/docker.sock' };
   const hasPast = async (keepsPast: boolean) => {
-    const monitor = openMonitor({ flags, env: tempStateEnv(), whole: true, keepsPast });
+    const monitor = openMonitor({ flags, env: tempStateEnv(), isContinuous: true, keepsPast });
     onTestFinished(() => monitor.stop());
     monitor.start();
     await expect.poll(() => monitor.store.get()).not.toBeNull();

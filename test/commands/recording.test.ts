@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { CommandDependencies } from '../../source/commands/command-dependencies.ts';
-import { record } from '../../source/commands/recording/record.ts';
-import { parseAt } from '../../source/commands/recording/recording-at.ts';
+import { recordCommand } from '../../source/commands/recording/record.ts';
+import { parseRecordingTime } from '../../source/commands/recording/recording-at.ts';
 import { printRecordedStatus } from '../../source/commands/recording/recording-status.ts';
-import { report } from '../../source/stack/assess.ts';
-import { having, now, stopped } from '../helpers/snapshots.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
+import { now, stopped, withChanges } from '../helpers/snapshots.ts';
 import { healthySnapshotAfter, recorderAt, tempRecordingPath } from '../monitor/recordings.ts';
 
 const range = { from: now, to: now + 3_600_000 };
@@ -19,15 +19,15 @@ test.each([
   [clock(now + 61_000), now + 61_000],
   [new Date(now + 61_250).toISOString(), now + 61_250],
 ])('--at %s resolves to a time in the recording', (typed, at) => {
-  expect(parseAt(typed, range)).toBe(at);
+  expect(parseRecordingTime(typed, range)).toBe(at);
 });
 
 test('a time of day within the recording’s first second resolves to its start', () => {
-  expect(parseAt(clock(now), { from: now + 730, to: now + 60_000 })).toBe(now + 730);
+  expect(parseRecordingTime(clock(now), { from: now + 730, to: now + 60_000 })).toBe(now + 730);
 });
 
 test.each(['', 'yesterday', '+21:10', '90', '+', '25:00'])('--at %j is rejected with the accepted formats', (typed) => {
-  expect(() => parseAt(typed, range)).toThrow(
+  expect(() => parseRecordingTime(typed, range)).toThrow(
     expect.objectContaining({ code: 'usage.invalid-value', message: expect.stringMatching(/--at ".*\+90s /) }),
   );
 });
@@ -35,7 +35,7 @@ test.each(['', 'yesterday', '+21:10', '90', '+', '25:00'])('--at %j is rejected 
 test.each(['+2h', '2h', '2020-01-01'])(
   '--at %s is outside the recording, and the error shows the valid range',
   (typed) => {
-    expect(() => parseAt(typed, range)).toThrow(
+    expect(() => parseRecordingTime(typed, range)).toThrow(
       expect.objectContaining({
         code: 'usage.outside-recording',
         message: expect.stringMatching(/2026-01-1\d .* to 2026-01-1\d /),
@@ -50,8 +50,8 @@ async function recorded() {
   const { recorder, publish } = recorderAt(path);
   const served = [
     healthySnapshotAfter(0),
-    having(healthySnapshotAfter(1_000), stopped('etcd3')),
-    having(healthySnapshotAfter(2_000), stopped('etcd3')),
+    withChanges(healthySnapshotAfter(1_000), stopped('etcd3')),
+    withChanges(healthySnapshotAfter(2_000), stopped('etcd3')),
   ];
   for (const snapshot of served) publish(snapshot);
   await recorder.stop();
@@ -68,7 +68,7 @@ async function printed(path: string, at?: string, json = true) {
     width: 100,
     ascii: false,
     write,
-    say: (line: string) => void warnings.push(line),
+    print: (line: string) => void warnings.push(line),
   };
   return { code: await printRecordedStatus(path, { at, wait: false }, options), text: texts.join(''), warnings };
 }
@@ -82,7 +82,7 @@ test('status on a recording prints the report of that time and exits with its ve
   ] as const) {
     const result = await printed(path, at);
     expect(result).toMatchObject({ code, warnings: [] });
-    expect(result.text).toBe(`${JSON.stringify(report(served[index] ?? healthySnapshotAfter(0)), null, 2)}\n`);
+    expect(result.text).toBe(`${JSON.stringify(assessSnapshot(served[index] ?? healthySnapshotAfter(0)), null, 2)}\n`);
   }
   expect((await printed(path, '+1s', false)).text).toMatch(/^DEGRADED /);
 });
@@ -94,13 +94,13 @@ test('status for a gap in the recording warns that it shows the last earlier rep
   await recorder.stop();
   const { warnings, text } = await printed(path, '+3h');
   expect(warnings).toEqual([expect.stringMatching(/:12 to .*:11\b/)]);
-  expect(JSON.parse(text)).toEqual(report(healthySnapshotAfter(1_000)));
+  expect(JSON.parse(text)).toEqual(assessSnapshot(healthySnapshotAfter(1_000)));
   expect((await printed(path, '+3s')).warnings).toEqual([]);
 });
 
 test('recording to the name demo is refused, because replay could not open it', async () => {
   const dependencies = { flags: {}, words: ['demo'], env: {} } as unknown as CommandDependencies;
-  await expect(record(dependencies)).rejects.toMatchObject({
+  await expect(recordCommand(dependencies)).rejects.toMatchObject({
     code: 'usage.reserved-name',
     message: expect.stringContaining('./demo'),
   });
@@ -110,7 +110,7 @@ test('an invalid file, or --wait with --from, is reported as an error', async ()
   const path = tempRecordingPath();
   writeFileSync(path, 'something else');
   await expect(printed(path)).rejects.toMatchObject({ code: 'precondition.not-a-recording' });
-  const options = { json: true, color: false, width: 100, ascii: false, write: async () => {}, say: () => {} };
+  const options = { json: true, color: false, width: 100, ascii: false, write: async () => {}, print: () => {} };
   await expect(printRecordedStatus(path, { at: undefined, wait: true }, options)).rejects.toMatchObject({
     code: 'usage.conflicting-flags',
     message: expect.stringMatching(/--wait .*--from/),

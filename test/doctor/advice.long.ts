@@ -1,6 +1,6 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createRun } from '../../source/engine/run.ts';
-import { changePatroni, patroniConnections } from '../../source/systems/patroni/actions/rest.ts';
+import { patroniConnections, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import { withActions } from '../helpers/acting.ts';
 import { execInService, sql } from '../helpers/drill.ts';
 import {
@@ -22,7 +22,7 @@ beforeAll(ensureStack);
 
 const settings = (body: object) =>
   withActionDependencies(async ({ access }) =>
-    changePatroni(patroniConnections(await access())[0], { method: 'PATCH', path: '/config', body }, 5_000),
+    sendPatroniChange(patroniConnections(await access())[0], { method: 'PATCH', path: '/config', body }, 5_000),
   );
 
 test('an etcd member that lost its volume rejoins after the action that the doctor recommends', async () => {

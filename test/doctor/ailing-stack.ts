@@ -13,7 +13,7 @@ type Service = {
   readonly image: 'redis' | 'etcd' | 'patroni';
   readonly system?: string;
   readonly command: readonly string[];
-  readonly more?: Docker.HostConfig;
+  readonly hostConfig?: Docker.HostConfig;
   readonly env?: readonly string[];
 };
 
@@ -61,7 +61,7 @@ const services = (folder: string): Readonly<Record<string, Service>> => ({
     image: 'redis',
     system: 'sentinel',
     command: ['redis-server', '/etc/sentinel.conf', '--sentinel'],
-    more: { Binds: [`${join(folder, 'sentinel.conf')}:/etc/sentinel.conf`] },
+    hostConfig: { Binds: [`${join(folder, 'sentinel.conf')}:/etc/sentinel.conf`] },
   },
   etcd1: etcd('etcd1', ['etcd1']),
   etcd2: etcd('etcd2', ['etcd2', 'etcd3']),
@@ -79,7 +79,7 @@ const services = (folder: string): Readonly<Record<string, Service>> => ({
     command: sh(
       `printf 'sentinel monitor paws nobody 6379 2\\n' > /tmp/s.conf; exec redis-server /tmp/s.conf --sentinel`,
     ),
-    more: { RestartPolicy: { Name: 'always' } },
+    hostConfig: { RestartPolicy: { Name: 'always' } },
   },
 });
 
@@ -113,7 +113,10 @@ export async function startMisconfiguredStack(): Promise<() => Promise<void>> {
   return cleanUp;
 }
 
-async function run([name, { image, system = 'redis', command, env, more }]: readonly [string, Service]): Promise<void> {
+async function run([name, { image, system = 'redis', command, env, hostConfig }]: readonly [
+  string,
+  Service,
+]): Promise<void> {
   const container = await docker.createContainer({
     name: `${project}-${name}-1`,
     Image: `paws-top/${image}:latest`,
@@ -125,7 +128,7 @@ async function run([name, { image, system = 'redis', command, env, more }]: read
       'com.docker.compose.container-number': '1',
       'paws-top.system': system,
     },
-    HostConfig: { NetworkMode: project, ...more },
+    HostConfig: { NetworkMode: project, ...hostConfig },
     NetworkingConfig: { EndpointsConfig: { [project]: { Aliases: [name] } } },
   });
   await container.start();

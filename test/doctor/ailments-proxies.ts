@@ -8,7 +8,7 @@ export const proxyCases: readonly DoctorCase[] = [
     'health checks are slower than an election',
     ['warning', 'haproxy', /primary .* 30 s .* 20 s$/],
     (facts) => {
-      Object.assign(facts.seen?.snapshot ?? {}, { haproxy: [haproxyMember('patroni1', { inAfterMs: 30_000 })] });
+      Object.assign(facts.stackState?.snapshot ?? {}, { haproxy: [haproxyMember('patroni1', { inAfterMs: 30_000 })] });
     },
   ),
   doctorCase(
@@ -16,7 +16,7 @@ export const proxyCases: readonly DoctorCase[] = [
     'a pool exceeds max_connections',
     ['warning', 'pgbouncer', /^1 pool .* 80 .* 50\b.* 3 /],
     (facts) => {
-      Object.assign(facts.seen?.snapshot ?? {}, { pgbouncer: [pgbouncerMember({ poolSize: 80 })] });
+      Object.assign(facts.stackState?.snapshot ?? {}, { pgbouncer: [pgbouncerMember({ poolSize: 80 })] });
     },
   ),
   doctorCase(
@@ -25,7 +25,7 @@ export const proxyCases: readonly DoctorCase[] = [
     ['warning', 'pgbouncer', /^server_connect_timeout is 15 s,/],
     (facts) => {
       const reconnect = { connectTimeoutMs: 15_000, loginRetryMs: 1_000 };
-      Object.assign(facts.seen?.snapshot ?? {}, { pgbouncer: [pgbouncerMember({}, { reconnect })] });
+      Object.assign(facts.stackState?.snapshot ?? {}, { pgbouncer: [pgbouncerMember({}, { reconnect })] });
     },
   ),
 ];

@@ -1,9 +1,9 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
-import type { Access } from '../../source/engine/types.ts';
-import { discover } from '../../source/systems/find/discovery.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
+import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
-import { changePatroni, patroniConnections } from '../../source/systems/patroni/actions/rest.ts';
+import { patroniConnections, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import type { RedisCommand } from '../../source/systems/redis/ask/client.ts';
 import { openRedisSession } from '../../source/systems/redis/ask/session.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -11,16 +11,16 @@ import { ensureStack, eventually } from '../helpers/stack.ts';
 import { injectEtcdProblems, project as misconfigured, startMisconfiguredStack } from './ailing-stack.ts';
 
 const project = process.env.PAWS_TEST_PROJECT ?? 'paws';
-let access: readonly Access[];
+let access: readonly MemberAccess[];
 
 beforeAll(async () => {
   if (project === 'paws') await ensureStack();
   const engine = await connectEngine({ host: null, env: process.env });
-  access = (await discover(engine, await engine.list(), { project })).access;
+  access = (await discoverTopology(engine, await engine.list(), { project })).access;
   engine.close();
 });
 
-const accessOf = (name: string): Access => {
+const accessOf = (name: string): MemberAccess => {
   const found = access.find(({ member }) => member.name === name);
   if (found === undefined) throw new Error(`member ${name} was not discovered`);
   return found;
@@ -28,7 +28,7 @@ const accessOf = (name: string): Access => {
 
 async function sendCommands(name: string, ...commands: readonly RedisCommand[]): Promise<void> {
   const session = openRedisSession(accessOf(name), 2_000);
-  await session.ask(...commands).finally(() => session.close());
+  await session.send(...commands).finally(() => session.close());
 }
 
 /** Changes a setting of a Redis server or Sentinel and restores it after the test. */
@@ -42,7 +42,7 @@ async function changeSetting(
 }
 
 const patch = (body: object) =>
-  changePatroni(patroniConnections(access)[0], { method: 'PATCH', path: '/config', body }, 5_000);
+  sendPatroniChange(patroniConnections(access)[0], { method: 'PATCH', path: '/config', body }, 5_000);
 
 async function examine(of: string): Promise<{ diagnosis: Diagnosis; found: (id: string) => string[]; ms: number }> {
   const { stdout, stderr, ms } = await runCli(['doctor', '--json', '--project', of]);

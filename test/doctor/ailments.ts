@@ -1,5 +1,5 @@
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { CheckProblem } from '../../source/systems/kit/check.ts';
 import { alteredFacts, recordedMember, recordedStatusOf } from './healthy.ts';
@@ -11,7 +11,7 @@ export type DoctorCase = {
   readonly id: string;
   readonly when: string;
   readonly facts: DoctorFacts;
-  readonly found: readonly (Pick<CheckProblem, 'level' | 'subject'> & { readonly text: RegExp })[];
+  readonly expected: readonly (Pick<CheckProblem, 'level' | 'subject'> & { readonly text: RegExp })[];
 };
 
 export const doctorCase = (
@@ -19,7 +19,7 @@ export const doctorCase = (
   when: string,
   [level, subject, text]: readonly [CheckProblem['level'], string | null, RegExp],
   change: Parameters<typeof alteredFacts>[0],
-): DoctorCase => ({ id, when, facts: alteredFacts(change), found: [{ level, subject, text }] });
+): DoctorCase => ({ id, when, facts: alteredFacts(change), expected: [{ level, subject, text }] });
 
 const leader = (facts: DraftFacts) => {
   const found = facts.patroni.find(({ postgres }) => postgres?.inRecovery === false);
@@ -50,9 +50,9 @@ const quorumOf = (name: string, quorum: number) => (facts: DraftFacts) => {
 const extraEtcdMember = { memberId: 'f00', name: 'etcd4', clientUrls: [], peerUrls: [] };
 
 const breakReplicaLink = (facts: DraftFacts, lines: string[]) => {
-  const row = facts.seen?.report.redis?.members.find(({ name }) => name === 'redis2');
+  const row = facts.stackState?.report.redis?.members.find(({ name }) => name === 'redis2');
   Object.assign(row ?? {}, { role: 'slave', link: 'down' });
-  facts.lastLines[row?.container ?? ''] = lines;
+  facts.lastLogLines[row?.container ?? ''] = lines;
 };
 
 const unusedSlot = (name: string) => ({ name, active: false, walStatus: 'extended', heldBytes: null, since: null });
@@ -63,18 +63,19 @@ export const recoveredSlowReplica = alteredFacts((facts) => {
     '7:S # Error condition on socket for SYNC: Connection refused',
     '7:S * MASTER <-> REPLICA sync: Finished with success',
   ]);
-  const row = facts.seen?.report.redis?.members.find(({ name }) => name === 'redis2');
+  const row = facts.stackState?.report.redis?.members.find(({ name }) => name === 'redis2');
   Object.assign(row ?? {}, { reading: 'failed' });
 });
 
 /** Recomputes the report after a member's status has been changed. */
 const recomputeReport = (facts: DraftFacts) => {
-  if (facts.seen !== null) Object.assign(facts.seen, { report: report(facts.seen.snapshot as Snapshot) });
+  if (facts.stackState !== null)
+    Object.assign(facts.stackState, { report: assessSnapshot(facts.stackState.snapshot as Snapshot) });
 };
 
-export const cases: readonly DoctorCase[] = [
+export const stackCases: readonly DoctorCase[] = [
   doctorCase('machine.unhealed', 'an undo failed', ['bad', null, /partition: redis1/], (facts) => {
-    Object.assign(facts.seen?.snapshot ?? {}, {
+    Object.assign(facts.stackState?.snapshot ?? {}, {
       unhealed: [{ what: 'partition: redis1', since: 0, error: 'no iptables' }],
     });
   }),
@@ -83,7 +84,7 @@ export const cases: readonly DoctorCase[] = [
     'sessions wait for a lock',
     ['warning', primary, /4 sessions .* lock.* psql \(pid 17\)/],
     (facts) => {
-      const row = facts.seen?.snapshot.patroni?.find(({ name }) => name === primary);
+      const row = facts.stackState?.snapshot.patroni?.find(({ name }) => name === primary);
       const by = { pid: 17, application: 'psql', state: 'idle in transaction', ms: 60_000 };
       Object.assign(row?.postgres.value ?? {}, { held: { locks: { sessions: 4, ms: 50_000, by } } });
       recomputeReport(facts);
@@ -131,10 +132,10 @@ export const cases: readonly DoctorCase[] = [
     ({ etcd }) => Object.assign(recordedMember(etcd, 'etcd2'), { leaderChanges: 400, uptimeMs: 86_400_000 }),
   ),
   doctorCase('etcd.even-voters', 'there are four voters', ['warning', null, /\b4\b.*\b1\b.*\b3$/], (facts) => {
-    for (const { roster } of facts.etcd) roster?.push({ ...extraEtcdMember, learner: false });
+    for (const { memberList } of facts.etcd) memberList?.push({ ...extraEtcdMember, learner: false });
   }),
   doctorCase('etcd.learner', 'a learner was never promoted', ['warning', 'etcd4', /learner/], (facts) => {
-    for (const { roster } of facts.etcd) roster?.push({ ...extraEtcdMember, learner: true });
+    for (const { memberList } of facts.etcd) memberList?.push({ ...extraEtcdMember, learner: true });
   }),
   doctorCase(
     'patroni.ttl-rule',
@@ -214,7 +215,7 @@ export const cases: readonly DoctorCase[] = [
     ({ patroni }) => {
       recordedMember(patroni, 'patroni1').patronictl = {
         works: false,
-        said: "ModuleNotFoundError: No module named 'cdiff'",
+        lastOutputLine: "ModuleNotFoundError: No module named 'cdiff'",
       };
     },
   ),
@@ -225,7 +226,7 @@ export const cases: readonly DoctorCase[] = [
     ({ patroni }) => {
       recordedMember(patroni, 'patroni1').patronictl = {
         works: false,
-        said: 'exec: "patronictl": executable file not found',
+        lastOutputLine: 'exec: "patronictl": executable file not found',
       };
     },
   ),
@@ -243,7 +244,7 @@ export const cases: readonly DoctorCase[] = [
     'an unused slot is far below the limit',
     ['warning', primary, /100M .* slot cdc\b.* 12m\b.* 256M/],
     (facts) => {
-      const since = (facts.seen?.snapshot.at ?? 0) - 720_000;
+      const since = (facts.stackState?.snapshot.at ?? 0) - 720_000;
       leader(facts).postgres.slots.push({ ...unusedSlot('cdc'), heldBytes: 100 * 2 ** 20, since });
     },
   ),
@@ -292,10 +293,10 @@ export const cases: readonly DoctorCase[] = [
     'the password of a former master was changed',
     ['bad', 'redis2', /password.* before redis\d.* lost/],
     (facts) => {
-      const row = facts.seen?.snapshot.redis?.find(({ name }) => name === 'redis2');
+      const row = facts.stackState?.snapshot.redis?.find(({ name }) => name === 'redis2');
       Object.assign(row?.reading ?? {}, { problem: { kind: 'unauthorized', message: 'WRONGPASS invalid' } });
       Object.assign(recordedStatusOf(facts, 'redis', 'redis2'), { role: 'master' });
-      Object.assign(facts.seen?.report.redis ?? {}, { master: 'redis3' });
+      Object.assign(facts.stackState?.report.redis ?? {}, { master: 'redis3' });
     },
   ),
   doctorCase('redis.link', 'the master rejects the password', ['bad', 'redis2', /\(masterauth\)$/], (facts) =>
@@ -318,7 +319,7 @@ export const cases: readonly DoctorCase[] = [
       breakReplicaLink(facts, [
         '5:S # Opening the temp file needed for MASTER <-> REPLICA synchronization: Permission denied',
       ]);
-      const row = facts.seen?.report.redis?.members.find(({ name }) => name === 'redis2');
+      const row = facts.stackState?.report.redis?.members.find(({ name }) => name === 'redis2');
       Object.assign(row ?? {}, { reading: 'failed', role: null, link: null });
     },
   ),
@@ -343,13 +344,13 @@ export const cases: readonly DoctorCase[] = [
     'sentinel.config-lost',
     'the file is not on a volume',
     ['bad', 'sentinel1', /\/data\/sentinel.conf/],
-    ({ sentinel }) => Object.assign(recordedMember(sentinel, 'sentinel1'), { configKept: false }),
+    ({ sentinel }) => Object.assign(recordedMember(sentinel, 'sentinel1'), { isConfigPersistent: false }),
   ),
   doctorCase(
     'sentinel.config-file-mount',
     'the file itself is mounted',
     ['bad', 'sentinel1', /\/data\/sentinel.conf/],
-    ({ sentinel }) => Object.assign(recordedMember(sentinel, 'sentinel1'), { configMountedAlone: true }),
+    ({ sentinel }) => Object.assign(recordedMember(sentinel, 'sentinel1'), { isConfigSingleFileMount: true }),
   ),
   doctorCase(
     'sentinel.auth-pass',
@@ -442,10 +443,10 @@ export const cases: readonly DoctorCase[] = [
     'the leader rejects the password',
     ['bad', replica, /password .* replicator$/],
     (facts) => {
-      const row = facts.seen?.report.patroni?.members.find(({ name }) => name === replica);
+      const row = facts.stackState?.report.patroni?.members.find(({ name }) => name === replica);
       if (row === undefined) throw new Error(`${replica} is not in the report`);
       Object.assign(row, { state: 'running' });
-      facts.lastLines[row.container ?? ''] = [
+      facts.lastLogLines[row.container ?? ''] = [
         'FATAL:  could not connect to the primary server: FATAL:  password authentication failed for user "replicator"',
         'LOG:  waiting for WAL to become available at 0/6000000',
       ];
@@ -459,7 +460,7 @@ export const cases: readonly DoctorCase[] = [
       for (const { container } of facts.containers) {
         if (container.service === 'sentinel1') Object.assign(container, { state: 'restarting', restarts: 7 });
       }
-      facts.lastLines['paws-sentinel1-1'] = ["# Can't resolve instance hostname.", 'Failed to configure'];
+      facts.lastLogLines['paws-sentinel1-1'] = ["# Can't resolve instance hostname.", 'Failed to configure'];
     },
   ),
 ];

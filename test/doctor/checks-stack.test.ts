@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { stackChecks } from '../../source/doctor/checks-stack.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
-import { cases as recorded, recoveredSlowReplica } from './ailments.ts';
+import { stackCases as recorded, recoveredSlowReplica } from './ailments.ts';
 import { proxyCases } from './ailments-proxies.ts';
 import { healthyFacts, recordedMember, recordedStatusOf } from './healthy.ts';
 
@@ -14,13 +14,13 @@ test.each(['full', 'minimal'] as const)('the healthy stack has no findings: %s',
   expect(findings(healthyFacts(profile) as DoctorFacts)).toEqual([]);
 });
 
-test.each(cases)('$id: $when', ({ id, facts, found }) => {
+test.each(cases)('$id: $when', ({ id, facts, expected }) => {
   const check = stackChecks.find((one) => one.id === id);
   const problems = check?.find(facts) ?? [];
   expect(problems.map(({ level, subject }) => ({ level, subject }))).toEqual(
-    found.map(({ level, subject }) => ({ level, subject })),
+    expected.map(({ level, subject }) => ({ level, subject })),
   );
-  for (const [index, { text }] of found.entries()) expect(problems[index]?.text).toMatch(text);
+  for (const [index, { text }] of expected.entries()) expect(problems[index]?.text).toMatch(text);
   for (const { how } of problems) expect(how).not.toBe('');
 });
 
@@ -41,8 +41,8 @@ test('every check has a test case and a unique ID', () => {
 });
 
 test('every check has a description, a reason, a fix and a source', () => {
-  for (const { id, what, why, mend, source } of stackChecks) {
-    for (const text of [what, why, mend, source])
+  for (const { id, what, why, fix, source } of stackChecks) {
+    for (const text of [what, why, fix, source])
       expect({ id, text }).toEqual({ id, text: expect.stringMatching(/^\S.{3,}\S$/s) });
     expect({ id, why }).toEqual({ id, why: expect.stringMatching(/\.$/) });
   }
@@ -50,12 +50,12 @@ test('every check has a description, a reason, a fix and a source', () => {
 
 test('facts that could not be read produce no findings', () => {
   const facts = healthyFacts();
-  const empty = { ...facts, seen: null, containers: [], patroni: [], redis: [], sentinel: [], etcd: [] };
+  const empty = { ...facts, stackState: null, containers: [], patroni: [], redis: [], sentinel: [], etcd: [] };
   expect(findings(empty as DoctorFacts)).toEqual([]);
   for (const member of facts.patroni)
     Object.assign(member, { config: null, postgres: null, patronictl: null, usesRewind: null });
   for (const member of facts.sentinel) {
-    Object.assign(member, { configFile: null, configKept: null, announceHostnames: null });
+    Object.assign(member, { configFile: null, isConfigPersistent: null, announceHostnames: null });
     for (const monitored of member.monitors) monitored.authPassSet = null;
   }
   for (const { member } of facts.etcd) {
@@ -76,7 +76,7 @@ test('facts that could not be read produce no findings', () => {
 test('standalone Redis servers may be configured differently and need no replication settings', () => {
   const facts = healthyFacts();
   facts.sentinel = [];
-  if (facts.seen) facts.seen.snapshot.sentinel = null;
+  if (facts.stackState) facts.stackState.snapshot.sentinel = null;
   for (const { member, config } of facts.redis) {
     Object.assign(recordedStatusOf(facts, 'redis', member), {
       role: 'master',
@@ -94,7 +94,7 @@ test('standalone Redis servers may be configured differently and need no replica
 test('without Sentinels, a missing masterauth is only a warning and replica priorities are ignored', () => {
   const facts = healthyFacts();
   facts.sentinel = [];
-  if (facts.seen) facts.seen.snapshot.sentinel = null;
+  if (facts.stackState) facts.stackState.snapshot.sentinel = null;
   for (const node of facts.redis) Object.assign(node.config, { 'replica-priority': '0' });
   recordedMember(facts.redis, 'redis1').masterauthSet = false;
   const levels = stackChecks.flatMap((check) => check.find(facts as DoctorFacts).map(({ level }) => [check.id, level]));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createRun } from '../../source/engine/run.ts';
 import { withSystemPath } from '../../source/engine/setup/setup-machine.ts';
-import { readStaleRules, removeStaleRules } from '../../source/engine/stale-rules.ts';
+import { readStaleNatRules, removeStaleNatRules } from '../../source/engine/stale-rules.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { docker, ensureStack } from '../helpers/stack.ts';
@@ -51,7 +51,7 @@ test('on a custom stack the doctor finds exposed ports, weak passwords, paused a
     run(['docker', 'compose', '--project-name', project, '--file', file, ...args], { timeoutMs: 30_000 });
   const rule = `POSTROUTING -s ${subnet} ! -o br-0123456789ab -j MASQUERADE`;
   onTestFinished(async () => {
-    await removeStaleRules(run, [rule]);
+    await removeStaleNatRules(run, [rule]);
     await compose('down', '--timeout', '0');
     await rm(folder, { recursive: true });
   }, 30_000);
@@ -82,7 +82,7 @@ test('on a custom stack the doctor finds exposed ports, weak passwords, paused a
   expect(found.filter((text) => text.startsWith('machine.ports'))).toEqual([]);
   expect(diagnosis.findings.find(({ check }) => check === 'containers.drift')?.mend).toContain(`--file ${file} up`);
 
-  expect(await readStaleRules(run, [subnet])).toEqual([rule]);
-  expect(await removeStaleRules(run, [rule])).toBe(null);
-  expect(await readStaleRules(run, [subnet])).toEqual([]);
+  expect(await readStaleNatRules(run, [subnet])).toEqual([rule]);
+  expect(await removeStaleNatRules(run, [rule])).toBe(null);
+  expect(await readStaleNatRules(run, [subnet])).toEqual([]);
 });

@@ -1,24 +1,24 @@
 import { expect, test } from 'vitest';
-import { width } from '../../source/base/format.ts';
-import { doctorText } from '../../source/commands/doctor/doctor-text.ts';
-import { checks } from '../../source/doctor/checks.ts';
-import { createDoctor, diagnose } from '../../source/doctor/doctor.ts';
-import { hintFor } from '../../source/doctor/doctor-hints.ts';
+import { displayWidth } from '../../source/base/format.ts';
+import { formatDoctorOutput } from '../../source/commands/doctor/doctor-text.ts';
+import { doctorChecks } from '../../source/doctor/checks.ts';
+import { createDoctor, evaluateChecks } from '../../source/doctor/doctor.ts';
+import { suggestFixForReason } from '../../source/doctor/doctor-hints.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Diagnosis, Finding } from '../../source/systems/kit/check.ts';
 import {
   engineLost,
-  having,
   healthySnapshot,
   type Modifier,
   silent,
   stopped,
+  withChanges,
   withContainerFields,
 } from '../helpers/snapshots.ts';
 import { healthyMachine, machineProblemCases } from './machine-ailments.ts';
 
-const diagnosisOf = (facts: DoctorFacts): Diagnosis => diagnose(facts, checks, { at: 0, tookMs: 1_420 });
+const diagnosisOf = (facts: DoctorFacts): Diagnosis => evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 1_420 });
 const allFindings = machineProblemCases.flatMap(({ facts }) => diagnosisOf(facts).findings);
 const unhealthyDiagnosis: Diagnosis = {
   ...diagnosisOf(healthyMachine),
@@ -28,35 +28,35 @@ const unhealthyDiagnosis: Diagnosis = {
 const plain = { color: false, width: 80 };
 
 test('each finding is printed with its problem, evidence, reason, fix and source, within 80 columns', () => {
-  const text = doctorText(unhealthyDiagnosis, plain);
+  const text = formatDoctorOutput(unhealthyDiagnosis, plain);
   for (const { subject, text: what, why, how } of allFindings) {
     const unwrapped = text.replaceAll(/\n {9}/g, ' ');
     for (const fragment of [`${subject === null ? '' : `${subject}: `}${what}`, why, how])
       expect(unwrapped).toContain(fragment);
   }
   // Commands are not wrapped.
-  const wide = text.split('\n').filter((line) => width(line) > 80);
+  const wide = text.split('\n').filter((line) => displayWidth(line) > 80);
   expect(wide.filter((line) => !/^ {2}fix {4}[a-z]|^ {9}[a-z]/.test(line))).toEqual([]);
   expect(text).toMatch(/\n\d+ checks, \d+ findings, in 1\.4 s.* "paws"\n.+:\n {2}- the clock: no answer$/);
 });
 
 test('a diagnosis without findings is printed as one line', () => {
-  const text = doctorText(diagnosisOf(healthyMachine), plain);
+  const text = formatDoctorOutput(diagnosisOf(healthyMachine), plain);
   expect(text).toMatch(/^\d\d checks, no findings, in 1\.4 s.* "paws"$/);
 });
 
 test('color adds no information to the text, and ASCII output is supported', () => {
-  const text = doctorText(unhealthyDiagnosis, { ...plain, color: true });
+  const text = formatDoctorOutput(unhealthyDiagnosis, { ...plain, color: true });
   expect(text).toContain('\x1b[31mbad\x1b[39m');
   expect(text).toContain('\x1b[33mwarning\x1b[39m');
-  expect(text.replaceAll(/\x1b\[\d+m/g, '')).toBe(doctorText(unhealthyDiagnosis, plain));
-  expect(doctorText(unhealthyDiagnosis, { ...plain, ascii: true })).toMatch(/^[\x20-\x7e\n]*$/);
+  expect(text.replaceAll(/\x1b\[\d+m/g, '')).toBe(formatDoctorOutput(unhealthyDiagnosis, plain));
+  expect(formatDoctorOutput(unhealthyDiagnosis, { ...plain, ascii: true })).toMatch(/^[\x20-\x7e\n]*$/);
 });
 
 test('without a stack only the machine is checked, and the summary mentions that', () => {
   const diagnosis = diagnosisOf({ ...healthyMachine, containers: [] });
-  expect(diagnosis.checks).toBeLessThan(checks.length / 2);
-  expect(doctorText(diagnosis, plain)).toMatch(/^\d+ checks, no findings, in 1\.4 s.*no stack.*$/);
+  expect(diagnosis.checks).toBeLessThan(doctorChecks.length / 2);
+  expect(formatDoctorOutput(diagnosis, plain)).toMatch(/^\d+ checks, no findings, in 1\.4 s.*no stack.*$/);
 });
 
 test('concurrent requests share one examination, and listeners are notified of its start and end', async () => {
@@ -67,7 +67,7 @@ test('concurrent requests share one examination, and listeners are notified of i
     return answer.promise;
   });
   const notifications: boolean[] = [];
-  const unsubscribe = doctor.latest.subscribe(() => notifications.push(doctor.doing().looking));
+  const unsubscribe = doctor.latest.subscribe(() => notifications.push(doctor.status().isRunning));
   const both = [doctor.examine(), doctor.examine()];
   expect(doctor.latest.get()).toBe(null);
   answer.resolve(unhealthyDiagnosis);
@@ -91,12 +91,16 @@ test('a failed examination keeps the previous diagnosis and reports the error', 
   fails = true;
   await expect(doctor.examine()).rejects.toThrow('the engine went away');
   expect(doctor.latest.get()).toBe(unhealthyDiagnosis);
-  expect(doctor.doing()).toEqual({ looking: false, trouble: 'the engine went away' });
+  expect(doctor.status()).toEqual({ isRunning: false, error: 'the engine went away' });
 });
 
-const hints = (findings: readonly Finding[], keys: boolean, ...changes: readonly Modifier[]): (string | null)[] => {
-  const now = report(having(healthySnapshot(), ...changes));
-  return now.verdict.reasons.map((reason) => hintFor(reason, { report: now, findings, keys }));
+const hints = (
+  findings: readonly Finding[],
+  allowsActions: boolean,
+  ...changes: readonly Modifier[]
+): (string | null)[] => {
+  const now = assessSnapshot(withChanges(healthySnapshot(), ...changes));
+  return now.verdict.reasons.map((reason) => suggestFixForReason(reason, { report: now, findings, allowsActions }));
 };
 
 test.each([

@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readEngineFacts } from '../../source/doctor/facts-engine.ts';
-import { readDrift } from '../../source/doctor/facts-engine-images.ts';
+import { findDriftedContainers } from '../../source/doctor/facts-engine-images.ts';
 import { readMachineFacts } from '../../source/doctor/facts-machine.ts';
 import type { ComposeProject } from '../../source/engine/compose/compose.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../source/engine/run.ts';
-import { findStaleRules } from '../../source/engine/stale-rules.ts';
+import { findStaleNatRules } from '../../source/engine/stale-rules.ts';
 import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
 import { containerWith } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
@@ -29,7 +29,7 @@ function projectOf(text: string): ComposeProject {
   const file = parseComposeFile(text, {});
   if (file === null) throw new Error('not a compose file');
   const files = { path: '/c/compose.yaml', overrides: [], folder: '/c', envFiles: [] };
-  return { name: 'theirs', ...files, own: false, file, variables: {} };
+  return { name: 'theirs', ...files, isShipped: false, file, variables: {} };
 }
 
 const project = projectOf(`
@@ -78,8 +78,8 @@ test('for a remote engine, its info, networks and clock are read, but nothing ab
     skew: async () => ({ ms: -60_000.4, halfTripMs: 3 }),
     version: async () => 'Docker 26.1.5',
   });
-  const { engine: facts, unread } = await readFactsWith({ engine });
-  expect(unread).toEqual([]);
+  const { engine: facts, readFailures } = await readFactsWith({ engine });
+  expect(readFailures).toEqual([]);
   expect(facts).toMatchObject({ version: 'Docker 26.1.5', compose: '2.26.1-4', cgroup: '2', drifted: [], routes: [] });
   expect(facts).toMatchObject({ dataFolder: '/var/lib/docker', diskFreeBytes: null, staleImages: [], portsHeld: [] });
   expect(facts.skewMs).toBe(-60_000);
@@ -95,8 +95,8 @@ test('the same facts are read from Podman’s info format', async () => {
 
 test('each unreadable fact is reported on its own line, and the other facts are still read', async () => {
   const engine = await engineOf({ skew: () => Promise.reject(new Error('no clock')) });
-  const { engine: facts, unread } = await readFactsWith({ engine, cli: fakeRun({}) });
-  expect(unread.toSorted()).toEqual([
+  const { engine: facts, readFailures } = await readFactsWith({ engine, cli: fakeRun({}) });
+  expect(readFailures.toSorted()).toEqual([
     expect.stringMatching(/clock: no clock$/),
     expect.stringMatching(/networks: network: not found$/),
     expect.stringMatching(/information: info: not found$/),
@@ -106,9 +106,9 @@ test('each unreadable fact is reported on its own line, and the other facts are 
 
 test('the partial output of a command that timed out is ignored', async () => {
   const timingOut: RunSubprocess = async () => ({ exitCode: 124, stdout: '{"ID":"5NAY","Name":"myhost"', stderr: '' });
-  const { engine: facts, unread } = await readFactsWith({ run: timingOut, cli: timingOut });
+  const { engine: facts, readFailures } = await readFactsWith({ run: timingOut, cli: timingOut });
   const topics = ['Compose', 'images', 'networks', 'information', 'compose file'];
-  expect(unread.toSorted()).toEqual(topics.map((topic) => expect.stringMatching(`${topic}: no answer .*5 s$`)));
+  expect(readFailures.toSorted()).toEqual(topics.map((topic) => expect.stringMatching(`${topic}: no answer .*5 s$`)));
   expect(facts).toMatchObject({ compose: undefined, drifted: [], staleImages: [] });
 });
 
@@ -127,16 +127,16 @@ test('a container that Compose would recreate has drifted, but one that is not i
 
 test('drift is not checked if another Compose version created the containers, because the hashes differ', async () => {
   const all = [composeContainer('redis1', 'zzz', { 'com.docker.compose.version': '2.20.2' })];
-  const { engine, unread } = await readFactsWith({ all, containers: all });
+  const { engine, readFailures } = await readFactsWith({ all, containers: all });
   expect(engine.drifted).toEqual([]);
-  expect(unread).toEqual([expect.stringMatching(/compose file: .*2\.20\.2.*2\.26\.1-4/)]);
+  expect(readFailures).toEqual([expect.stringMatching(/compose file: .*2\.20\.2.*2\.26\.1-4/)]);
 });
 
 test('drift of the shipped stack is not checked without its original passwords', async () => {
-  const own = { ...project, own: true, file: { ...project.file, requiredVariables: ['PAWS_REDIS_PASSWORD'] } };
+  const own = { ...project, isShipped: true, file: { ...project.file, requiredVariables: ['PAWS_REDIS_PASSWORD'] } };
   const compose = { command: ['docker', 'compose'], version: '2.26.1' };
   const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-no-secrets-')) };
-  const drift = readDrift({
+  const drift = findDriftedContainers({
     run: fakeRun(outputs),
     env,
     compose,
@@ -194,8 +194,8 @@ services:
     containers: [running],
   });
   expect(facts.portsHeld).toEqual([
-    { port, service: 'redis1', by: expect.stringContaining(`(pid ${process.pid})`) },
-    { port: 2, service: 'redis2', by: 'container other-1' },
+    { port, service: 'redis1', heldBy: expect.stringContaining(`(pid ${process.pid})`) },
+    { port: 2, service: 'redis2', heldBy: 'container other-1' },
   ]);
 });
 
@@ -221,7 +221,7 @@ test('only Docker-style NAT rules for the stack’s subnet and a removed bridge 
     '-A POSTROUTING -s 172.28.0.0/16 ! -o eth7 -j MASQUERADE',
     '-A POSTROUTING -s 172.28.0.0/16 -o br-bbbbbbbbbbbb -j MASQUERADE',
   ].join('\n');
-  expect(findStaleRules(saved, ['172.28.0.0/16'], root)).toEqual([
+  expect(findStaleNatRules(saved, ['172.28.0.0/16'], root)).toEqual([
     'POSTROUTING -s 172.28.0.0/16 ! -o br-bbbbbbbbbbbb -j MASQUERADE',
   ]);
 });

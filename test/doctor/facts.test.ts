@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { readDoctorFacts } from '../../source/doctor/doctor-facts.ts';
-import { toDetails } from '../../source/engine/details.ts';
+import { toContainerDetails } from '../../source/engine/details.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { parseEtcdMetrics } from '../../source/systems/etcd/doctor/examine.ts';
 import { readLastLines } from '../../source/systems/kit/facts-logs.ts';
@@ -42,7 +42,7 @@ test('p99 fsync latency is unknown with too few samples, and unbounded beyond th
 });
 
 const container = (name: string, State: object, RestartCount = 0, Env: string[] = []): ContainerDetails =>
-  toDetails({ Id: name, Name: `/${name}`, RestartCount, State, Config: { Env } });
+  toContainerDetails({ Id: name, Name: `/${name}`, RestartCount, State, Config: { Env } });
 const at = (agoMs: number) => new Date(now - agoMs).toISOString();
 
 async function linesOf(logText: string, ...details: readonly ContainerDetails[]) {
@@ -52,7 +52,7 @@ async function linesOf(logText: string, ...details: readonly ContainerDetails[])
   const logs = async () => ({
     stream: Readable.from([Buffer.concat([frame, Buffer.from(logText)])]),
     framed: true,
-    stampsParts: false,
+    timestampsEachPart: false,
   });
   const unread = createReadFailures();
   const engine = await fakeEngine(details, noControl, logs).connect();
@@ -102,10 +102,10 @@ test('an engine that stops responding is treated as missing, and the machine fac
     env: process.env,
     project: null,
     connect: async () => ({ ...engine, list }),
-    seen: async () => null,
+    stackState: async () => null,
     compose: () => expect.fail('the compose file must not be requested'),
   });
-  expect(facts).toMatchObject({ containers: [], noEngine: { said: 'the engine has not answered within 5 s' } });
+  expect(facts).toMatchObject({ containers: [], noEngine: { message: 'the engine has not answered within 5 s' } });
   expect(facts.machine).not.toBeNull();
 });
 
@@ -116,7 +116,7 @@ test('each unreadable fact is reported once, with the reason', async () => {
   expect(await unread.attempt('The status of etcd1', refused)).toBeNull();
   expect(await unread.attempt('The status of etcd2', () => new Promise(() => {}))).toBeNull();
   expect(await unread.attempt('The status of etcd3', async () => 7)).toBe(7);
-  expect(unread.said()).toEqual([
+  expect(unread.messages()).toEqual([
     'The status of etcd1: connection refused',
     expect.stringMatching(/^The status of etcd2: .*did not answer.* 0\.2 s$/),
   ]);

@@ -39,7 +39,7 @@ export function recordedStatusOf(
   system: 'etcd' | 'patroni' | 'redis' | 'sentinel',
   name: string,
 ) {
-  const rows = facts.seen?.snapshot[system] as { name: string; reading: { value: Record<string, unknown> } }[];
+  const rows = facts.stackState?.snapshot[system] as { name: string; reading: { value: Record<string, unknown> } }[];
   const found = rows.find((row) => row.name === name);
   if (found === undefined) throw new Error(`${name} was not recorded`);
   return found.reading.value;

@@ -4,11 +4,11 @@ import { emptyMemberFacts } from '../../source/doctor/facts-stack.ts';
 import type { DoctorFacts, EngineFacts, MachineFacts } from '../../source/doctor/facts-types.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { CheckProblem } from '../../source/systems/kit/check.ts';
 import { fullStack } from '../engine/containers.ts';
-import { having, healthySnapshot, now, withContainerFields } from '../helpers/snapshots.ts';
+import { healthySnapshot, now, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 
 const compose = join(import.meta.dirname, '..', '..', 'compose', 'compose.yaml');
 const file = parseComposeFile(readFileSync(compose, 'utf8'), {});
@@ -41,11 +41,11 @@ const engine: EngineFacts = {
   portsHeld: [],
   staleImages: [],
   drifted: [],
-  staleRules: [],
+  staleNatRules: [],
   outOfMemoryKills: {},
 };
 
-const stateOf = (snapshot: Snapshot): DoctorFacts['seen'] => ({ snapshot, report: report(snapshot) });
+const stateOf = (snapshot: Snapshot): DoctorFacts['stackState'] => ({ snapshot, report: assessSnapshot(snapshot) });
 
 /** The fixture's containers, with a start time shortly before the snapshot. */
 const containers = fullStack().map(
@@ -54,14 +54,14 @@ const containers = fullStack().map(
 
 /** The machine and engine facts of a healthy stack. */
 export const healthyMachine: DoctorFacts = {
-  seen: stateOf(healthySnapshot()),
+  stackState: stateOf(healthySnapshot()),
   machine,
   engine,
   containers,
   compose: { file },
   ...emptyMemberFacts,
-  lastLines: {},
-  unread: [],
+  lastLogLines: {},
+  readFailures: [],
 };
 
 const onMachine = (change: Partial<MachineFacts>): DoctorFacts => ({
@@ -73,10 +73,10 @@ const onEngine = (change: Partial<EngineFacts>): DoctorFacts => ({
   engine: { ...engine, ...change },
 });
 const withSnapshotChanges = (
-  ...change: Parameters<typeof having> extends [Snapshot, ...infer M] ? M : never
+  ...change: Parameters<typeof withChanges> extends [Snapshot, ...infer M] ? M : never
 ): DoctorFacts => ({
   ...healthyMachine,
-  seen: stateOf(having(healthySnapshot(), ...change)),
+  stackState: stateOf(withChanges(healthySnapshot(), ...change)),
 });
 
 /** Returns the healthy facts with one container's details changed. */
@@ -102,7 +102,7 @@ export type CheckProblemCase = {
   readonly check: string;
   readonly when: string;
   readonly facts: DoctorFacts;
-  readonly found: readonly ExpectedFinding[];
+  readonly expected: readonly ExpectedFinding[];
 };
 
 const problemCase = (
@@ -116,7 +116,7 @@ const problemCase = (
   check,
   when,
   facts,
-  found: [{ level, subject, text }],
+  expected: [{ level, subject, text }],
 });
 
 const unlimited = containers.map((each) => ({ ...each, container: { ...each.container, memoryLimitBytes: null } }));
@@ -130,7 +130,7 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
       ...onMachine({}),
       engine: null,
       containers: [],
-      noEngine: { said: 'connection refused', advice: 'sudo dockerd' },
+      noEngine: { message: 'connection refused', advice: 'sudo dockerd' },
     },
     'bad',
     null,
@@ -235,7 +235,7 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
     'a member without a container refuses the connection',
     {
       ...healthyMachine,
-      seen: stateOf({
+      stackState: stateOf({
         ...healthySnapshot(),
         redis: (healthySnapshot().redis ?? []).slice(0, 1).map((member) => ({
           ...member,
@@ -299,7 +299,7 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
   problemCase(
     'machine.ports',
     'another process holds a port',
-    onEngine({ portsHeld: [{ port: 6379, service: 'redis1', by: 'redis-server (pid 812)' }] }),
+    onEngine({ portsHeld: [{ port: 6379, service: 'redis1', heldBy: 'redis-server (pid 812)' }] }),
     'bad',
     'redis1',
     /6379 .* redis-server \(pid 812\)$/,
@@ -307,7 +307,7 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
   problemCase(
     'machine.address-rules',
     'a killed engine left NAT rules behind',
-    onEngine({ staleRules: ['POSTROUTING -s 172.28.0.0/16 ! -o br-0123456789ab -j MASQUERADE'] }),
+    onEngine({ staleNatRules: ['POSTROUTING -s 172.28.0.0/16 ! -o br-0123456789ab -j MASQUERADE'] }),
     'warning',
     null,
     /\b1 NAT rule\b/,

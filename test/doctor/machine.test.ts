@@ -1,29 +1,29 @@
 import { expect, test } from 'vitest';
 import type { Problem } from '../../source/base/errors.ts';
-import { checks } from '../../source/doctor/checks.ts';
+import { doctorChecks } from '../../source/doctor/checks.ts';
 import { containerChecks } from '../../source/doctor/checks-containers.ts';
 import { machineChecks } from '../../source/doctor/checks-machine.ts';
-import { tlsCheck } from '../../source/doctor/checks-tls.ts';
-import { diagnose } from '../../source/doctor/doctor.ts';
+import { unverifiedConnectionCheck } from '../../source/doctor/checks-tls.ts';
+import { evaluateChecks } from '../../source/doctor/doctor.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
-import { toDetails } from '../../source/engine/details.ts';
-import { report } from '../../source/stack/assess.ts';
+import { toContainerDetails } from '../../source/engine/details.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { containerWith } from '../engine/containers.ts';
-import { having, healthySnapshot, withContainerFields } from '../helpers/snapshots.ts';
+import { healthySnapshot, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { healthyMachine, machineProblemCases } from './machine-ailments.ts';
 
-const diagnosisOf = (facts: DoctorFacts) => diagnose(facts, checks, { at: 0, tookMs: 1 });
+const diagnosisOf = (facts: DoctorFacts) => evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 1 });
 
 test('a healthy machine with a healthy stack has no findings', () => {
   expect(diagnosisOf(healthyMachine).findings).toEqual([]);
   expect(healthyMachine.containers).toHaveLength(13);
 });
 
-for (const { check, when, facts, found } of machineProblemCases) {
+for (const { check, when, facts, expected } of machineProblemCases) {
   test(`${check}: ${when}`, () => {
     const findings = diagnosisOf(facts).findings.filter((finding) => finding.check === check);
     expect(findings).toEqual(
-      found.map(({ level, subject, text }) =>
+      expected.map(({ level, subject, text }) =>
         expect.objectContaining({ check, level, subject, text: expect.stringMatching(text) }),
       ),
     );
@@ -31,21 +31,23 @@ for (const { check, when, facts, found } of machineProblemCases) {
 }
 
 test('every machine and container check has a test case that triggers it', () => {
-  const own = [...machineChecks, tlsCheck, ...containerChecks].map(({ id }) => id);
+  const own = [...machineChecks, unverifiedConnectionCheck, ...containerChecks].map(({ id }) => id);
   expect(new Set(machineProblemCases.map(({ check }) => check))).toEqual(new Set(own));
 });
 
 test('timeouts reading container metrics, the Compose version or last log lines add no findings', () => {
   const timeout: Problem = { kind: 'timeout', message: 'no answer', cause: null, tookMs: 2_000 };
   const usage = { status: 'failed', value: null, at: null, tookMs: null, problem: timeout } as const;
-  const snapshot = having(healthySnapshot(), withContainerFields('redis1', { usage }));
+  const snapshot = withChanges(healthySnapshot(), withContainerFields('redis1', { usage }));
   const engine = healthyMachine.engine && { ...healthyMachine.engine, compose: undefined };
-  expect(diagnosisOf({ ...healthyMachine, engine, seen: { snapshot, report: report(snapshot) } }).findings).toEqual([]);
+  expect(
+    diagnosisOf({ ...healthyMachine, engine, stackState: { snapshot, report: assessSnapshot(snapshot) } }).findings,
+  ).toEqual([]);
 
   const looping = containerWith({ container: { name: 'loop', state: 'restarting', restarts: 7 }, pid: null });
-  const unread = diagnosisOf({ ...healthyMachine, containers: [looping], lastLines: { loop: null } }).findings;
+  const unread = diagnosisOf({ ...healthyMachine, containers: [looping], lastLogLines: { loop: null } }).findings;
   expect(unread.map(({ how }) => how)).toEqual([expect.stringContaining('cannot read')]);
-  const silent = diagnosisOf({ ...healthyMachine, containers: [looping], lastLines: { loop: [] } }).findings;
+  const silent = diagnosisOf({ ...healthyMachine, containers: [looping], lastLogLines: { loop: [] } }).findings;
   expect(silent.map(({ how }) => how)).toEqual([expect.stringContaining('logged nothing')]);
 });
 
@@ -83,7 +85,7 @@ test.each([
   (NetworkMode, Networks) => {
     const Labels = { 'com.docker.compose.service': 'app', 'com.docker.compose.container-number': '1' };
     const State = { Status: 'running', Pid: 7 };
-    const app = toDetails({
+    const app = toContainerDetails({
       Name: '/app',
       State,
       Config: { Labels },
@@ -99,7 +101,7 @@ test('unreadable facts produce no findings, with a remote engine or with none', 
   if (engine === null) throw new Error('the fixture must have an engine');
   const unreadableFacts: DoctorFacts = {
     ...healthyMachine,
-    seen: null,
+    stackState: null,
     compose: null,
     machine: { ...healthyMachine.machine, availableBytes: null, inotifyInstances: null, inotifyWatches: null },
     engine: {
@@ -130,7 +132,8 @@ test('findings are sorted by severity, and all their descriptive fields are fill
 });
 
 test('check ids are unique, and each explanation is a full sentence', () => {
-  const ids = checks.map(({ id }) => id);
+  const ids = doctorChecks.map(({ id }) => id);
   expect(new Set(ids).size).toBe(ids.length);
-  for (const { id, why } of checks) expect({ id, why }).toEqual({ id, why: expect.stringMatching(/^[A-Z].*\.$/) });
+  for (const { id, why } of doctorChecks)
+    expect({ id, why }).toEqual({ id, why: expect.stringMatching(/^[A-Z].*\.$/) });
 });

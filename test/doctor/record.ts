@@ -9,16 +9,16 @@ import { connectEngine } from '../../source/engine/connect.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
-import { survey } from '../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../source/systems/find/survey.ts';
 
 const project = process.argv[2] ?? 'paws';
 const connect = () => connectEngine({ host: null, env: process.env });
 const monitor = createMonitor({
   connect,
-  survey: (engine, details) => survey(engine, details, { project }),
+  discover: (engine, details) => runStackDiscovery(engine, details, { project }),
   openProbe,
   intervalMs: 1_000,
-  deadlineMs: 900,
+  timeoutMs: 900,
   now: Date.now,
 });
 monitor.start();
@@ -29,16 +29,16 @@ if (view === null || view.report.verdict.level !== 'ok') throw new Error(`${proj
 
 const engine = await connect();
 const all = await engine.list();
-const { access, topology } = await survey(engine, all, { project });
+const { access, topology } = await runStackDiscovery(engine, all, { project });
 const details = all.filter(({ container }) => topology.containers.some(({ name }) => name === container.name));
 const facts = await readStackFacts({ engine, access, details });
 engine.close();
 
 /** Removes a container's arguments, environment and labels, which may contain secrets. */
 const redact = (each: ContainerDetails): ContainerDetails => ({ ...each, argv: [], env: {}, labels: {} });
-const seen = { snapshot: view.snapshot, report: view.report };
+const stackState = { snapshot: view.snapshot, report: view.report };
 const text = JSON.stringify(
-  { seen, machine: null, engine: null, compose: null, containers: details.map(redact), ...facts },
+  { stackState, machine: null, engine: null, compose: null, containers: details.map(redact), ...facts },
   null,
   1,
 );

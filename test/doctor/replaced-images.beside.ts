@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { readStaleImages } from '../../source/doctor/facts-engine-images.ts';
-import { toDetails } from '../../source/engine/details.ts';
+import { toContainerDetails } from '../../source/engine/details.ts';
 import type { RunSubprocess } from '../../source/engine/run.ts';
 import { ensureImages } from '../helpers/stack.ts';
 
@@ -25,7 +25,7 @@ test('an image counts as replaced when its tag has moved, not when the Compose l
     docker('rm', '--volumes', id);
     docker('rmi', image);
   });
-  const containers = JSON.parse(docker('container', 'inspect', id)).map(toDetails);
+  const containers = JSON.parse(docker('container', 'inspect', id)).map(toContainerDetails);
   expect(await readStaleImages(cli, null, containers)).toEqual([]);
   docker('tag', 'paws-top/etcd', image);
   expect(await readStaleImages(cli, null, containers)).toMatchObject([{ image }]);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
-import { drillsFor, findDrill } from '../../source/drills/choose.ts';
+import { applicableDrills, findDrill } from '../../source/drills/choose.ts';
 import * as h from '../helpers/snapshots.ts';
 import { stackStateOf, stackStateWith } from './seen.ts';
 
@@ -49,11 +49,11 @@ test('only drills with an unplanned Redis failover allow data loss', () => {
 
 describe('the drills offered for a stack', () => {
   test('the full stack gets all drills', () => {
-    expect(drillsFor(stackStateWith())).toEqual(drillCatalogue);
+    expect(applicableDrills(stackStateWith())).toEqual(drillCatalogue);
   });
 
   test('a stack without Sentinels gets no drill that uses or kills one', () => {
-    const offered = ids(drillsFor(stackStateOf(h.healthySnapshot({ sentinel: null }))));
+    const offered = ids(applicableDrills(stackStateOf(h.healthySnapshot({ sentinel: null }))));
     expect(ids(drillCatalogue).filter((id) => !offered.includes(id))).toEqual([
       'redis-failover',
       'redis-switchover',
@@ -62,7 +62,7 @@ describe('the drills offered for a stack', () => {
   });
 
   test('an etcd-only stack gets only the etcd drills', () => {
-    const offered = drillsFor(stackStateOf(h.healthySnapshot({ patroni: null, redis: null, sentinel: null })));
+    const offered = applicableDrills(stackStateOf(h.healthySnapshot({ patroni: null, redis: null, sentinel: null })));
     expect(ids(offered)).toEqual(['etcd-leader-kill', 'etcd-follower-kill', 'etcd-move-leader', 'etcd-quorum-loss']);
   });
 });

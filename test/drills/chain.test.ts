@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { type ChainStack, parseChain } from '../../source/drills/chain.ts';
+import { type DrillFileContext, parseDrillFile } from '../../source/drills/chain.ts';
 import { planDrill } from '../../source/drills/plan.ts';
-import { brokenLimits } from '../../source/drills/report/expectations.ts';
+import { findExceededLimits } from '../../source/drills/report/expectations.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 import { facts, stackStateWith } from './seen.ts';
 
@@ -12,9 +12,9 @@ const file = (name: string) =>
   readFileSync(join(import.meta.dirname, '..', 'fixtures', 'chains', `${name}.yaml`), 'utf8');
 
 /** Returns the error with which a drill file is rejected. */
-function rejectionOf(text: string, stack?: ChainStack): Pick<StackError, 'code' | 'message'> {
+function rejectionOf(text: string, stack?: DrillFileContext): Pick<StackError, 'code' | 'message'> {
   try {
-    parseChain(text, 'x', stack);
+    parseDrillFile(text, 'x', stack);
   } catch (error) {
     if (error instanceof StackError) return { code: error.code, message: error.message };
     throw error;
@@ -28,7 +28,7 @@ const errorAt = (line: number, code: string, values: RegExp) => ({
 const step = (...lines: string[]) => `name: x\nsteps:\n  - ${lines.join('\n    ')}\n`;
 
 describe('a valid drill file', () => {
-  const chain = parseChain(file('rough-night'), 'rough-night');
+  const chain = parseDrillFile(file('rough-night'), 'rough-night');
 
   test('is parsed into steps, with times in ms', () => {
     expect(chain.name).toBe('A rough night');
@@ -94,7 +94,7 @@ describe('a valid drill file', () => {
 });
 
 test('a drill file without a name takes the file’s name', () => {
-  expect(parseChain('steps: [drill: cascade]', 'rough-night').name).toBe('rough-night');
+  expect(parseDrillFile('steps: [drill: cascade]', 'rough-night').name).toBe('rough-night');
 });
 
 test('parsing tolerates capitals, no-break spaces and CR line endings', () => {
@@ -106,7 +106,7 @@ test('parsing tolerates capitals, no-break spaces and CR line endings', () => {
     target: Redis.Master
     hold: Recovered
 `;
-  const [drill, until, wait, pause] = parseChain(typed.replaceAll('\n', '\r'), 'x').steps;
+  const [drill, until, wait, pause] = parseDrillFile(typed.replaceAll('\n', '\r'), 'x').steps;
   expect([drill, until, wait]).toEqual([
     { kind: 'drill', drill: 'slow-network:redis2', limits: {} },
     { kind: 'until', condition: 'ok', withinMs: 60_000 },
@@ -167,7 +167,7 @@ describe('an invalid file is rejected with its name, the line and the problem', 
 });
 
 describe('every step is checked against the stack before the first one runs', () => {
-  const stack = { seen: stackStateWith(), hasApps: false };
+  const stack = { stackState: stackStateWith(), hasApps: false };
   const withLateStep = (entry: string) => `steps:\n  - drill: redis-switchover\n  - ${entry}\n`;
 
   test.each([
@@ -185,17 +185,17 @@ describe('every step is checked against the stack before the first one runs', ()
   test('an application may be configured in the file or outside it', () => {
     const text = withLateStep('{ drill: redis-switchover, expect: { app: { outage: 3s, failed: 5% } } }');
     const expected = { limits: { app: { outageMs: 3000, failedPercent: 5 } } };
-    expect(parseChain(`${text}app: http://shop/`, 'x', stack).steps[1]).toMatchObject(expected);
-    expect(parseChain(text, 'x', { ...stack, hasApps: true }).steps[1]).toMatchObject(expected);
+    expect(parseDrillFile(`${text}app: http://shop/`, 'x', stack).steps[1]).toMatchObject(expected);
+    expect(parseDrillFile(text, 'x', { ...stack, hasApps: true }).steps[1]).toMatchObject(expected);
   });
 
   test('a member named without "expect" is measured by its own system', () => {
-    const { steps } = parseChain(withLateStep('{ break: kill, target: redis3 }'), 'x', stack);
+    const { steps } = parseDrillFile(withLateStep('{ break: kill, target: redis3 }'), 'x', stack);
     expect(steps[1]).toMatchObject({ drill: { expects: { redis: {} } } });
   });
 
   test('a valid file passes', () => {
-    expect(parseChain(file('rough-night'), 'x', stack)).toEqual(parseChain(file('rough-night'), 'x'));
+    expect(parseDrillFile(file('rough-night'), 'x', stack)).toEqual(parseDrillFile(file('rough-night'), 'x'));
   });
 });
 
@@ -205,15 +205,15 @@ describe('the limits of a step', () => {
 
   test('are met, or are reported as exceeded', () => {
     const outageMs = result.outageMs ?? 0;
-    expect(brokenLimits({ patroni: { outageMs, lost: 0 } }, patroniLeaderKill)).toEqual([]);
-    expect(brokenLimits({ patroni: { outageMs: 1000 } }, patroniLeaderKill)).toEqual([
+    expect(findExceededLimits({ patroni: { outageMs, lost: 0 } }, patroniLeaderKill)).toEqual([]);
+    expect(findExceededLimits({ patroni: { outageMs: 1000 } }, patroniLeaderKill)).toEqual([
       { code: 'drill.limit-downtime', text: expect.stringMatching(/^patroni.* 20\.7 s.* 1 s$/) },
     ]);
   });
 
   test('are violated by a missing measurement', () => {
     const unread = { ...patroniLeaderKill, systems: [{ ...result, writes: { ...result.writes, lost: null } }] };
-    expect(brokenLimits({ patroni: { lost: 0 }, redis: { lost: 0 } }, unread)).toEqual([
+    expect(findExceededLimits({ patroni: { lost: 0 }, redis: { lost: 0 } }, unread)).toEqual([
       { code: 'drill.limit-data-loss', text: expect.stringMatching(/^patroni.* unknown.* 0$/) },
       { code: 'drill.limit-not-measured', text: expect.stringMatching(/^redis/) },
     ]);

@@ -2,8 +2,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { toMonotonicMs, watchInjection } from '../../source/drills/clock.ts';
 import type { EngineEvent } from '../../source/engine/types.ts';
 
-/** A fake engine whose clock is `aheadMs` ahead of ours, and whose events the test emits. */
-function engine({ aheadMs = 0 } = {}) {
+/** A fake engine whose clock is `clockSkewMs` ahead of ours, and whose events the test emits. */
+function engine({ clockSkewMs = 0 } = {}) {
   let emit: (event: EngineEvent) => void = () => {};
   let lose: (error: Error) => void = () => {};
   async function* events(signal: AbortSignal, opened: () => void): AsyncGenerator<EngineEvent> {
@@ -19,7 +19,7 @@ function engine({ aheadMs = 0 } = {}) {
       yield event;
     }
   }
-  const skew = async () => ({ ms: aheadMs, halfTripMs: 5 });
+  const skew = async () => ({ ms: clockSkewMs, halfTripMs: 5 });
   return {
     watched: { events, skew },
     lose: () => lose(new Error('gone')),
@@ -75,7 +75,7 @@ test('an event that arrived before the query is found too', async () => {
 });
 
 test('events are matched correctly when the engine’s clock is skewed', async () => {
-  const docker = engine({ aheadMs: 90_000 });
+  const docker = engine({ clockSkewMs: 90_000 });
   const { ready, timeOf, skewMs } = watch(docker);
   await ready;
   const since = Date.now();

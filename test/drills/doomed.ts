@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../source/base/topology.ts';
 import { prepareFault } from '../../source/drills/faults/faults.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
-import { thisProcess } from '../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../source/drills/journal/owner.ts';
 import { startWatchdog } from '../../source/drills/journal/watchdog.ts';
 import { bindRequestFaults } from '../../source/drills/requests.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
@@ -23,7 +23,7 @@ export type CrashScenario = {
   readonly fault: Fault;
   /** `injecting` means that the request was sent to the engine and has not been answered yet. */
   readonly dies: 'before' | 'injecting' | 'after' | 'measuring';
-  readonly deadlineMs: number;
+  readonly timeoutMs: number;
 };
 
 const scenario = JSON.parse(process.argv[2] ?? '') as CrashScenario;
@@ -31,13 +31,13 @@ const { project, target, fault, dies } = scenario;
 const { env } = process;
 const die = () => process.kill(process.pid, 'SIGKILL');
 const engine = await connectEngine({ host: null, env });
-const owner = await thisProcess();
+const owner = await currentProcessIdentity();
 const cli = join(import.meta.dirname, '..', '..', 'dist', 'cli.js');
 const argv = [process.execPath, cli, 'heal', '--dead-man'];
-const { pid } = await startWatchdog({ order: { project, owner }, argv, env });
+const { pid } = await startWatchdog({ args: { project, owner }, argv, env });
 process.stdout.write(`${pid}\n`);
 const access = [{ member: { aliases: [], ...scenario.peer } as unknown as Member }];
-const requests = bindRequestFaults({ engine, access: [], seen: stackStateOf(healthySnapshot()), note: () => {} });
+const requests = bindRequestFaults({ engine, access: [], stackState: stackStateOf(healthySnapshot()), note: () => {} });
 const { undo, inject } = await prepareFault(fault, target, { engine, project, access, requests });
 const now = Date.now();
 await openJournal({ env, project }).write({
@@ -49,7 +49,7 @@ await openJournal({ env, project }).write({
   drill: 'doomed',
   what: `${fault.kind} of ${target.name}`,
   createdAt: now,
-  deadlineAt: now + scenario.deadlineMs,
+  deadlineAt: now + scenario.timeoutMs,
   undo,
   owner,
 });

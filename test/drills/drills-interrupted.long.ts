@@ -27,7 +27,7 @@ async function paused() {
 
 test('if a drill is killed with SIGKILL during recovery, the watchdog undoes everything before the deadline', async () => {
   const running = startTestDrill('redis-master-pause');
-  await running.says(/^recovering:/m);
+  await running.waitForOutput(/^recovering:/m);
   const { deadlineAt, isPaused, name } = await paused();
   expect(await isPaused()).toBe(true);
   expect(markedProcesses()).toHaveLength(2); // the drill and its watchdog
@@ -51,7 +51,7 @@ test('if a drill is killed with SIGKILL during recovery, the watchdog undoes eve
 
 test('Ctrl+C during recovery heals first, reports the stop, and exits 130 within 15 s', async () => {
   const running = startTestDrill('patroni-leader-pause');
-  await running.says(/^recovering:/m);
+  await running.waitForOutput(/^recovering:/m);
   const { isPaused } = await paused();
   expect(await isPaused()).toBe(true);
 
@@ -74,7 +74,7 @@ test('Ctrl+C during recovery heals first, reports the stop, and exits 130 within
 
 test('a second Ctrl+C exits at once, and the watchdog heals', async () => {
   const running = startTestDrill('patroni-leader-pause');
-  await running.says(/^recovering:/m);
+  await running.waitForOutput(/^recovering:/m);
   const { isPaused } = await paused();
   running.signal('SIGINT');
   running.signal('SIGINT');

@@ -54,7 +54,7 @@ test('without synchronous replication, writes acknowledged after replication is 
   const running = startDrill(['--file', join(folder, 'chain.yaml'), '--yes', '--json']);
   onTestFinished(() => running.end(), 60_000);
   // Read the new leader's rows independently, before the ledger is cleaned up.
-  await running.says(/^healing:/m, 90_000);
+  await running.waitForOutput(/^healing:/m, 90_000);
   const leader = await eventually(async () => {
     for (const name of ['patroni1', 'patroni2', 'patroni3']) {
       const standby = await sql(name, 'select pg_is_in_recovery()').catch(() => 't');

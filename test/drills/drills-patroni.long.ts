@@ -2,7 +2,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, okReport, project } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/within.ts';
-import { expectReplaced } from './out-of-reach.ts';
+import { expectLeaderReplaced } from './out-of-reach.ts';
 import { longestGap, startIndependentClient } from './outsider.ts';
 
 beforeAll(ensureStack);
@@ -40,12 +40,12 @@ test('a killed leader is replaced within 25 s without data loss, and an independ
 
 test(
   'patroni-leader-partition is writable within 28 s without data loss, reports writes to the old primary, and blocks a second drill',
-  () => expectReplaced('patroni-leader-partition'),
+  () => expectLeaderReplaced('patroni-leader-partition'),
   240_000,
 );
 
 test(
   'patroni-leader-pause is writable within 28 s without data loss, and reports writes to the old primary',
-  () => expectReplaced('patroni-leader-pause'),
+  () => expectLeaderReplaced('patroni-leader-pause'),
   240_000,
 );

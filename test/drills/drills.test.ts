@@ -3,22 +3,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createDrillRunner, type DrillRunner } from '../../source/drills/drilling.ts';
-import { createDrills } from '../../source/drills/drills.ts';
+import { createDrillController } from '../../source/drills/drills.ts';
 import type { DrillContext, DrillProgress, DrillReport } from '../../source/systems/kit/drills/types.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 import { progress } from '../screens/fake-drills.ts';
 import { viewOf } from '../screens/screen.ts';
 
 test('plans are null until the first refresh', async () => {
-  const drilling = { refresh: async () => {} } as unknown as DrillRunner;
+  const runner = { refresh: async () => {} } as unknown as DrillRunner;
   const open = async () => ({
-    drilling,
+    runner,
     plans: () => [],
     apps: async () => [],
     heal: async () => [],
-    leftBehind: async () => [],
+    abandonedEntries: async () => [],
   });
-  const drills = createDrills({ open, left: [], perSecond: 20 });
+  const drills = createDrillController({ open, abandonedEntries: [], perSecond: 20 });
   const { report, snapshot } = viewOf(healthySnapshot());
   expect(drills.plans({ report, snapshot })).toBeNull();
   await drills.refresh();
@@ -32,15 +32,15 @@ test('a finished drill can be dismissed while its report is being saved, but a r
     publish = onProgress;
     return kept.promise;
   };
-  const drilling = { run, refresh: async () => {} } as unknown as DrillRunner;
+  const runner = { run, refresh: async () => {} } as unknown as DrillRunner;
   const open = async () => ({
-    drilling,
+    runner,
     plans: () => [],
     apps: async () => [],
     heal: async () => [],
-    leftBehind: async () => [],
+    abandonedEntries: async () => [],
   });
-  const drills = createDrills({ open, left: [], perSecond: 20 });
+  const drills = createDrillController({ open, abandonedEntries: [], perSecond: 20 });
   await drills.refresh();
   drills.start(progress().plan);
   publish(progress({ stage: 'recovering' }));
@@ -55,8 +55,8 @@ test('a drill reports the preparing stage immediately, before any member is quer
   const state = mkdtempSync(join(tmpdir(), 'paws-top-drills-'));
   onTestFinished(() => rmSync(state, { recursive: true }));
   const survey = () => Promise.reject(new Error('discovery failed'));
-  const ground = { env: { XDG_STATE_HOME: state }, project: 'paws', host: null, survey } as unknown as DrillContext;
-  const drilling = createDrillRunner({ ground, deadManArgv: [], ensureNettools: async () => {} });
+  const context = { env: { XDG_STATE_HOME: state }, project: 'paws', host: null, survey } as unknown as DrillContext;
+  const drilling = createDrillRunner({ context, watchdogArgv: [], ensureNettools: async () => {} });
   const stages: string[] = [];
   const onProgress = ({ stage }: DrillProgress) => stages.push(stage);
   const run = drilling.run(progress().plan, { perSecond: 20, onProgress, signal: new AbortController().signal });

@@ -2,20 +2,20 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 
-export type FakeHttp = { readonly port: number; readonly asked: readonly { path: string; body: unknown }[] };
+export type FakeHttp = { readonly port: number; readonly requests: readonly { path: string; body: unknown }[] };
 type FakeResponse = { readonly status?: number; readonly body: unknown };
 
 /** Starts a JSON or text HTTP server for one test. If `answer` returns null, it must write the response itself. */
 export async function startHttp(
   answer: (path: string, body: unknown, response: ServerResponse, request: IncomingMessage) => FakeResponse | null,
 ): Promise<FakeHttp> {
-  const asked: { path: string; body: unknown }[] = [];
+  const requests: { path: string; body: unknown }[] = [];
   const server = createServer(async (request, response) => {
     let text = '';
     for await (const chunk of request) text += String(chunk);
     const body: unknown = text === '' ? null : JSON.parse(text);
     const path = request.url ?? '';
-    asked.push({ path, body });
+    requests.push({ path, body });
     const result = answer(path, body, response, request);
     if (result === null) return;
     response.writeHead(result.status ?? 200);
@@ -26,7 +26,7 @@ export async function startHttp(
     server.closeAllConnections();
     server.close();
   });
-  return { port: (server.address() as AddressInfo).port, asked };
+  return { port: (server.address() as AddressInfo).port, requests };
 }
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -72,14 +72,14 @@ export async function startEtcd({ at = '/service/paws/', store = createEtcdStore
     watches: watches as readonly string[],
     streams: () => streams.size,
     /** Emits one revision's event to the open watches. A null value deletes the key. */
-    say(key: string, value: string | null, revision: number): void {
+    emit(key: string, value: string | null, revision: number): void {
       advanceTo(revision);
       for (const [stream, covers] of streams) if (covers(key)) stream.write(lineOf(at + key, value, revision));
     },
     /** Queues a response that the next watch of the leader key receives immediately. */
     onWatch: (script: WatchScript): void => void scripts.push(script),
     /** Sets the holder of the leader key, as of the given revision. */
-    stands({ leader, revision }: { leader: string; revision: number }): void {
+    setLeader({ leader, revision }: { leader: string; revision: number }): void {
       store.keys.set(`${at}leader`, { value: leader, revision });
     },
     drop(): void {

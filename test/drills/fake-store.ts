@@ -3,10 +3,10 @@ import type { LedgerConnection, LedgerStore, WriteOutcome } from '../../source/s
 /** A fake store member: whether it reports being writable, and how it answers writes. Tests may change it while it is in use. */
 export type FakeMember = {
   /** `hangs` never settles; an Error refuses the connection. */
-  claims: boolean | Error | 'hangs';
+  writable: boolean | Error | 'hangs';
   answers: (id: string) => WriteOutcome | Promise<WriteOutcome>;
   /** The received writes, oldest first, each with the index of its connection. */
-  readonly got: { readonly id: string; readonly connection: number }[];
+  readonly received: { readonly id: string; readonly connection: number }[];
   readonly checks: { count: number };
   readonly connections: { readonly dead: boolean; kill(): void }[];
 };
@@ -14,17 +14,17 @@ export type FakeMember = {
 export const acked: WriteOutcome = { outcome: 'acked' };
 export const neverAnswers = () => new Promise<WriteOutcome>(() => undefined);
 
-export function fakeMember(claims: FakeMember['claims'], answers: FakeMember['answers'] = () => acked): FakeMember {
-  return { claims, answers, got: [], checks: { count: 0 }, connections: [] };
+export function fakeMember(writable: FakeMember['writable'], answers: FakeMember['answers'] = () => acked): FakeMember {
+  return { writable, answers, received: [], checks: { count: 0 }, connections: [] };
 }
 
 /** Creates a store over fake members. It persists nothing. */
-export function fakeStore(members: Readonly<Record<string, FakeMember>>, spread = false): LedgerStore {
+export function fakeStore(members: Readonly<Record<string, FakeMember>>, isMultiWriter = false): LedgerStore {
   const nothing = async () => undefined;
   return {
-    system: spread ? 'etcd' : 'redis',
-    spread,
-    mostHung: 20,
+    system: isMultiWriter ? 'etcd' : 'redis',
+    isMultiWriter,
+    maxHungWrites: 20,
     connect(name) {
       const member = members[name];
       if (member === undefined) throw new Error(`no ${name}`);
@@ -51,12 +51,12 @@ function openFakeConnection(member: FakeMember): LedgerConnection {
   return {
     async check() {
       member.checks.count += 1;
-      if (member.claims instanceof Error) throw member.claims;
-      if (member.claims === 'hangs') return neverAnswers().then(() => false);
-      return member.claims;
+      if (member.writable instanceof Error) throw member.writable;
+      if (member.writable === 'hangs') return neverAnswers().then(() => false);
+      return member.writable;
     },
     async write(id) {
-      member.got.push({ id, connection });
+      member.received.push({ id, connection });
       return member.answers(id);
     },
     isDead: () => dead,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { type DrillEvidence, judgeDrill, type Measurement } from '../../source/drills/judge.ts';
+import { type DrillEvidence, judgeDrill, type SystemMeasurement } from '../../source/drills/judge.ts';
 
 /** A killed leader that was replaced in time, without data loss. */
-const good: Measurement = {
+const good: SystemMeasurement = {
   system: 'patroni',
   expects: { targetMs: 60_000, change: 'new-leader', loss: 'none', outage: 'expected' },
   predicted: { minMs: 18_000, maxMs: 24_000, boundMs: 24_000, why: 'the lease' },
@@ -14,19 +14,19 @@ const good: Measurement = {
   writes: { acked: 620, lost: 0, unexpected: 0, durability: 'synchronous' },
   survivedMs: [-2_000, -52, 20_648, 20_700],
   stopsByMs: 0,
-  fitful: false,
-  full: false,
+  isIntermittent: false,
+  isLedgerFull: false,
 };
-const evidence = (one: Partial<Measurement> = {}, run: Partial<DrillEvidence> = {}): DrillEvidence => ({
+const evidence = (one: Partial<SystemMeasurement> = {}, run: Partial<DrillEvidence> = {}): DrillEvidence => ({
   stopped: false,
-  meddled: false,
+  wasHealedExternally: false,
   healed: true,
   healingMs: 21_700,
   systems: [{ ...good, ...one }],
   ...run,
 });
-const expects = (change: Partial<Measurement['expects']>) => ({ expects: { ...good.expects, ...change } });
-const wrote = (change: Partial<Measurement['writes']>) => ({ writes: { ...good.writes, ...change } });
+const expects = (change: Partial<SystemMeasurement['expects']>) => ({ expects: { ...good.expects, ...change } });
+const wrote = (change: Partial<SystemMeasurement['writes']>) => ({ writes: { ...good.writes, ...change } });
 const times = (writableMs: number | null) => ({ phases: { ...good.phases, writableMs } });
 
 test('a timely, predicted recovery without data loss passes, and the explanation includes the measurements', () => {
@@ -111,7 +111,7 @@ test.each([
     ...expects({ change: 'same-leader' }),
     predicted: { minMs: 0, maxMs: 4_000, boundMs: 3_000, why: '' },
     leaderAfter: 'patroni2',
-    fitful: true,
+    isIntermittent: true,
     outageMs,
   };
   const { verdict, why, systems } = judgeDrill(evidence({ ...lossy, ...times(20) }));
@@ -150,8 +150,8 @@ test.each<[string, DrillEvidence]>([
   ['drill.no-baseline', evidence({ survivedMs: [20_648] })],
   ['drill.leader-unknown', evidence({ leaderAfter: null })],
   ['drill.stopped', evidence(times(null), { stopped: true })],
-  ['drill.too-many-writes', evidence({ full: true, ...times(null) })],
-  ['drill.healed-externally', evidence({ leaderAfter: 'patroni2' }, { meddled: true })],
+  ['drill.too-many-writes', evidence({ isLedgerFull: true, ...times(null) })],
+  ['drill.healed-externally', evidence({ leaderAfter: 'patroni2' }, { wasHealedExternally: true })],
   ['drill.healed-early', evidence({ ...quorum, ...times(1_500) }, { healingMs: 1_000 })],
   ['drill.nothing-measured', evidence({}, { systems: [] })],
 ])('the drill is inconclusive with %s', (code, input) => {

@@ -10,14 +10,14 @@ afterEach(() => vi.useRealTimers());
 
 function ledgerOf(
   members: Readonly<Record<string, FakeMember>>,
-  { spread = false, most = 1000, ...passes }: { spread?: boolean; most?: number; passes?: true } = {},
+  { spread = false, most = 1000, ...passes }: { spread?: boolean; most?: number; isProxy?: true } = {},
 ): Ledger {
   const names = Object.keys(members);
   const access = names.map((name) => {
     const connection = accessTo(1);
     return { ...connection, member: { ...connection.member, name } };
   });
-  const options = { access, run: 'r1', perSecond: 20, deadlineMs: 300, most };
+  const options = { access, run: 'r1', perSecond: 20, timeoutMs: 300, maxAttempts: most };
   return createLedger({ ...fakeStore(members, spread), ...passes }, options);
 }
 
@@ -44,7 +44,7 @@ test('the writable member gets one write per tick, and the others get none', asy
   await advance(999);
   await ledger.stop();
   expect(ledger.counts()).toEqual({ attempted: 20, acked: 20, failed: 0, indeterminate: 0 });
-  expect(members.b.got).toEqual([]);
+  expect(members.b.received).toEqual([]);
   expect(new Set(ledger.attempts().map(({ id }) => id)).size).toBe(20);
   expect(ended).toEqual(ledger.attempts().map(({ id }) => id));
   await advance(1000);
@@ -69,13 +69,13 @@ test('a new primary is written to within two ticks', async () => {
   const ledger = ledgerOf(members);
   ledger.start();
   await advance(475);
-  members.a.claims = new Error('ECONNREFUSED');
+  members.a.writable = new Error('ECONNREFUSED');
   members.a.connections[0]?.kill();
   await advance(1000);
-  expect(members.b.got).toEqual([]);
-  members.b.claims = true;
+  expect(members.b.received).toEqual([]);
+  members.b.writable = true;
   await advance(100);
-  expect(members.b.got.length).toBeGreaterThan(0);
+  expect(members.b.received.length).toBeGreaterThan(0);
   await ledger.stop();
 });
 
@@ -84,12 +84,12 @@ test('writes to a dead primary count as failed until another member acknowledges
   const ledger = ledgerOf(members);
   ledger.start();
   await advance(475);
-  members.a.claims = new Error('ECONNREFUSED');
+  members.a.writable = new Error('ECONNREFUSED');
   members.a.connections[0]?.kill();
   await advance(500);
   expect(outcomesOf(ledger, 'a').slice(-10)).toEqual(Array(10).fill('failed'));
   expect(ledger.attempts().at(-1)?.why).toBe('not sent: ECONNREFUSED');
-  members.b.claims = true;
+  members.b.writable = true;
   await advance(500);
   const before = outcomesOf(ledger, 'a').length;
   await advance(1000);
@@ -133,10 +133,10 @@ test('an attempt counts as failed if the primary hangs before the write is sent'
   ledger.start();
   await advance(75);
   a.connections[0]?.kill();
-  a.claims = 'hangs';
+  a.writable = 'hangs';
   await advance(1000);
   expect(outcomesOf(ledger, 'a').slice(2, 4)).toEqual(['failed', 'failed']);
-  expect(a.got).toHaveLength(2);
+  expect(a.received).toHaveLength(2);
   await ended(ledger);
 });
 
@@ -172,7 +172,7 @@ test('after a read-only error, the member only gets writability checks', async (
   ledger.start();
   await advance(120);
   a.answers = () => readOnly;
-  a.claims = false;
+  a.writable = false;
   await advance(500);
   expect(outcomesOf(ledger, 'a').filter((outcome) => outcome === 'failed')).toHaveLength(1);
   expect(a.connections.filter(({ dead }) => !dead).length).toBeGreaterThan(0);
@@ -184,8 +184,8 @@ test('two members that both claim to be primary are both written to', async () =
   const ledger = ledgerOf(members);
   ledger.start();
   await advance(999);
-  expect(members.a.got).toHaveLength(20);
-  expect(members.b.got).toHaveLength(20);
+  expect(members.a.received).toHaveLength(20);
+  expect(members.b.received).toHaveLength(20);
   await ledger.stop();
 });
 
@@ -195,19 +195,21 @@ test('an old primary is written to regardless of its role, including without a t
   ledger.start();
   await advance(475);
   const before = a.connections.length;
-  ledger.insist('a');
+  ledger.forceWrites('a');
   let release: (value: typeof acked) => void = () => undefined;
   const frozen = new Promise<typeof acked>((resolve) => (release = resolve));
   a.answers = () => frozen;
   await advance(20_000);
-  const pending = ledger.attempts().filter(({ outcome, viaOld }) => viaOld && outcome === null && viaOld);
+  const pending = ledger
+    .attempts()
+    .filter(({ outcome, isToOldPrimary }) => isToOldPrimary && outcome === null && isToOldPrimary);
   expect(pending.map(({ sentAt }) => Math.round((performance.now() - sentAt) / 1000))).toContain(20);
-  const held = a.got.find(({ id }) => id === pending[0]?.id);
+  const held = a.received.find(({ id }) => id === pending[0]?.id);
   expect(held?.connection).toBeLessThan(before);
   a.answers = () => acked;
   release(acked);
   await advance(10);
-  expect(pending[0]).toMatchObject({ outcome: 'acked', viaOld: true });
+  expect(pending[0]).toMatchObject({ outcome: 'acked', isToOldPrimary: true });
   await ledger.stop();
 });
 
@@ -216,18 +218,18 @@ test('an old primary that is now a replica still gets write attempts', async () 
   const ledger = ledgerOf(members);
   ledger.start();
   await advance(475);
-  ledger.insist('a');
+  ledger.forceWrites('a');
   members.a.answers = () => readOnly;
-  members.a.claims = false;
-  members.b.claims = true;
+  members.a.writable = false;
+  members.b.writable = true;
   await advance(1000);
-  const via = ledger.attempts().filter(({ viaOld, outcome }) => viaOld && outcome === 'failed');
+  const via = ledger.attempts().filter(({ isToOldPrimary, outcome }) => isToOldPrimary && outcome === 'failed');
   expect(via.length).toBeGreaterThan(15);
   expect(
     ledger
       .attempts()
       .filter(({ member }) => member === 'b')
-      .every(({ viaOld }) => !viaOld),
+      .every(({ isToOldPrimary }) => !isToOldPrimary),
   ).toBe(true);
   await ledger.stop();
 });
@@ -237,8 +239,8 @@ test('the ledger backs off from a primary on which every write hangs, to avoid e
   const ledger = ledgerOf({ a });
   ledger.start();
   await advance(60_000);
-  expect(a.got.length).toBeGreaterThan(20);
-  expect(a.got.length).toBeLessThan(50);
+  expect(a.received.length).toBeGreaterThan(20);
+  expect(a.received.length).toBeLessThan(50);
   await ledger.stop();
 });
 
@@ -247,7 +249,7 @@ test('stopping waits one timeout for all pending writes, then marks them indeter
   const ledger = ledgerOf({ a });
   ledger.start();
   await advance(75);
-  ledger.insist('a');
+  ledger.forceWrites('a');
   a.answers = neverAnswers;
   await advance(50);
   const begun = performance.now();
@@ -276,7 +278,7 @@ test('if any member accepts writes, the members share the write rate', async () 
   ledger.start();
   await advance(3049);
   expect(ledger.counts()).toMatchObject({ attempted: 60, acked: 60 });
-  expect([members.a, members.b, members.c].map(({ got }) => got.length)).toEqual([20, 20, 20]);
+  expect([members.a, members.b, members.c].map(({ received }) => received.length)).toEqual([20, 20, 20]);
   await ledger.stop();
 });
 
@@ -285,16 +287,16 @@ test('with a shared rate, a dead member costs no ticks and is used again once it
   const ledger = ledgerOf(members, { spread: true });
   ledger.start();
   await advance(1010);
-  members.b.claims = new Error('ECONNREFUSED');
+  members.b.writable = new Error('ECONNREFUSED');
   members.b.connections.at(-1)?.kill();
   await advance(3000);
   const { acked: sum, failed } = ledger.counts();
   expect(failed).toBeLessThanOrEqual(1);
   expect(sum).toBeGreaterThanOrEqual(77);
-  members.b.claims = true;
-  const before = members.b.got.length;
+  members.b.writable = true;
+  const before = members.b.received.length;
   await advance(500);
-  expect(members.b.got.length).toBeGreaterThan(before);
+  expect(members.b.received.length).toBeGreaterThan(before);
   await ledger.stop();
 });
 
@@ -318,18 +320,18 @@ test('if any member accepts writes, a hanging write does not block the next one'
 });
 
 describe('through a proxy', () => {
-  const proxy = { spread: true, passes: true } as const;
+  const proxy = { spread: true, isProxy: true } as const;
 
   test('that hangs until it has a backend, a write is acknowledged within 200 ms of recovery', async () => {
     const a = fakeMember(true);
     const ledger = ledgerOf({ a }, proxy);
     ledger.start();
     await advance(475);
-    a.claims = 'hangs';
+    a.writable = 'hangs';
     a.connections.at(-1)?.kill();
     await advance(3050);
     const before = ledger.counts();
-    a.claims = true;
+    a.writable = true;
     await advance(200);
     expect(ledger.counts().acked).toBeGreaterThan(before.acked);
     expect(before.failed).toBeGreaterThan(10); // a client would have seen errors throughout
@@ -343,12 +345,12 @@ describe('through a proxy', () => {
     ledger.start();
     await advance(475);
     a.answers = () => readOnly;
-    a.claims = false;
+    a.writable = false;
     await advance(1000);
     expect(a.connections.length).toBeGreaterThan(15);
     expect(outcomesOf(ledger, 'a').slice(-15)).toEqual(Array(15).fill('failed'));
     a.answers = () => acked;
-    a.claims = true;
+    a.writable = true;
     await advance(100);
     expect(outcomesOf(ledger, 'a').at(-1)).toBe('acked');
     await ledger.stop();
@@ -364,8 +366,8 @@ describe('through a proxy', () => {
     };
     const connection = accessTo(1);
     const access = [{ ...connection, member: { ...connection.member, name: 'a' } }];
-    const options = { access, run: 'r1', perSecond: 20, deadlineMs: 1000, most: 1000 };
-    const ledger = createLedger({ ...store, passes: true, connect }, options);
+    const options = { access, run: 'r1', perSecond: 20, timeoutMs: 1000, maxAttempts: 1000 };
+    const ledger = createLedger({ ...store, isProxy: true, connect }, options);
     ledger.start();
     await advance(3000);
     expect(a.connections.length).toBeLessThan(5);

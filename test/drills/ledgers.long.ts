@@ -2,8 +2,8 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { cleanLedger, openLedger } from '../../source/drills/ledgers.ts';
 import { tallyWrites } from '../../source/drills/report/tally.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
-import type { Access, Engine } from '../../source/engine/types.ts';
-import { discover } from '../../source/systems/find/discovery.ts';
+import type { Engine, MemberAccess } from '../../source/engine/types.ts';
+import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { ensureStack, eventually, status } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/within.ts';
@@ -11,12 +11,12 @@ import { expectWithinMs } from '../helpers/within.ts';
 type WritableSystem = 'patroni' | 'redis' | 'etcd';
 
 let engine: Engine;
-let access: readonly Access[];
+let access: readonly MemberAccess[];
 
 beforeAll(async () => {
   await ensureStack();
   engine = await connectEngine({ host: null, env: process.env });
-  access = (await discover(engine, await engine.list(), { project: 'paws' })).access;
+  access = (await discoverTopology(engine, await engine.list(), { project: 'paws' })).access;
   return () => engine.close();
 });
 
@@ -58,7 +58,7 @@ test.each(['patroni', 'redis', 'etcd'] as const)(
   '%s: acknowledged writes are read back, and cleanup leaves nothing behind',
   async (system) => {
     const run = `real${Date.now().toString(36)}`;
-    const ledger = await openLedger(system, { access, run, perSecond: 20, deadlineMs: 5000, most: 1000 });
+    const ledger = await openLedger(system, { access, run, perSecond: 20, timeoutMs: 5000, maxAttempts: 1000 });
     onTestFinished(() => ledger.close());
     await ledger.open();
     expect(await ledger.durability()).toMatch(expectedDurability[system]);
@@ -89,7 +89,7 @@ test.each(['patroni', 'redis', 'etcd'] as const)(
 test.each(['patroni', 'redis'] as const)(
   '%s: reading from a member that is not the primary is rejected',
   async (system) => {
-    const ledger = await openLedger(system, { access, run: 'unused', perSecond: 20, deadlineMs: 1000, most: 10 });
+    const ledger = await openLedger(system, { access, run: 'unused', perSecond: 20, timeoutMs: 1000, maxAttempts: 10 });
     onTestFinished(() => ledger.close());
     const primary = await primaryOf[system]();
     const other = access.find(({ member }) => member.system === system && member.name !== primary)?.member.name ?? '';

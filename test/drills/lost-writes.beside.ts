@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openLedger } from '../../source/drills/ledgers.ts';
 import { tallyWrites } from '../../source/drills/report/tally.ts';
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import type { Ledger, MeasuredSystem, WriteAttempt } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { ensureImages, eventually } from '../helpers/stack.ts';
@@ -9,14 +9,14 @@ import { type ThrowAwayServer, throwAwayPostgres, throwAwayRedis } from './throw
 
 beforeAll(ensureImages);
 
-type WriteOptions = { readonly system?: MeasuredSystem; readonly deadlineMs: number };
+type WriteOptions = { readonly system?: MeasuredSystem; readonly timeoutMs: number };
 
 async function startWriting(
-  access: readonly Access[],
+  access: readonly MemberAccess[],
   run: string,
-  { system = 'patroni', deadlineMs }: WriteOptions,
+  { system = 'patroni', timeoutMs }: WriteOptions,
 ): Promise<Ledger> {
-  const ledger = await openLedger(system, { access, run, perSecond: 20, deadlineMs, most: 5000 });
+  const ledger = await openLedger(system, { access, run, perSecond: 20, timeoutMs, maxAttempts: 5000 });
   onTestFinished(() => ledger.close());
   await ledger.open();
   ledger.start();
@@ -34,21 +34,21 @@ describe('a commit that waits for a standby that never confirms', () => {
     postgres = await throwAwayPostgres('alone');
   });
   const waitFor = async (standbys: string) => {
-    await postgres.ask(`alter system set synchronous_standby_names = '${standbys}'`);
-    await postgres.ask('select pg_reload_conf()');
+    await postgres.query(`alter system set synchronous_standby_names = '${standbys}'`);
+    await postgres.query('select pg_reload_conf()');
   };
   const waiting =
     "from pg_stat_activity where wait_event = 'SyncRep' and (query like 'insert into%' or query like '%lo_from_bytea%')";
   const oneWaits = () =>
-    eventually(async () => ((await postgres.ask(`select count(*) ${waiting}`)) === '1' ? true : null), 10_000);
+    eventually(async () => ((await postgres.query(`select count(*) ${waiting}`)) === '1' ? true : null), 10_000);
 
   test('looks successful to psql when the wait is cancelled', async () => {
-    await postgres.ask('create table if not exists plain (id text)');
+    await postgres.query('create table if not exists plain (id text)');
     await waitFor('ghost');
     onTestFinished(() => waitFor(''));
-    const answer = postgres.ask("insert into plain values ('a')");
+    const answer = postgres.query("insert into plain values ('a')");
     await oneWaits();
-    await postgres.ask(`select pg_cancel_backend(pid) ${waiting}`);
+    await postgres.query(`select pg_cancel_backend(pid) ${waiting}`);
     expect(await answer).toMatch(/^WARNING: {2}canceling wait for synchronous replication[\s\S]*\nINSERT 0 1$/);
   });
 
@@ -57,13 +57,13 @@ describe('a commit that waits for a standby that never confirms', () => {
     ['ended with its session', 'pg_terminate_backend', /terminat/],
   ])('is indeterminate, not acknowledged, when the wait is %s', async (_, call, why) => {
     const run = `${call.replaceAll('_', '')}${Date.now().toString(36)}`;
-    const ledger = await startWriting([postgres.access], run, { deadlineMs: 8000 });
+    const ledger = await startWriting([postgres.access], run, { timeoutMs: 8000 });
     const from = ledger.attempts()[0]?.sentAt ?? 0;
     await waitFor('ghost');
     onTestFinished(() => waitFor(''));
     await oneWaits();
     const hung = await eventually(() => ledger.attempts().find(({ outcome }) => outcome === null) ?? null, 1000);
-    await postgres.ask(`select ${call}(pid) ${waiting}`);
+    await postgres.query(`select ${call}(pid) ${waiting}`);
     await eventually(() => hung.outcome, 2000);
     expect(hung).toMatchObject({ outcome: 'indeterminate', why: expect.stringMatching(why) });
     expect(ledger.counts()).toMatchObject({ indeterminate: 1, failed: 0 });
@@ -84,16 +84,16 @@ describe('a commit that waits for a standby that never confirms', () => {
     expect(read.has(hung.id)).toBe(true);
     expect(writes).toMatchObject({ indeterminate: 1, recovered: 1, lost: 0, unexpected: 0 });
     await ledger.clean();
-    expect(await postgres.ask(markersSql(`ledger:${run}`))).toBe('');
+    expect(await postgres.query(markersSql(`ledger:${run}`))).toBe('');
   });
 
   test('is indeterminate after the ledger’s timeout, which does not cancel it', async () => {
-    const ledger = await startWriting([postgres.access], 'deadline', { deadlineMs: 500 });
+    const ledger = await startWriting([postgres.access], 'deadline', { timeoutMs: 500 });
     await waitFor('ghost');
     onTestFinished(() => waitFor(''));
     await eventually(() => (ledger.counts().indeterminate >= 2 ? true : null), 10_000);
     // The timed-out commits are still waiting: no standby confirmed them, and no client got a result.
-    expect(Number(await postgres.ask(`select count(*) ${waiting}`))).toBeGreaterThanOrEqual(2);
+    expect(Number(await postgres.query(`select count(*) ${waiting}`))).toBeGreaterThanOrEqual(2);
     expect(ledger.counts().failed).toBe(0);
     await waitFor('');
     await ledger.stop();
@@ -105,8 +105,8 @@ describe('a commit that waits for a standby that never confirms', () => {
       access: [postgres.access],
       run: 'x',
       perSecond: 1,
-      deadlineMs: 1,
-      most: 1,
+      timeoutMs: 1,
+      maxAttempts: 1,
     });
     expect(await ledger.durability()).toMatch(/^asynchronous/);
     await waitFor('ghost');
@@ -119,25 +119,25 @@ test('without synchronous replication, writes acknowledged after replication was
   const old = await throwAwayPostgres('pg1');
   const standby = await throwAwayPostgres('pg2', old);
   await eventually(
-    async () => ((await old.ask('select count(*) from pg_stat_replication')) === '1' ? true : null),
+    async () => ((await old.query('select count(*) from pg_stat_replication')) === '1' ? true : null),
     20_000,
   );
-  const ledger = await startWriting([old.access, standby.access], 'cut', { deadlineMs: 1000 });
+  const ledger = await startWriting([old.access, standby.access], 'cut', { timeoutMs: 1000 });
   const from = ledger.attempts()[0]?.sentAt ?? 0;
 
-  await standby.ask("alter system set primary_conninfo = ''");
-  await standby.ask('select pg_reload_conf()');
+  await standby.query("alter system set primary_conninfo = ''");
+  await standby.query('select pg_reload_conf()');
   await eventually(
-    async () => ((await old.ask('select count(*) from pg_stat_replication')) === '0' ? true : null),
+    async () => ((await old.query('select count(*) from pg_stat_replication')) === '0' ? true : null),
     10_000,
   );
   const cutAt = performance.now();
-  const survived = new Set((await standby.ask(markersSql('ledger:cut'))).split('\n'));
+  const survived = new Set((await standby.query(markersSql('ledger:cut'))).split('\n'));
   await waitForAcks(ledger, ledger.counts().acked + 30);
 
   const injectedAt = performance.now();
   await old.kill();
-  await standby.ask('select pg_promote()');
+  await standby.query('select pg_promote()');
   await eventually(
     () => ledger.attempts().find(({ member, outcome }) => member === 'pg2' && outcome === 'acked') ?? null,
     20_000,
@@ -162,9 +162,9 @@ test('without synchronous replication, writes acknowledged after replication was
 
 test('when a paused primary resumes, it acknowledges only the write that had no timeout', async () => {
   const postgres = await throwAwayPostgres('frozen');
-  const ledger = await startWriting([postgres.access], 'frozen', { deadlineMs: 1_000 });
+  const ledger = await startWriting([postgres.access], 'frozen', { timeoutMs: 1_000 });
   const from = ledger.attempts()[0]?.sentAt ?? 0;
-  ledger.insist('frozen');
+  ledger.forceWrites('frozen');
   const acked = ledger.counts().acked;
   await waitForAcks(ledger, acked + 5);
   await postgres.pause();
@@ -179,7 +179,7 @@ test('when a paused primary resumes, it acknowledges only the write that had no 
   expect(ledger.counts().indeterminate).toBe(1);
   await postgres.unpause();
   const lateWrite = await eventually(() => (pendingWrite?.outcome === null ? null : (pendingWrite ?? null)), 5000);
-  expect(lateWrite).toMatchObject({ outcome: 'acked', viaOld: true });
+  expect(lateWrite).toMatchObject({ outcome: 'acked', isToOldPrimary: true });
   expect((lateWrite.endedAt ?? 0) - lateWrite.sentAt).toBeGreaterThan(1000);
 
   await waitForAcks(ledger, ledger.counts().acked + 5);
@@ -196,21 +196,21 @@ test('in a Redis split brain, writes acknowledged by the old master are reported
   const old = await throwAwayRedis('redis1');
   const replica = await throwAwayRedis('redis2', old);
   await eventually(
-    async () => (/master_link_status:up/.test(await replica.ask('info', 'replication')) ? true : null),
+    async () => (/master_link_status:up/.test(await replica.query('info', 'replication')) ? true : null),
     20_000,
   );
-  const ledger = await startWriting([old.access, replica.access], 'two', { system: 'redis', deadlineMs: 1000 });
+  const ledger = await startWriting([old.access, replica.access], 'two', { system: 'redis', timeoutMs: 1000 });
   const from = ledger.attempts()[0]?.sentAt ?? 0;
-  ledger.insist('redis1');
+  ledger.forceWrites('redis1');
 
   const injectedAt = performance.now();
-  await replica.ask('replicaof', 'no', 'one');
+  await replica.query('replicaof', 'no', 'one');
   await waitForAcks(ledger, ledger.counts().acked + 60);
-  const byOld = new Set((await old.ask('smembers', 'paws-top:ledger:two')).split('\n'));
-  const byNew = new Set((await replica.ask('smembers', 'paws-top:ledger:two')).split('\n'));
-  await old.ask('replicaof', replica.address, '6379');
+  const byOld = new Set((await old.query('smembers', 'paws-top:ledger:two')).split('\n'));
+  const byNew = new Set((await replica.query('smembers', 'paws-top:ledger:two')).split('\n'));
+  await old.query('replicaof', replica.address, '6379');
   await eventually(
-    async () => (/master_link_status:up/.test(await old.ask('info', 'replication')) ? true : null),
+    async () => (/master_link_status:up/.test(await old.query('info', 'replication')) ? true : null),
     20_000,
   );
   await ledger.stop();
@@ -230,5 +230,5 @@ test('in a Redis split brain, writes acknowledged by the old master are reported
   // once.
   expect(result.outageMs).toBeLessThan(1500);
   await ledger.clean();
-  expect(await replica.ask('exists', 'paws-top:ledger:two')).toBe('0');
+  expect(await replica.query('exists', 'paws-top:ledger:two')).toBe('0');
 });

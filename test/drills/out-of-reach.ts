@@ -3,10 +3,10 @@ import { drill, resultOf, startDrill } from '../helpers/drill.ts';
 import { expectWithinMs } from '../helpers/within.ts';
 
 /** Runs a drill that leaves the old leader alive but unreachable, and checks that a second drill is refused meanwhile. */
-export async function expectReplaced(id: 'patroni-leader-pause' | 'patroni-leader-partition'): Promise<void> {
+export async function expectLeaderReplaced(id: 'patroni-leader-pause' | 'patroni-leader-partition'): Promise<void> {
   const first = startDrill([id, '--yes', '--json']);
   onTestFinished(() => first.end(), 60_000);
-  await first.says(/^recovering:/m);
+  await first.waitForOutput(/^recovering:/m);
   const second = await drill('redis-switchover');
   expect(second).toMatchObject({ code: 2, report: { verdict: 'not-run', codes: ['precondition.busy'] } });
   expect(second.report?.why).toContain(`process ${first.pid} `);

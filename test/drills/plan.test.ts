@@ -1,8 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { describePlanChanges, planDrill } from '../../source/drills/plan.ts';
-import { targetsOf } from '../../source/drills/targets.ts';
-import { holdDownMs, noHoldMs, watchdogDelayMs } from '../../source/systems/kit/drills/durations.ts';
+import { resolveDrillTargets } from '../../source/drills/targets.ts';
+import {
+  maxFaultHoldMs,
+  recoveryTimeoutWithoutUndoMs,
+  watchdogDelayMs,
+} from '../../source/systems/kit/drills/durations.ts';
 import type {
   Drill,
   DrillPlan,
@@ -14,7 +18,7 @@ import * as h from '../helpers/snapshots.ts';
 import { drillById, facts, planOf, stackStateOf, stackStateWith, withPatroniSettings } from './seen.ts';
 
 const namesOf = (selector: TargetSelector, state = stackStateWith()) =>
-  targetsOf(selector, state).map((target) => target.name);
+  resolveDrillTargets(selector, state).map((target) => target.name);
 
 const blocker = (code: string, values: RegExp) => ({ code, text: expect.stringMatching(values) });
 
@@ -36,7 +40,7 @@ describe('target selection', () => {
   });
 
   test('includes the member’s container', () => {
-    expect(targetsOf('redis.master', stackStateWith())).toEqual([
+    expect(resolveDrillTargets('redis.master', stackStateWith())).toEqual([
       { name: 'redis1', system: 'redis', container: 'paws-redis1-1', containerId: h.container('redis1', 'redis').id },
     ]);
   });
@@ -286,7 +290,7 @@ test('a confirmed plan is out of date if its target or the target’s container 
 describe('hold time and watchdog deadline', () => {
   const timesOf = (drill: Drill, state = stackStateWith()) => {
     const plan = planDrill(drill, state, facts);
-    return [holdDownMs(plan), watchdogDelayMs(plan)];
+    return [maxFaultHoldMs(plan), watchdogDelayMs(plan)];
   };
   const kill = drillById('patroni-leader-kill');
 
@@ -311,9 +315,9 @@ describe('hold time and watchdog deadline', () => {
 
   test('the watchdog deadline is at least 30 s after the hold ends', () => {
     const plan = planOf('etcd-quorum-loss');
-    expect(holdDownMs(plan)).toBe(30_000);
+    expect(maxFaultHoldMs(plan)).toBe(30_000);
     expect(watchdogDelayMs(plan)).toBeGreaterThanOrEqual(30_000 + 30_000);
-    expect(holdDownMs(planOf('patroni-switchover'))).toBe(0);
-    expect(watchdogDelayMs(planOf('patroni-switchover'))).toBeGreaterThanOrEqual(noHoldMs + 30_000);
+    expect(maxFaultHoldMs(planOf('patroni-switchover'))).toBe(0);
+    expect(watchdogDelayMs(planOf('patroni-switchover'))).toBeGreaterThanOrEqual(recoveryTimeoutWithoutUndoMs + 30_000);
   });
 });

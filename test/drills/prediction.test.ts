@@ -2,7 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { planDrill } from '../../source/drills/plan.ts';
 import { writesStopByMs } from '../../source/drills/prediction.ts';
-import type { DrillFacts, FaultInjection, MeasuredSystem, Prediction } from '../../source/systems/kit/drills/types.ts';
+import type {
+  DowntimePrediction,
+  DrillFacts,
+  FaultInjection,
+  MeasuredSystem,
+} from '../../source/systems/kit/drills/types.ts';
 import * as h from '../helpers/snapshots.ts';
 import {
   drillById,
@@ -19,21 +24,22 @@ function predicted(
   system: MeasuredSystem,
   state = stackStateWith(),
   known: Partial<DrillFacts> = {},
-): Prediction {
+): DowntimePrediction {
   const prediction = planOf(id, state, known).predictions[system];
   if (prediction === undefined) throw new Error(`${id} has no prediction for ${system}`);
   return prediction;
 }
 
 /** Returns the prediction for Patroni when these faults are injected at once. */
-function predictionFor(breaks: readonly FaultInjection[], state = stackStateWith()): Prediction {
+function predictionFor(breaks: readonly FaultInjection[], state = stackStateWith()): DowntimePrediction {
   const drill = { ...drillById('patroni-leader-kill'), breaks };
   const prediction = planDrill(drill, state, facts).predictions.patroni;
   if (prediction === undefined) throw new Error('nothing is predicted');
   return prediction;
 }
 
-const outsideOf = ({ minMs, maxMs }: Prediction, ...times: number[]) => times.filter((ms) => ms < minMs || ms > maxMs);
+const outsideOf = ({ minMs, maxMs }: DowntimePrediction, ...times: number[]) =>
+  times.filter((ms) => ms < minMs || ms > maxMs);
 
 describe('predictions are narrow and contain the times measured on this stack', () => {
   test.each<[string, MeasuredSystem, number[], number]>([
@@ -180,7 +186,7 @@ test('no prediction exceeds 1.5 times its theoretical bound, in any configuratio
             ...withPatroniSettings({ ttlMs, loopWaitMs, synchronousMode: syncMode }),
             ...withSentinelSettings({ downAfterMs }),
           ];
-          const state = stackStateOf(h.having(h.healthySnapshot({}, shape), ...set));
+          const state = stackStateOf(h.withChanges(h.healthySnapshot({}, shape), ...set));
           for (const drill of drillCatalogue) {
             const { predictions } = planDrill(drill, state, { ...facts, netem: downAfterMs > 2000 });
             for (const [system, { minMs, maxMs, boundMs, why }] of Object.entries(predictions)) {

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
-import { drawDrills } from '../../source/drills/random.ts';
+import { pickRandomDrills } from '../../source/drills/random.ts';
 
 const draw = (seed: number, steps: number, drills = drillCatalogue) =>
-  drawDrills({ seed, steps, drills }).map((drill) => drill.id);
+  pickRandomDrills({ seed, steps, drills }).map((drill) => drill.id);
 
 describe('seeded random drills', () => {
   test('seed 7 always gives the same twenty drills', () => {

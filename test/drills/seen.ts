@@ -1,17 +1,17 @@
 import type { PatroniSettings } from '../../source/base/usage.ts';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { planDrill } from '../../source/drills/plan.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { Drill, DrillFacts, DrillPlan, StackState } from '../../source/systems/kit/drills/types.ts';
 import * as h from '../helpers/snapshots.ts';
 
 /** Returns the stack state for a snapshot: the snapshot and its report. */
-export const stackStateOf = (snapshot: Snapshot): StackState => ({ snapshot, report: report(snapshot) });
+export const stackStateOf = (snapshot: Snapshot): StackState => ({ snapshot, report: assessSnapshot(snapshot) });
 
 /** Returns the state of the healthy full stack, with these modifiers applied. */
 export const stackStateWith = (...modifiers: h.Modifier[]): StackState =>
-  stackStateOf(h.having(h.healthySnapshot(), ...modifiers));
+  stackStateOf(h.withChanges(h.healthySnapshot(), ...modifiers));
 
 export const facts: DrillFacts = { etcdElectionMs: 1000, netem: true, remote: null, journal: [], leaseLeftMs: null };
 

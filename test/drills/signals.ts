@@ -7,7 +7,7 @@ export function collectSignals() {
   const waiting = new Set<() => void>();
   return {
     signals,
-    tell: (signal: FailoverSignal): void => {
+    emit: (signal: FailoverSignal): void => {
       signals.push(signal);
       for (const check of waiting) check();
     },

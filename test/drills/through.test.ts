@@ -5,7 +5,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openLedgerThroughProxy } from '../../source/drills/ledgers.ts';
 import { measuredSystems } from '../../source/drills/measured.ts';
 import { tallyWrites } from '../../source/drills/report/tally.ts';
-import type { Access, Engine } from '../../source/engine/types.ts';
+import type { Engine, MemberAccess } from '../../source/engine/types.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { systems } from '../../source/systems/systems.ts';
 import * as h from '../helpers/snapshots.ts';
@@ -84,10 +84,10 @@ test('the outage measured through a proxy matches what an independent client see
   const through = accessTo(proxy.port, 'patroni');
   const access = [
     accessTo(old.port, 'patroni'),
-    { ...through, postgres: null, member: { ...member, system: 'turnstile' } } as unknown as Access,
+    { ...through, postgres: null, member: { ...member, system: 'turnstile' } } as unknown as MemberAccess,
   ];
   const engine = { list: async () => [{ container: { name: member.container } }] } as unknown as Engine;
-  const options = { access, run: 'r1', perSecond: 20, deadlineMs: 1000, most: 1000, engine };
+  const options = { access, run: 'r1', perSecond: 20, timeoutMs: 1000, maxAttempts: 1000, engine };
   const ledger = await openLedgerThroughProxy('turnstile', options);
   if (ledger === null) throw new Error('no route through the proxy');
   onTestFinished(() => ledger.close());

@@ -1,16 +1,16 @@
 import { createServer } from 'node:net';
 import { afterAll } from 'vitest';
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import { docker, eventually } from '../helpers/stack.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
 /** A standalone server from one of the shipped images, without a password. It is removed after the test file. */
 export type ThrowAwayServer = {
-  readonly access: Access;
+  readonly access: MemberAccess;
   /** The server's IP address on the engine's default network. */
   readonly address: string;
   /** Runs a query with the system's CLI client inside the container and returns its output. Rejects if it fails. */
-  ask(...query: string[]): Promise<string>;
+  query(...query: string[]): Promise<string>;
   kill(): Promise<void>;
   pause(): Promise<void>;
   unpause(): Promise<void>;
@@ -87,7 +87,7 @@ async function throwAway(name: string, { system, port, server, client, hello }: 
   return {
     access: { ...memberAccess, member: { ...memberAccess.member, name } },
     address: NetworkSettings.Networks.bridge?.IPAddress ?? '',
-    ask,
+    query: ask,
     async kill() {
       containerIds.delete(container.id);
       await container.kill();

@@ -118,8 +118,8 @@ async function run(
   return container.id;
 }
 
-/** A persistent connection. `ask` returns the reply, `no answer` after a timeout (default 1 s), or the connection error. */
-export type TestConnection = { ask(request: string, withinMs?: number): Promise<string>; close(): void };
+/** A persistent connection. `request` returns the reply, `no answer` after a timeout (default 1 s), or the connection error. */
+export type TestConnection = { request(request: string, withinMs?: number): Promise<string>; close(): void };
 
 /** Connects to a container's published port. With `via` (an address or name), that container relays the connection there. */
 export async function openTestConnection(name: Name, via?: string): Promise<TestConnection | string> {
@@ -144,7 +144,7 @@ export async function openTestConnection(name: Name, via?: string): Promise<Test
     return Promise.race([line, failed]).finally(() => controller.abort());
   };
   const line: TestConnection = {
-    ask(request, withinMs = 1000) {
+    request(request, withinMs = 1000) {
       socket.write(`${request}\n`);
       return answer(withinMs);
     },
@@ -159,7 +159,7 @@ export async function openTestConnection(name: Name, via?: string): Promise<Test
   ]);
   if (up !== 'up') return up;
   if (via === undefined) return line;
-  const there = await line.ask(`relay ${via}`);
+  const there = await line.request(`relay ${via}`);
   if (there === 'there') return line;
   socket.destroy();
   return there;
@@ -169,7 +169,7 @@ export async function openTestConnection(name: Name, via?: string): Promise<Test
 export async function ask(name: Name, request: string, via?: Name | string, withinMs = 1000): Promise<string> {
   const line = await openTestConnection(name, via !== undefined && isName(via) ? addressOf(via) : via);
   if (typeof line === 'string') return line;
-  const answer = await line.ask(request, withinMs);
+  const answer = await line.request(request, withinMs);
   line.close();
   return answer;
 }

@@ -1,5 +1,9 @@
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import { predictionOf, predictionStep, predictNoDowntime } from '../../source/systems/kit/drills/prediction-steps.ts';
+import {
+  predictionStep,
+  predictNoDowntime,
+  sumPredictionSteps,
+} from '../../source/systems/kit/drills/prediction-steps.ts';
 import type { System } from '../../source/systems/system.ts';
 import { cell } from '../../source/text/plain-table.ts';
 import { undiscoverable } from '../systems/find/unseen.ts';
@@ -7,18 +11,18 @@ import { undiscoverable } from '../systems/find/unseen.ts';
 /** A fictional proxy in front of Patroni, with the minimum that a proxy system must implement. */
 export const turnstile: System = {
   title: 'Turnstile',
-  find: undiscoverable,
-  standsOn: ['patroni'],
-  judge: ({ turnstile: members }: Snapshot & { turnstile?: unknown }) =>
+  discovery: undiscoverable,
+  dependsOn: ['patroni'],
+  assess: ({ turnstile: members }: Snapshot & { turnstile?: unknown }) =>
     members === undefined ? null : { report: { verdict: 'ok', members: [] }, reasons: [] },
   changes: () => [],
   status: async () => ({ facts: () => [], columns: ['MEMBER'], cells: ({ name }) => [cell(name)] }),
-  figures: [],
+  metrics: [],
   probes: {},
-  operations: async () => ({ spares: () => 'clients are not affected', breaks: () => null }),
+  operations: async () => ({ describeImpact: () => 'clients are not affected', describeOutage: () => null }),
   writes: {
-    through: 'patroni',
-    ways: async (proxies, [direct]) =>
+    backend: 'patroni',
+    connections: async (proxies, [direct]) =>
       proxies.map(({ access }) => {
         const postgres = direct?.postgres ?? null;
         return { ...access, postgres: postgres && { ...postgres, endpoint: access.endpoint } };
@@ -26,7 +30,7 @@ export const turnstile: System = {
     predict: (_, behind) =>
       behind.maxMs === 0
         ? predictNoDowntime(behind.why)
-        : predictionOf([
+        : sumPredictionSteps([
             predictionStep(behind.minMs, behind.boundMs, behind.why),
             predictionStep(0, 3000, 'Turnstile polls every 3 s'),
           ]),

@@ -2,31 +2,37 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { toMonotonicMs, watchInjection } from '../../source/drills/clock.ts';
-import { openWatches } from '../../source/drills/watches.ts';
+import { openFailoverWatches } from '../../source/drills/watches.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import { openEtcdGateway } from '../../source/systems/etcd/ask/gateway.ts';
-import { discover } from '../../source/systems/find/discovery.ts';
+import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { fetchPatroniScope, readLeaderKey, readLeaderLeaseMs } from '../../source/systems/patroni/ask/leader-key.ts';
 import { containerOf, docker, ensureStack, status } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/within.ts';
 import { collectSignals } from './signals.ts';
 
-let memberAccess: readonly Access[];
+let memberAccess: readonly MemberAccess[];
 
 beforeAll(async () => {
   await ensureStack();
   const engine = await connectEngine({ host: null, env: process.env });
-  memberAccess = (await discover(engine, await engine.list(), { project: 'paws' })).access;
+  memberAccess = (await discoverTopology(engine, await engine.list(), { project: 'paws' })).access;
   engine.close();
 });
 
 test('watches on a healthy stack open within a second, stay open, and report no failure', async () => {
   // Warm up, so that module loading is not timed.
-  (await openWatches({ access: memberAccess, systems: ['patroni', 'redis', 'etcd'], onSignal: () => {} })).close();
-  const { signals, tell } = collectSignals();
+  (
+    await openFailoverWatches({ access: memberAccess, systems: ['patroni', 'redis', 'etcd'], onSignal: () => {} })
+  ).close();
+  const { signals, emit } = collectSignals();
   const startedAt = performance.now();
-  const watches = await openWatches({ access: memberAccess, systems: ['patroni', 'redis', 'etcd'], onSignal: tell });
+  const watches = await openFailoverWatches({
+    access: memberAccess,
+    systems: ['patroni', 'redis', 'etcd'],
+    onSignal: emit,
+  });
   onTestFinished(watches.close);
   expectWithinMs(performance.now() - startedAt, 1_000);
   await sleep(4_000); // longer than a Patroni loop and a Sentinel hello interval

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import type { SystemName } from '../../source/base/topology.ts';
-import { reachPublishedAt, thisMachine } from '../../source/engine/machine.ts';
+import { createPublishedPortResolver, thisMachine } from '../../source/engine/machine.ts';
 import type { Engine } from '../../source/engine/types.ts';
-import { aliasesOf } from '../../source/systems/find/aliases.ts';
-import { type MemberConfig, memberConfig } from '../../source/systems/find/config.ts';
-import { endpointOf } from '../../source/systems/find/endpoints.ts';
+import { memberAliasesOf } from '../../source/systems/find/aliases.ts';
+import { type MemberConfig, readMemberConfig } from '../../source/systems/find/config.ts';
+import { resolveContainerEndpoint } from '../../source/systems/find/endpoints.ts';
 import { resolveListenConfig } from '../../source/systems/find/listen-config.ts';
 import { portOf } from '../../source/systems/find/ports.ts';
 import { patroniDiscovery } from '../../source/systems/patroni/find.ts';
@@ -156,7 +156,7 @@ const engine = (files: Record<string, string>, parts: Partial<Engine> = {}) =>
     address: 'unix:///x.sock',
     local: true,
     machine: thisMachine(),
-    listening: async () => [],
+    listeningPorts: async () => [],
     peers: async () => [],
     readFile: async (_: string, path: string) => {
       const text = files[path];
@@ -175,7 +175,7 @@ test('redis.conf includes are applied in place, including those with wildcards',
     '/etc/redis.d/c.conf.bak': 'port 2',
   };
   const reader = engine(files, { listFolder: async () => ['c.conf.bak', 'b.conf', 'a.conf'] });
-  const loaded = await memberConfig(
+  const loaded = await readMemberConfig(
     reader,
     containerWith({ argv: ['redis-server', '/etc/redis.conf'] }),
     redisDiscovery,
@@ -185,7 +185,7 @@ test('redis.conf includes are applied in place, including those with wildcards',
 
 test('a password is read from the file that a _FILE variable names', async () => {
   const details = containerWith({ argv: ['redis-server'], env: { REDIS_PASSWORD_FILE: '/run/secrets/pw' } });
-  const loaded = await memberConfig(engine({ '/run/secrets/pw': 'from secret\n' }), details, redisDiscovery);
+  const loaded = await readMemberConfig(engine({ '/run/secrets/pw': 'from secret\n' }), details, redisDiscovery);
   expect(resolveListenConfig('redis', loaded)?.credentials.password).toBe('from secret');
 });
 
@@ -239,7 +239,7 @@ test.each<[string, SystemName, string[], Record<string, string>, string | null]>
   async (_, system, args, env, expected) => {
     const program = { etcd: 'etcd', patroni: 'patroni' }[system as string] ?? 'redis-server';
     const details = containerWith({ argv: [program, ...args], env });
-    const loaded = await memberConfig(engine({ '/a': 'a', '/b': 'b' }), details, systems[system].find);
+    const loaded = await readMemberConfig(engine({ '/a': 'a', '/b': 'b' }), details, systems[system].discovery);
     const tls = resolveListenConfig(system, loaded)?.tls;
     expect(typeof tls === 'object' ? `${tls.cert}+${tls.key}` : null).toBe(expected);
     expect(tls).not.toBe(false);
@@ -251,37 +251,40 @@ test('the config of an exited container is not reread, so that reporting the exi
   const reader = engine(files);
   const running = containerWith({ argv: ['redis-server'], env: { REDIS_PASSWORD_FILE: '/run/secrets/pw' } });
   const at = (startedAt: number | null) => ({ ...running, container: { ...running.container, startedAt } });
-  await memberConfig(reader, at(1_000), redisDiscovery);
+  await readMemberConfig(reader, at(1_000), redisDiscovery);
   files['/run/secrets/pw'] = 'second';
-  expect((await memberConfig(reader, at(null), redisDiscovery)).env.REDIS_PASSWORD).toBe('first');
-  expect((await memberConfig(reader, at(2_000), redisDiscovery)).env.REDIS_PASSWORD).toBe('second');
+  expect((await readMemberConfig(reader, at(null), redisDiscovery)).env.REDIS_PASSWORD).toBe('first');
+  expect((await readMemberConfig(reader, at(2_000), redisDiscovery)).env.REDIS_PASSWORD).toBe('second');
 });
 
 test('the config file named on the command line is read', async () => {
   const yaml =
     'name: pg1\npostgresql:\n  listen: 0.0.0.0:5444\n  authentication: {superuser: {username: s, password: p}}\n';
   const details = containerWith({ argv: ['patroni', '/etc/pg.yml'] });
-  const loaded = await memberConfig(engine({ '/etc/pg.yml': yaml }), details, patroniDiscovery);
+  const loaded = await readMemberConfig(engine({ '/etc/pg.yml': yaml }), details, patroniDiscovery);
   expect(postgresOf(loaded)).toMatchObject({ port: 5444, credentials: { password: 'p' } });
-  expect(aliasesOf('patroni', details, loaded)).toContain('pg1');
+  expect(memberAliasesOf('patroni', details, loaded)).toContain('pg1');
 });
 
 test('an invalid YAML file is treated as missing, so its content cannot leak into an error', async () => {
   const details = containerWith({ argv: ['patroni', '/etc/pg.yml'] });
   expect(
-    (await memberConfig(engine({ '/etc/pg.yml': 'password: "secret\n\tx' }), details, patroniDiscovery)).file,
+    (await readMemberConfig(engine({ '/etc/pg.yml': 'password: "secret\n\tx' }), details, patroniDiscovery)).file,
   ).toBe(null);
 });
 
 test("an etcd member's aliases include its name flag and advertised hosts", async () => {
   const argv = ['etcd', '--name=Node-A', '--advertise-client-urls', 'http://a.example:2379,http://10.1.1.1:2379'];
   const details = containerWith({ argv, hostname: 'HostA' });
-  expect(aliasesOf('etcd', details, await memberConfig(engine({}), details, systems.etcd.find))).toEqual([
-    ...['anything', 'hosta', 'node-a', 'a.example', '10.1.1.1'],
-  ]);
+  expect(memberAliasesOf('etcd', details, await readMemberConfig(engine({}), details, systems.etcd.discovery))).toEqual(
+    [...['anything', 'hosta', 'node-a', 'a.example', '10.1.1.1']],
+  );
 });
 
-const remoteEngineParts = { local: false, machine: { ...thisMachine(), reach: reachPublishedAt('far.example') } };
+const remoteEngineParts = {
+  local: false,
+  machine: { ...thisMachine(), resolveEndpoint: createPublishedPortResolver('far.example') },
+};
 const published = (hostIp: string) => containerWith({ ports: [{ port: 6379, hostIp, hostPort: 7000 }] });
 const onNetwork = (address: string | null, rest = {}) =>
   containerWith({ networks: [{ name: 'n', address, aliases: [] }], ...rest });
@@ -292,45 +295,53 @@ test.each([
   ['127.0.0.1', '127.0.0.1'],
   ['192.168.1.5', '192.168.1.5'],
 ])('a port published on %s of this machine is reached at %s', async (bound, host) => {
-  expect(await endpointOf(engine({}), published(bound), 6379)).toEqual({ via: 'published', host, port: 7000 });
+  expect(await resolveContainerEndpoint(engine({}), published(bound), 6379)).toEqual({
+    via: 'published',
+    host,
+    port: 7000,
+  });
 });
 
 test("a port published on a remote machine is reached at that machine's address", async () => {
   const remoteEngine = engine({}, remoteEngineParts);
-  expect(await endpointOf(remoteEngine, published('0.0.0.0'), 6379)).toEqual({
+  expect(await resolveContainerEndpoint(remoteEngine, published('0.0.0.0'), 6379)).toEqual({
     via: 'published',
     host: 'far.example',
     port: 7000,
   });
-  expect((await endpointOf(remoteEngine, published('127.0.0.1'), 6379))?.via).toBe('exec');
+  expect((await resolveContainerEndpoint(remoteEngine, published('127.0.0.1'), 6379))?.via).toBe('exec');
 });
 
 test("an unpublished port is reached at the container's address if that is routable", async () => {
-  expect(await endpointOf(engine({}), onNetwork('10.0.0.5'), 6379)).toEqual({
+  expect(await resolveContainerEndpoint(engine({}), onNetwork('10.0.0.5'), 6379)).toEqual({
     via: 'address',
     host: '10.0.0.5',
     port: 6379,
   });
   const host = containerWith({ networks: [{ name: 'host', address: null, aliases: [] }] });
-  expect(await endpointOf(engine({}), host, 6379)).toEqual({ via: 'address', host: '127.0.0.1', port: 6379 });
+  expect(await resolveContainerEndpoint(engine({}), host, 6379)).toEqual({
+    via: 'address',
+    host: '127.0.0.1',
+    port: 6379,
+  });
 });
 
 test('a port is reached through exec if the engine is rootless or remote, or the container has no address', async () => {
   for (const parts of [{ rootless: true }, remoteEngineParts]) {
-    expect(await endpointOf(engine({}, parts), onNetwork('10.0.0.5'), 6379)).toMatchObject({
+    expect(await resolveContainerEndpoint(engine({}, parts), onNetwork('10.0.0.5'), 6379)).toMatchObject({
       via: 'exec',
       host: '127.0.0.1',
     });
   }
-  expect((await endpointOf(engine({}), onNetwork(null), 6379))?.via).toBe('exec');
+  expect((await resolveContainerEndpoint(engine({}), onNetwork(null), 6379))?.via).toBe('exec');
 });
 
 test('a stopped container without published ports has no endpoint', async () => {
-  expect(await endpointOf(engine({}), onNetwork(null, { pid: null }), 6379)).toBe(null);
+  expect(await resolveContainerEndpoint(engine({}), onNetwork(null, { pid: null }), 6379)).toBe(null);
 });
 
 test('a port published on a specific host address adds that address to the aliases', async () => {
   const details = containerWith({ ports: [{ port: 6379, hostIp: '192.0.2.5', hostPort: 7001 }] });
-  const config = await memberConfig(engine({}), details, systems.redis.find);
-  expect(aliasesOf('redis', details, config, ['machine'])).toContain('192.0.2.5:7001');
+  const config = await readMemberConfig(engine({}), details, systems.redis.discovery);
+  expect(memberAliasesOf('redis', details, config, ['machine'])).toContain('192.0.2.5:7001');
 });

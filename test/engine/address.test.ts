@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import {
   type EngineSearchContext,
   engineCandidates,
-  joinHosts,
-  splitHosts,
-  sshTarget,
+  joinEngineAddresses,
+  parseSshAddress,
+  splitEngineAddresses,
 } from '../../source/engine/address.ts';
 import { errorWith } from './error-with.ts';
 
@@ -92,7 +92,7 @@ test.each([
   ['ssh://ann%40corp@[fd00::1]/run/x.sock', { login: ['-l', 'ann@corp'], host: 'fd00::1', socket: '/run/x.sock' }],
 ])('%s is parsed into ssh arguments', (address, target) => {
   expect(engineCandidates(address, searchContext())).toMatchObject([{ address }]);
-  expect(sshTarget(address)).toEqual(target);
+  expect(parseSshAddress(address)).toEqual(target);
 });
 
 test.each(['ssh://', 'ssh://-v', 'ssh://-v@far', 'ssh://a b', 'ssh://far:99999', 'ssh://ann:secret@far'])(
@@ -105,7 +105,7 @@ test.each(['ssh://', 'ssh://-v', 'ssh://-v@far', 'ssh://a b', 'ssh://far:99999',
 );
 
 test('several hosts can be joined and split again, even if a socket path contains a comma', () => {
-  expect(splitHosts(joinHosts(['/a,b.sock', 'h:2375', 'ssh://c', 'ssh://c']))).toEqual([
+  expect(splitEngineAddresses(joinEngineAddresses(['/a,b.sock', 'h:2375', 'ssh://c', 'ssh://c']))).toEqual([
     'unix:///a,b.sock',
     'tcp://h:2375',
     'ssh://c',

@@ -3,11 +3,11 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { connectEngine, connectFirst } from '../../source/engine/connect.ts';
+import { connectEngine, connectToFirstEngine } from '../../source/engine/connect.ts';
 import { toStackError } from '../../source/engine/request.ts';
 import { expectWithinMs } from '../helpers/within.ts';
 import { errorWith } from './error-with.ts';
-import { closesMidAnswer, hangs, httpEngine, standardEngineRoutes } from './http-engine.ts';
+import { closesMidResponse, hangs, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
 
 const connectError = (host: string) =>
   connectEngine({ host, env: {} }).then(
@@ -16,7 +16,7 @@ const connectError = (host: string) =>
   );
 
 test('connects to an engine and reports its version', async () => {
-  const { address } = await httpEngine(standardEngineRoutes);
+  const { address } = await startFakeHttpEngine(standardEngineRoutes);
   const engine = await connectEngine({ host: address, env: {} });
   expect(await engine.version()).toBe('Docker 99.1.2');
   expect(engine).toMatchObject({ address, local: false, rootless: false });
@@ -24,7 +24,7 @@ test('connects to an engine and reports its version', async () => {
 });
 
 test('Podman is detected by its components, and rootless mode by its security options', async () => {
-  const { address } = await httpEngine({
+  const { address } = await startFakeHttpEngine({
     '/version': { Version: '5.2.1+build', Components: [{ Name: 'Podman Engine' }] },
     '/info': { Name: 'elsewhere', SecurityOptions: ['name=seccomp,profile=default', 'name=rootless'] },
   });
@@ -37,7 +37,7 @@ test('Podman is detected by its components, and rootless mode by its security op
 test('the DOCKER_HOST of the process does not override the requested host', async () => {
   vi.stubEnv('DOCKER_HOST', 'tcp://127.0.0.1:1');
   onTestFinished(() => void vi.unstubAllEnvs());
-  const { address } = await httpEngine(standardEngineRoutes);
+  const { address } = await startFakeHttpEngine(standardEngineRoutes);
   const engine = await connectEngine({ host: address, env: {} });
   await expect(engine.ping()).rejects.toMatchObject({ kind: 'rejected' }); // the fake has no /_ping, so this proves it was reached
   engine.close();
@@ -54,8 +54,11 @@ test('the error for a missing socket names the address and where it was configur
 const defaultSocket = (path: string) => ({ address: `unix://${path}`, source: 'default', certificates: null });
 
 test('the first of several addresses that responds is used', async () => {
-  const [first, second] = [await httpEngine(standardEngineRoutes), await httpEngine(standardEngineRoutes)];
-  const engine = await connectFirst([
+  const [first, second] = [
+    await startFakeHttpEngine(standardEngineRoutes),
+    await startFakeHttpEngine(standardEngineRoutes),
+  ];
+  const engine = await connectToFirstEngine([
     defaultSocket('/nowhere/x.sock'),
     defaultSocket(first.path),
     defaultSocket(second.path),
@@ -65,7 +68,9 @@ test('the first of several addresses that responds is used', async () => {
 });
 
 test('if no address responds, the error lists them all and gives advice', async () => {
-  await expect(connectFirst([defaultSocket('/nowhere/x.sock'), defaultSocket('/nowhere/y.sock')])).rejects.toThrow(
+  await expect(
+    connectToFirstEngine([defaultSocket('/nowhere/x.sock'), defaultSocket('/nowhere/y.sock')]),
+  ).rejects.toThrow(
     errorWith('no-engine', /x\.sock \(.*not found\), unix:\/\/\/nowhere\/y\.sock \(.*Docker or Podman.*--host/),
   );
 });
@@ -90,7 +95,7 @@ test('a server that does not speak HTTP or is not an engine is rejected', async 
     kind: 'no-engine',
     cause: { kind: 'garbage', message: expect.stringContaining('HTTP') },
   });
-  const { address } = await httpEngine({ ...standardEngineRoutes, '/version': '<html>welcome</html>' });
+  const { address } = await startFakeHttpEngine({ ...standardEngineRoutes, '/version': '<html>welcome</html>' });
   expect(await connectError(address)).toMatchObject({
     kind: 'no-engine',
     cause: { kind: 'garbage', message: expect.stringContaining('JSON') },
@@ -98,7 +103,7 @@ test('a server that does not speak HTTP or is not an engine is rejected', async 
 });
 
 test('connecting to a hanging engine times out', async () => {
-  const { address } = await httpEngine({ ...standardEngineRoutes, '/version': hangs });
+  const { address } = await startFakeHttpEngine({ ...standardEngineRoutes, '/version': hangs });
   const startedAt = performance.now();
   expect(await connectError(address)).toMatchObject({
     kind: 'no-engine',
@@ -109,14 +114,14 @@ test('connecting to a hanging engine times out', async () => {
 });
 
 test('connecting fails immediately if the engine closes the connection mid-response', async () => {
-  const { address } = await httpEngine({ ...standardEngineRoutes, '/version': closesMidAnswer });
+  const { address } = await startFakeHttpEngine({ ...standardEngineRoutes, '/version': closesMidResponse });
   const startedAt = performance.now();
   expect(await connectError(address)).toMatchObject({ kind: 'no-engine', cause: { kind: 'closed' } });
   expectWithinMs(performance.now() - startedAt, 1000);
 });
 
 test('permission denied on the socket is reported with instructions for getting access', async () => {
-  const { path } = await httpEngine(standardEngineRoutes);
+  const { path } = await startFakeHttpEngine(standardEngineRoutes);
   chmodSync(path, 0);
   // Root ignores permissions, so the test switches to the user `nobody` while connecting.
   const isRoot = process.getuid?.() === 0;

@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type RawInspect, toDetails } from '../../source/engine/details.ts';
+import { type InspectResponse, toContainerDetails } from '../../source/engine/details.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 
 /** Loads inspect responses captured from the real stack, with secrets redacted. */
-export function loadCapturedInspects(name: 'full' | 'killed'): RawInspect[] {
+export function loadCapturedInspects(name: 'full' | 'killed'): InspectResponse[] {
   const file = join(import.meta.dirname, '..', 'fixtures', 'engine', `${name}.json`);
-  return JSON.parse(readFileSync(file, 'utf8')) as RawInspect[];
+  return JSON.parse(readFileSync(file, 'utf8')) as InspectResponse[];
 }
 
 /** The containers of the healthy full stack. */
-export const fullStack = (): ContainerDetails[] => loadCapturedInspects('full').map(toDetails);
+export const fullStack = (): ContainerDetails[] => loadCapturedInspects('full').map(toContainerDetails);
 
 type Parts = Partial<Omit<ContainerDetails, 'container'>> & { container?: Partial<ContainerDetails['container']> };
 

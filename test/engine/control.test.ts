@@ -3,7 +3,7 @@ import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { ContainerControl } from '../../source/engine/types.ts';
-import { httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
+import { type Routes, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
 
 type RecordedRequest = { readonly call: string; readonly body: Record<string, unknown> | null };
 type FakeResponse = { readonly code?: number; readonly body?: object | Buffer };
@@ -25,7 +25,7 @@ async function engineWith(
       response.end(Buffer.isBuffer(body) ? body : body === undefined ? '' : JSON.stringify(body));
     };
   const routes: Routes = Object.fromEntries(Object.entries(answers).map(([path, answer]) => [path, route(answer)]));
-  const { address } = await httpEngine({ ...standardEngineRoutes, ...routes });
+  const { address } = await startFakeHttpEngine({ ...standardEngineRoutes, ...routes });
   const engine = await connectEngine({ host: address, env: {} });
   onTestFinished(() => engine.close());
   return { control: engine.control, requests };
@@ -139,7 +139,7 @@ const helperAnswers = {
 
 test('a helper may change only the network of the target container', async () => {
   const { control, requests } = await engineWith(helperAnswers);
-  expect(await control.runBeside('c1', helper)).toEqual({ exitCode: 3, output: 'out err' });
+  expect(await control.runSidecar('c1', helper)).toEqual({ exitCode: 3, output: 'out err' });
   expect(requests[0]?.body).toMatchObject({
     Image: 'paws-top/nettools:latest',
     Entrypoint: ['sh'],
@@ -161,7 +161,7 @@ test('a helper that cannot be started is removed', async () => {
     ...helperAnswers,
     '/containers/h1/start': errorResponse(409, 'cannot join network of a non running container: c1'),
   });
-  await expect(control.runBeside('c1', helper)).rejects.toMatchObject({ kind: 'not-running' });
+  await expect(control.runSidecar('c1', helper)).rejects.toMatchObject({ kind: 'not-running' });
   expect(calls(requests)).toContain('DELETE /containers/h1?force=true&v=true');
 });
 
@@ -172,7 +172,7 @@ test('unstarted helpers left by a dead process are removed, but new ones are kep
     '/containers/json': { body: [made('old', 5_000), made('new', 100)] },
     '/containers/old': { code: 204 },
   });
-  await control.runBeside('c1', helper);
+  await control.runSidecar('c1', helper);
   expect(calls(requests).filter((call) => call.startsWith('DELETE'))).toEqual([
     'DELETE /containers/h1?force=true&v=true',
     'DELETE /containers/old?force=true&v=true',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { toDetails } from '../../source/engine/details.ts';
+import { toContainerDetails } from '../../source/engine/details.ts';
 import { fullStack, loadCapturedInspects } from './containers.ts';
 
 const compose = { 'com.docker.compose.project': 'shop', 'com.docker.compose.service': 'cache' };
@@ -20,7 +20,7 @@ test('parses a running member of the stack', () => {
 });
 
 test('a killed container keeps its configured port and static address, and has an exit code', () => {
-  expect(loadCapturedInspects('killed').map(toDetails)[0]).toMatchObject({
+  expect(loadCapturedInspects('killed').map(toContainerDetails)[0]).toMatchObject({
     container: { name: 'paws-redis1-1', state: 'exited', exitCode: 137, startedAt: null },
     pid: null,
     ports: [{ port: 6379, hostIp: '127.0.0.1', hostPort: 6379 }],
@@ -30,49 +30,57 @@ test('a killed container keeps its configured port and static address, and has a
 
 test('a container without a name gets its short ID as name', () => {
   for (const Name of ['', '/', null]) {
-    expect(toDetails({ Id: '0123456789abcdef', Name }).container.name).toBe('0123456789ab');
+    expect(toContainerDetails({ Id: '0123456789abcdef', Name }).container.name).toBe('0123456789ab');
   }
 });
 
 test('every field may be missing or null', () => {
-  const empty = toDetails({});
+  const empty = toContainerDetails({});
   expect(empty).toMatchObject({ argv: [], env: {}, ports: [], networks: [], pid: null, container: { state: 'dead' } });
   const nulls = { Name: null, Args: null, State: null, Config: null, HostConfig: null, NetworkSettings: null };
-  expect(toDetails(nulls)).toEqual(empty);
+  expect(toContainerDetails(nulls)).toEqual(empty);
 });
 
 test('non-ASCII names are preserved', () => {
-  expect(toDetails({ Id: 'a', Name: '/数据库-🐘' }).container.name).toBe('数据库-🐘');
+  expect(toContainerDetails({ Id: 'a', Name: '/数据库-🐘' }).container.name).toBe('数据库-🐘');
 });
 
 test('only containers created by Compose belong to its project, not those that merely use its images', () => {
   const made = { ...compose, 'com.docker.compose.container-number': '1' };
-  expect(toDetails({ Id: 'a', Config: { Labels: made } }).container).toMatchObject({
+  expect(toContainerDetails({ Id: 'a', Config: { Labels: made } }).container).toMatchObject({
     project: 'shop',
     service: 'cache',
   });
-  expect(toDetails({ Id: 'a', Config: { Labels: compose } }).container).toMatchObject({ project: null, service: null });
+  expect(toContainerDetails({ Id: 'a', Config: { Labels: compose } }).container).toMatchObject({
+    project: null,
+    service: null,
+  });
 });
 
 test('the project labels of podman-compose and Swarm are recognized', () => {
   const podman = { 'io.podman.compose.project': 'pod', 'io.podman.compose.service': 'db' };
-  expect(toDetails({ Id: 'a', Config: { Labels: podman } }).container).toMatchObject({ project: 'pod', service: 'db' });
-  expect(toDetails({ Id: 'a', Config: { Labels: { 'com.docker.stack.namespace': 's' } } }).container.project).toBe('s');
+  expect(toContainerDetails({ Id: 'a', Config: { Labels: podman } }).container).toMatchObject({
+    project: 'pod',
+    service: 'db',
+  });
+  expect(
+    toContainerDetails({ Id: 'a', Config: { Labels: { 'com.docker.stack.namespace': 's' } } }).container.project,
+  ).toBe('s');
 });
 
 test('Podman’s states and health are translated', () => {
-  expect(toDetails({ State: { Status: 'configured' } }).container.state).toBe('created');
-  expect(toDetails({ State: { Status: 'stopped', ExitCode: 3 } }).container).toMatchObject({
+  expect(toContainerDetails({ State: { Status: 'configured' } }).container.state).toBe('created');
+  expect(toContainerDetails({ State: { Status: 'stopped', ExitCode: 3 } }).container).toMatchObject({
     state: 'exited',
     exitCode: 3,
   });
-  expect(toDetails({ State: { Status: 'running', Healthcheck: { Status: 'healthy' } } }).container.health).toBe(
-    'healthy',
-  );
+  expect(
+    toContainerDetails({ State: { Status: 'running', Healthcheck: { Status: 'healthy' } } }).container.health,
+  ).toBe('healthy');
 });
 
 test('an unhealthy container with no failed check, as after a pause, is reported as starting', () => {
-  const health = (Health: object) => toDetails({ State: { Status: 'running', Health } }).container.health;
+  const health = (Health: object) => toContainerDetails({ State: { Status: 'running', Health } }).container.health;
   expect(health({ Status: 'unhealthy', FailingStreak: 0 })).toBe('starting');
   expect(health({ Status: 'unhealthy', FailingStreak: 1 })).toBe('unhealthy');
   expect(health({ Status: 'unhealthy' })).toBe('unhealthy');
@@ -87,7 +95,7 @@ test('the IPv4 binding of a port is preferred, and UDP ports are ignored', () =>
     '53/udp': [{ HostIp: '0.0.0.0', HostPort: '53' }],
     '9/tcp': null,
   };
-  expect(toDetails({ State: { Pid: 1 }, NetworkSettings: { Ports } }).ports).toEqual([
+  expect(toContainerDetails({ State: { Pid: 1 }, NetworkSettings: { Ports } }).ports).toEqual([
     { port: 9, hostIp: null, hostPort: null },
     { port: 6379, hostIp: '0.0.0.0', hostPort: 7000 },
   ]);
@@ -95,7 +103,7 @@ test('the IPv4 binding of a port is preferred, and UDP ports are ignored', () =>
 
 test('a running container disconnected from its network has no published ports, whatever is configured', () => {
   const PortBindings = { '6379/tcp': [{ HostIp: '', HostPort: '6379' }] };
-  const cut = toDetails({
+  const cut = toContainerDetails({
     State: { Pid: 1 },
     HostConfig: { PortBindings },
     NetworkSettings: { Ports: {}, Networks: {} },
@@ -108,9 +116,9 @@ test('mounts are sorted by destination', () => {
     { Type: 'volume', Name: 'paws_redis1', Destination: '/data' },
     { Type: 'bind', Destination: '/conf' },
   ];
-  expect(toDetails({ Id: 'a', Mounts }).mounts).toEqual([
+  expect(toContainerDetails({ Id: 'a', Mounts }).mounts).toEqual([
     { destination: '/conf', type: 'bind', name: null },
     { destination: '/data', type: 'volume', name: 'paws_redis1' },
   ]);
-  expect(toDetails({ Id: 'a', Mounts: null })).not.toHaveProperty('mounts');
+  expect(toContainerDetails({ Id: 'a', Mounts: null })).not.toHaveProperty('mounts');
 });

@@ -4,10 +4,10 @@ import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine, EngineEvent } from '../../source/engine/types.ts';
 import { loadCapturedInspects } from './containers.ts';
 import { errorWith } from './error-with.ts';
-import { closesMidAnswer, hangs, httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
+import { closesMidResponse, hangs, type Routes, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
 
 async function connected(routes: Routes): Promise<Engine> {
-  const { address } = await httpEngine({ ...standardEngineRoutes, ...routes });
+  const { address } = await startFakeHttpEngine({ ...standardEngineRoutes, ...routes });
   return connectEngine({ host: address, env: {} });
 }
 
@@ -47,13 +47,13 @@ test('lists the stack from captured engine responses', async () => {
 test('a response that is not a list and a truncated response are reported as different errors', async () => {
   const garbage = await connected({ '/containers/json': { message: 'hello' } });
   await expect(garbage.list()).rejects.toMatchObject({ kind: 'garbage' });
-  const cut = await connected({ '/containers/json': closesMidAnswer });
+  const cut = await connected({ '/containers/json': closesMidResponse });
   await expect(cut.list()).rejects.toMatchObject({ kind: 'closed' });
 });
 
 test('ping times out if the engine hangs', async () => {
   const routes: Record<string, unknown> = { ...standardEngineRoutes, '/_ping': 'OK' };
-  const engine = await connectEngine({ host: (await httpEngine(routes)).address, env: {} });
+  const engine = await connectEngine({ host: (await startFakeHttpEngine(routes)).address, env: {} });
   routes['/_ping'] = hangs;
   await expect(engine.ping()).rejects.toMatchObject({ kind: 'timeout' });
   engine.close();
@@ -93,7 +93,7 @@ test('clock skew is measured to within half the round trip', async () => {
 });
 
 test('listing fails if the engine closes the connection midway', async () => {
-  const engine = await connected({ '/containers/json': listed(['a']), '/containers/a/json': closesMidAnswer });
+  const engine = await connected({ '/containers/json': listed(['a']), '/containers/a/json': closesMidResponse });
   await expect(engine.list()).rejects.toMatchObject({ kind: 'closed' });
 });
 
@@ -179,7 +179,7 @@ test('past events between two times are fetched from the engine', async () => {
       response.end(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
     },
   });
-  const events = await engine.happened(1_795_492_000_500, 1_795_492_800_000);
+  const events = await engine.pastEvents(1_795_492_000_500, 1_795_492_800_000);
   expect(events).toMatchObject([{ containerId: 'a', name: 'one', action: 'die', attributes: { exitCode: '137' } }]);
   expect(events[0]?.at).toBeCloseTo(1_795_492_703_274.747, 1);
   expect([query.get('since'), query.get('until')]).toEqual(['1795492000.500', '1795492800.000']);

@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { firstListening } from '../../source/engine/listeners/first-listening.ts';
+import { findFirstListeningSocket } from '../../source/engine/listeners/first-listening.ts';
 
 test('a stale socket of a stopped engine is skipped', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-sockets-'));
@@ -16,6 +16,6 @@ test('a stale socket of a stopped engine is skipped', async () => {
   await once(server, 'listening');
   writeFileSync(join(folder, 'stale'), '');
   const [stale, live] = [{ address: `unix://${folder}/stale` }, { address: `unix://${folder}/live` }];
-  expect(await firstListening([stale, live])).toBe(live);
-  expect(await firstListening([stale])).toBeUndefined();
+  expect(await findFirstListeningSocket([stale, live])).toBe(live);
+  expect(await findFirstListeningSocket([stale])).toBeUndefined();
 });

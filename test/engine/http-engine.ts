@@ -14,7 +14,7 @@ export const standardEngineRoutes: Routes = {
 };
 
 /** Starts a fake engine on a Unix socket, with routes that may misbehave. It is closed when the test ends. */
-export async function httpEngine(routes: Routes): Promise<{ path: string; address: string; server: Server }> {
+export async function startFakeHttpEngine(routes: Routes): Promise<{ path: string; address: string; server: Server }> {
   const folder = mkdtempSync(join(tmpdir(), 'engine-'));
   const path = join(folder, 'engine.sock');
   const server = createServer((request, response) => {
@@ -35,7 +35,7 @@ export async function httpEngine(routes: Routes): Promise<{ path: string; addres
 /** A handler that never responds. */
 export const hangs = (): void => {};
 /** A handler that sends less than its Content-Length and then closes the connection. */
-export const closesMidAnswer = (_: IncomingMessage, response: ServerResponse): void => {
+export const closesMidResponse = (_: IncomingMessage, response: ServerResponse): void => {
   response.writeHead(200, { 'Content-Length': '1000' });
   response.write('[{"Id"', () => response.destroy());
 };

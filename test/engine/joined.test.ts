@@ -3,12 +3,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
 import { errorWith } from './error-with.ts';
-import { httpEngine, standardEngineRoutes } from './http-engine.ts';
+import { standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
 
 async function host(Name: string) {
   const Id = randomUUID();
   const killed: string[] = [];
-  const { address, server } = await httpEngine({
+  const { address, server } = await startFakeHttpEngine({
     ...standardEngineRoutes,
     '/info': { Name },
     '/containers/json': [{ Id }],
@@ -44,7 +44,7 @@ test('containers of an unreachable host are not reported as gone, so their fault
   await engine.list();
   b.lose();
   expect(await engine.list()).toHaveLength(2);
-  expect(engine.hosts?.views().map(({ problem }) => problem === null)).toEqual([true, false]);
+  expect(engine.hosts?.statuses().map(({ problem }) => problem === null)).toEqual([true, false]);
   for (const id of [b.id, 'never-seen'])
     await expect(engine.inspect(id)).rejects.toThrow(errorWith('no-engine.host-down', 'host b '));
   a.lose();

@@ -7,10 +7,10 @@ import { connectEngine } from '../../source/engine/connect.ts';
 import { isNotFound } from '../../source/engine/request.ts';
 import type { Engine } from '../../source/engine/types.ts';
 import { errorWith } from './error-with.ts';
-import { closesMidAnswer, httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
+import { closesMidResponse, type Routes, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
 
 async function connected(routes: Routes): Promise<Engine> {
-  const { address } = await httpEngine({ ...standardEngineRoutes, ...routes });
+  const { address } = await startFakeHttpEngine({ ...standardEngineRoutes, ...routes });
   const engine = await connectEngine({ host: address, env: {} });
   onTestFinished(() => engine.close());
   return engine;
@@ -29,13 +29,13 @@ test('logs are requested with both streams, timestamps and the given range', asy
     },
   });
   for (const range of [
-    { follow: true, tail: 10 },
+    { afterIntent: true, tail: 10 },
     { since: '1.000000002', until: '3.000000004' },
   ]) {
-    const { stream, framed, stampsParts } = await engine.logs('a', range, never);
-    expect({ framed, stampsParts, text: await text(stream) }).toEqual({
+    const { stream, framed, timestampsEachPart } = await engine.logs('a', range, never);
+    expect({ framed, timestampsEachPart, text: await text(stream) }).toEqual({
       framed: true,
-      stampsParts: false,
+      timestampsEachPart: false,
       text: 'bytes',
     });
   }
@@ -51,15 +51,15 @@ test('a log with a TTY is unframed, and Podman is detected by a response header'
     '/containers/a/logs': podman,
     '/containers/b/logs': podman,
   });
-  for (const follow of [true, false]) {
-    expect(await engine.logs('a', { follow }, never)).toMatchObject({ framed: false, stampsParts: true });
-    expect(await engine.logs('b', { follow }, never)).toMatchObject({ framed: true, stampsParts: true });
+  for (const afterIntent of [true, false]) {
+    expect(await engine.logs('a', { afterIntent }, never)).toMatchObject({ framed: false, timestampsEachPart: true });
+    expect(await engine.logs('b', { afterIntent }, never)).toMatchObject({ framed: true, timestampsEachPart: true });
   }
 });
 
 test.each([true, false])(
   'a missing container and a rejected request are reported as errors (follow: %o)',
-  async (follow) => {
+  async (afterIntent) => {
     const engine = await connected({
       ...inspected(false),
       ...inspected(false, 'none'),
@@ -67,9 +67,9 @@ test.each([true, false])(
       '/containers/none/logs': (_: unknown, response: ServerResponse) =>
         response.writeHead(501).end('{"message":"no"}'),
     });
-    await expect(engine.logs('none', { follow }, never)).rejects.toThrow(errorWith('rejected.logs-unreadable'));
-    await expect(engine.logs('a', { follow }, never)).rejects.toThrow(errorWith('rejected', 'read logs'));
-    expect(isNotFound(await engine.logs('gone', { follow }, never).catch((error: unknown) => error))).toBe(true);
+    await expect(engine.logs('none', { afterIntent }, never)).rejects.toThrow(errorWith('rejected.logs-unreadable'));
+    await expect(engine.logs('a', { afterIntent }, never)).rejects.toThrow(errorWith('rejected', 'read logs'));
+    expect(isNotFound(await engine.logs('gone', { afterIntent }, never).catch((error: unknown) => error))).toBe(true);
   },
 );
 
@@ -78,8 +78,8 @@ test('a connection that the engine closes early is reported as an error', async 
     ...inspected(false),
     '/containers/a/logs': (_: unknown, response: ServerResponse) => response.destroy(),
   });
-  await expect(engine.logs('a', { follow: true }, never)).rejects.toMatchObject({ kind: 'closed' });
-  const cut = await connected({ ...inspected(false), '/containers/a/logs': closesMidAnswer });
+  await expect(engine.logs('a', { afterIntent: true }, never)).rejects.toMatchObject({ kind: 'closed' });
+  const cut = await connected({ ...inspected(false), '/containers/a/logs': closesMidResponse });
   await expect(text((await cut.logs('a', {}, never)).stream)).rejects.toThrow('aborted');
 });
 
@@ -100,7 +100,7 @@ test('a large log arrives intact, with backpressure while it is not being read',
       write();
     },
   });
-  const { stream } = await engine.logs('a', { follow: true }, never);
+  const { stream } = await engine.logs('a', { afterIntent: true }, never);
   let before = -1;
   await vi.waitFor(() => {
     const isStalled = sent === before;
@@ -122,7 +122,7 @@ test('aborting the signal closes the stream on both sides', async () => {
     },
   });
   const leave = new AbortController();
-  const { stream } = await engine.logs('a', { follow: true }, leave.signal);
+  const { stream } = await engine.logs('a', { afterIntent: true }, leave.signal);
   const closed = Promise.withResolvers<void>();
   stream.on('close', closed.resolve).on('error', () => {});
   leave.abort();

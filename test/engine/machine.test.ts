@@ -3,15 +3,15 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { hostname } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
-import { clientEnvironment } from '../../source/engine/client.ts';
+import { dockerCliEnvironment } from '../../source/engine/client.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { parseRemoteHostInfo } from '../../source/engine/ssh/remote-host.ts';
 import type { Engine } from '../../source/engine/types.ts';
-import { httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
+import { type Routes, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
 
 async function connected(routes: Routes): Promise<Engine> {
   const engine = await connectEngine({
-    host: (await httpEngine({ ...standardEngineRoutes, ...routes })).address,
+    host: (await startFakeHttpEngine({ ...standardEngineRoutes, ...routes })).address,
     env: {},
   });
   onTestFinished(engine.close);
@@ -21,7 +21,7 @@ const published = { via: 'published', host: '0.0.0.0', port: 2379 } as const;
 
 test('ports published by a remote engine are not dialled locally, even if its socket is local', async () => {
   const { machine } = await connected({});
-  expect([machine.name, await machine.reach(published)]).toEqual(['elsewhere', null]);
+  expect([machine.name, await machine.resolveEndpoint(published)]).toEqual(['elsewhere', null]);
 });
 
 test('an engine with the same host name is remote if its processes are not local', async () => {
@@ -31,7 +31,7 @@ test('an engine with the same host name is remote if its processes are not local
     '/containers/json': [{ Id }],
     [`/containers/${Id}/json`]: { State: { Pid: process.pid } },
   });
-  expect([local, await machine.reach(published)]).toEqual([false, null]);
+  expect([local, await machine.resolveEndpoint(published)]).toEqual([false, null]);
 });
 
 test.each([{}, { Name: '' }, { Name: ' ' }])(
@@ -48,7 +48,7 @@ test('an engine that answers its ping gets a longer timeout for its version', as
 });
 
 test("connecting is retried if a forwarder's backlog is full", async () => {
-  const { path } = await httpEngine({ ...standardEngineRoutes, '/_ping': 'OK' });
+  const { path } = await startFakeHttpEngine({ ...standardEngineRoutes, '/_ping': 'OK' });
   const forward = `net.createServer((near) => stream.pipeline(near, net.connect('${path}'), near, () => {}))
     .listen({ path: '${path}.near', backlog: 1 }, () => console.log('ready'))`;
   const forwarder = spawn(process.execPath, ['--eval', forward]);
@@ -64,7 +64,7 @@ test("connecting is retried if a forwarder's backlog is full", async () => {
 
 test('TLS settings are translated to the environment variables of the docker CLI', async () => {
   expect(
-    await clientEnvironment({ address: 'https://h:2376', source: '--host', certificates: '/c' }, null),
+    await dockerCliEnvironment({ address: 'https://h:2376', source: '--host', certificates: '/c' }, null),
   ).toMatchObject({
     DOCKER_HOST: 'tcp://h:2376',
     DOCKER_TLS_VERIFY: '1',
@@ -77,7 +77,7 @@ test('the socket, port and machine addresses are parsed from ssh output, ignorin
 2: eth0    inet 10.0.0.2/24 scope global eth0\n3: docker0    inet 172.17.0.1/16 brd\n2: eth0    inet6 fd00::2/64 scope global`;
   expect(parseRemoteHostInfo(output)).toEqual({
     socket: '/run/user/1000/podman/podman.sock',
-    closed: '/var/run/docker.sock',
+    deniedSocket: '/var/run/docker.sock',
     port: 2222,
     addresses: ['10.0.0.2', 'fd00::2'],
   });

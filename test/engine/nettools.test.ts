@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { composeDir } from '../../source/engine/compose/compose-dir.ts';
-import { contextHash } from '../../source/engine/compose/images-context.ts';
-import { toDetails } from '../../source/engine/details.ts';
+import { hashBuildContext } from '../../source/engine/compose/images-context.ts';
+import { toContainerDetails } from '../../source/engine/details.ts';
 import { ensureNettools } from '../../source/engine/nettools.ts';
 import type { RunSubprocess, SubprocessOptions } from '../../source/engine/run.ts';
 import { chooseStack } from '../../source/systems/find/choose.ts';
@@ -42,7 +42,7 @@ async function ensured(world: { label: string | null; compose: boolean; fails?: 
   });
   return { builds, steps };
 }
-const hash = () => contextHash(composeDir(), 'nettools', '');
+const hash = () => hashBuildContext(composeDir(), 'nettools', '');
 
 test('an up-to-date image is not rebuilt', async () => {
   expect(await ensured({ label: await hash(), compose: true })).toEqual({ builds: [], steps: [] });
@@ -79,7 +79,7 @@ test("a failed build is reported with the builder's output", async () => {
 });
 
 test('a helper container is not part of any stack', () => {
-  const helper = toDetails({
+  const helper = toContainerDetails({
     Id: 'h1',
     Name: '/frosty',
     Path: 'sh',
@@ -96,7 +96,7 @@ test('a helper container is not part of any stack', () => {
     HostConfig: { NetworkMode: 'container:c1' },
     NetworkSettings: { Networks: {} },
   });
-  const redis = toDetails({
+  const redis = toContainerDetails({
     Id: 'r1',
     Name: '/redis',
     Path: 'redis-server',

@@ -1,5 +1,5 @@
 /** Passwords with characters that are special in a shell, a compose file or an env file. */
-export const oddPasswords = [
+export const passwordsWithSpecialCharacters = [
   'a$b',
   'a #b',
   '#a',

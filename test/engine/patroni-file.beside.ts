@@ -31,7 +31,7 @@ postgresql:
 const stack = foreignStackForFile('patroni-file', { 'compose.yaml': composeFile, 'patroni.yml': patroniFile });
 
 test("the built CLI reads the ports and password from Patroni's config file", async () => {
-  const report = await stack.told(
+  const report = await stack.waitForReport(
     ({ patroni }) => patroni?.members[0]?.postgres.reading === 'ok' && patroni.leader !== null,
     100_000,
   );

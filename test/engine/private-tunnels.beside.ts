@@ -9,8 +9,8 @@ import { isSameUser } from '../../source/engine/listeners/same-user.ts';
 import { getSshConnection } from '../../source/engine/ssh/connection.ts';
 import { tunnelTo } from '../../source/engine/tunnel.ts';
 import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
-import { endpointOf } from '../../source/systems/find/endpoints.ts';
-import { graphsOf } from '../../source/systems/find/graphs.ts';
+import { resolveContainerEndpoint } from '../../source/systems/find/endpoints.ts';
+import { findDashboardServer } from '../../source/systems/find/graphs.ts';
 import { runCli } from '../helpers/cli.ts';
 import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 import { ensureDebianPackages } from '../helpers/programs.ts';
@@ -43,7 +43,7 @@ beforeAll(async () => {
 afterAll(async () => {
   local?.close();
   remote?.close();
-  (await getSshConnection(sshd.address, sshd.env).open()).master.tether?.destroy();
+  (await getSshConnection(sshd.address, sshd.env).open()).master.keepAlivePipe?.destroy();
   sshd.stop();
 });
 
@@ -68,7 +68,7 @@ async function listen(onConnection: (socket: Socket) => void): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-const forwardedPort = async (): Promise<number> => (await endpointOf(remote, redis, 6379))?.port ?? 0;
+const forwardedPort = async (): Promise<number> => (await resolveContainerEndpoint(remote, redis, 6379))?.port ?? 0;
 
 test.each([
   ['an exec tunnel', () => tunnelTo(local, redis.container.id, 6379)],
@@ -108,7 +108,7 @@ test('a forward keeps its port while ssh is down, and works after the next login
   const openConnection = connect(port, '127.0.0.1').resume();
   openConnection.write('PING\r\n');
   await once(openConnection, 'data');
-  (await line.open()).master.tether?.destroy();
+  (await line.open()).master.keepAlivePipe?.destroy();
   await once(openConnection, 'close');
   expect(await text(connect(port, '127.0.0.1')).catch(({ code }) => code)).toMatch(/^(ECONNRESET)?$/);
   await eventually(() => line.open(), 30_000);
@@ -129,7 +129,7 @@ test("forwarded graphs are open to the user's browser, but not to another user",
     container: { ...redis.container, project: `${project}-observe`, service: 'grafana' },
     ports: [{ port: 3000, hostIp: '127.0.0.1', hostPort }],
   };
-  const port = (await graphsOf(remote, [grafana], project)).graphs?.port ?? 0;
+  const port = (await findDashboardServer(remote, [grafana], project)).graphs?.port ?? 0;
   expect(await sendAs(ownUser, port, 'GET /')).toBe('connected page');
   expect(await sendAs(otherUser, port, 'GET /')).toBe('connected');
 });

@@ -1,7 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { environmentOf, parseListeningPorts, readProcessTree, toProcesses } from '../../source/engine/processes.ts';
+import {
+  parseListeningPorts,
+  readProcessEnvironment,
+  readProcessTree,
+  toProcesses,
+} from '../../source/engine/processes.ts';
 import type { ContainerControl, Engine } from '../../source/engine/types.ts';
 import { noControl } from '../helpers/fake-control.ts';
 
@@ -50,7 +55,7 @@ test("a process's environment is read as its own user, and is null if the proces
   };
   const engine = { control: { ...noControl, command } } as Partial<Engine> as Engine;
   const patroni = { owner: '5432:999', argv: ['patroni', '/p.yml'] };
-  expect(await environmentOf(engine, 'c1', patroni)).toEqual({ A: '1', B: 'x=y\nz' });
-  expect(await environmentOf(engine, 'c1', { ...patroni, argv: ['gone'] })).toBeNull();
+  expect(await readProcessEnvironment(engine, 'c1', patroni)).toEqual({ A: '1', B: 'x=y\nz' });
+  expect(await readProcessEnvironment(engine, 'c1', { ...patroni, argv: ['gone'] })).toBeNull();
   expect(users).toEqual(['5432:999', '5432:999']);
 });

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { memberAt } from '../../source/base/members.ts';
+import { findMemberByAddress } from '../../source/base/members.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
-import { listedStack } from '../../source/systems/find/listed.ts';
+import { discoverListedMembers } from '../../source/systems/find/listed.ts';
 import { errorWith } from './error-with.ts';
 
 const parse = (text: string) =>
   parseProjectFile(text, '/srv/.paws-top.yaml', { PASSWORD: 'pa$$word', HOST: '10.0.0.9' });
 const found = async (text: string) =>
-  (await listedStack(parse(text))).access.map(({ member, endpoint, tls }) => [
+  (await discoverListedMembers(parse(text))).access.map(({ member, endpoint, tls }) => [
     member.name,
     endpoint?.host,
     endpoint?.port,
@@ -32,7 +32,7 @@ test("$$ is a literal $, and a $ inside a variable's value is not expanded", () 
 
 test('a setting without a value is treated as absent', async () => {
   const configured = parse('redis:\n  members: [10.0.0.1]\n  password:\n  user:\nservices:\n');
-  expect((await listedStack(configured)).access[0]?.credentials).toEqual({ username: null, password: null });
+  expect((await discoverListedMembers(configured)).access[0]?.credentials).toEqual({ username: null, password: null });
   expect(configured.services).toEqual({});
 });
 
@@ -147,8 +147,8 @@ test.each([
   ['127.0.0.1:7101', '127.0.0.1:7102', '127.0.0.1:7103', undefined],
   ['10.0.0.1:7101', '10.0.0.2:7102', '127.0.0.1:7101', undefined],
 ])('with member a at %s and b at %s, the address %s resolves to %s', async (a, b, address, name) => {
-  const { topology } = await listedStack(parse(`redis: { members: { a: "${a}", b: "${b}" } }`));
-  expect(memberAt(topology.members, address)?.name).toBe(name);
+  const { topology } = await discoverListedMembers(parse(`redis: { members: { a: "${a}", b: "${b}" } }`));
+  expect(findMemberByAddress(topology.members, address)?.name).toBe(name);
 });
 
 test('sslmode and sslrootcert are read at every level, with paths relative to the file', () => {

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { engineKey, withStateDir, writePrivately } from '../../source/engine/state-dir.ts';
+import { engineDirName, withStateDir, writePrivateFile } from '../../source/engine/state-dir.ts';
 
 function temporaryFolder() {
   const folder = mkdtempSync(join(tmpdir(), 'paws-state-'));
@@ -15,7 +15,7 @@ test('the error for a folder that cannot be created names the folder', async () 
   const folder = temporaryFolder();
   writeFileSync(join(folder, 'file'), '');
   const state = join(folder, 'file', 'paws-top');
-  await expect(writePrivately(join(state, 'faults'), '')).rejects.toMatchObject({
+  await expect(writePrivateFile(join(state, 'faults'), '')).rejects.toMatchObject({
     code: 'precondition.state-dir-unwritable',
     message: expect.stringContaining(state),
   });
@@ -33,9 +33,9 @@ test('a full disk is reported with the directory', async () => {
 test('different engines have different keys, and equivalent addresses have the same key', () => {
   const folder = temporaryFolder();
   symlinkSync(folder, join(folder, 'link'));
-  expect(engineKey(`unix://${folder}/link/docker.sock`)).toBe(engineKey(`unix://${folder}/docker.sock`));
-  expect(engineKey('ssh://a,ssh://b')).toBe(engineKey('ssh://b,ssh://a'));
+  expect(engineDirName(`unix://${folder}/link/docker.sock`)).toBe(engineDirName(`unix://${folder}/docker.sock`));
+  expect(engineDirName('ssh://a,ssh://b')).toBe(engineDirName('ssh://b,ssh://a'));
   const addresses = ['ssh://a', 'ssh://b', 'ssh://ann@a', 'tcp://a:2375', 'ssh://a,ssh://b', 'members:/a/../b.yaml'];
-  expect(new Set(addresses.map(engineKey)).size).toBe(addresses.length);
-  for (const address of addresses) expect(engineKey(address)).toMatch(/^[\w@-]+$/);
+  expect(new Set(addresses.map(engineDirName)).size).toBe(addresses.length);
+  for (const address of addresses) expect(engineDirName(address)).toMatch(/^[\w@-]+$/);
 });

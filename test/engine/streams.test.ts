@@ -6,8 +6,8 @@ import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { demuxExecStream } from '../../source/engine/demux.ts';
-import { dropRepeatedHealth, parseEngineEvent, readStreamLines } from '../../source/engine/events.ts';
-import { firstEntry } from '../../source/engine/tar.ts';
+import { createRepeatedHealthFilter, parseEngineEvent, readStreamLines } from '../../source/engine/events.ts';
+import { firstTarEntry } from '../../source/engine/tar.ts';
 
 const frame = (stream: number, payload: string) => {
   const head = Buffer.alloc(8);
@@ -49,13 +49,13 @@ test('files and links are read from a real tar archive, including those with lon
   writeFileSync(join(folder, long), 'port 26379\n');
   symlinkSync('/etc/other.conf', join(folder, 'link'));
   const archive = (name: string) => execFileSync('tar', ['-C', folder, '-c', '-f', '-', name]);
-  const entry = firstEntry(archive(long));
+  const entry = firstTarEntry(archive(long));
   expect(entry).toMatchObject({ kind: 'file', size: 11 });
   expect(entry?.kind === 'file' && entry.content.toString()).toBe('port 26379\n');
-  expect(firstEntry(archive('link'))).toEqual({ kind: 'link', target: '/etc/other.conf' });
-  expect(firstEntry(archive('.'))).toMatchObject({ kind: 'file' });
-  expect(firstEntry(Buffer.alloc(1024))).toBe(null);
-  expect(firstEntry(Buffer.from('short'))).toBe(null);
+  expect(firstTarEntry(archive('link'))).toEqual({ kind: 'link', target: '/etc/other.conf' });
+  expect(firstTarEntry(archive('.'))).toMatchObject({ kind: 'file' });
+  expect(firstTarEntry(Buffer.alloc(1024))).toBe(null);
+  expect(firstTarEntry(Buffer.from('short'))).toBe(null);
 });
 
 async function* chunks(...parts: Buffer[]) {
@@ -106,7 +106,7 @@ test.each([
   ['restarted', ['die', 'start']],
   ['paused, which silently makes it unhealthy', ['pause', 'unpause']],
 ])('a health status is reported once, and again after the container was %s', (_, between) => {
-  const isNew = dropRepeatedHealth();
+  const isNew = createRepeatedHealthFilter();
   const healthy = 'health_status: healthy';
   const events = [healthy, healthy, ...between, healthy, healthy].map((action) => {
     return { containerId: 'a', name: 'a', project: null, action, at: 0, attributes: {} };

@@ -5,7 +5,7 @@ import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { closeTunnels, forwardCommand, tunnelTo } from '../../source/engine/tunnel.ts';
+import { closeTunnels, portForwardCommand, tunnelTo } from '../../source/engine/tunnel.ts';
 import type { Engine } from '../../source/engine/types.ts';
 
 /** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
@@ -114,7 +114,7 @@ test('the local port is reused until the engine is closed, and then refuses conn
 });
 
 test('without bash, the command falls back to socat or netcat', () => {
-  expect(forwardCommand(6379).at(-1)).toMatch(
+  expect(portForwardCommand(6379).at(-1)).toMatch(
     /socat - TCP:127\.0\.0\.1:6379[\s\S]*nc 127\.0\.0\.1 6379[\s\S]*busybox nc/,
   );
 });

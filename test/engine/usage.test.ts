@@ -6,13 +6,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import {
   type CgroupFiles,
   cgroupMounts,
+  memoryExcludingCache,
   networkBytes,
   openCgroup,
   outOfMemoryKills,
   parseStatField,
-  withoutCache,
 } from '../../source/engine/cgroup.ts';
-import { computeUsageRates, fromStats, usageSampler } from '../../source/engine/usage.ts';
+import { computeUsageRates, statsToUsageSample, usageSampler } from '../../source/engine/usage.ts';
 import { errorWith } from './error-with.ts';
 
 const id = 'f00d'.repeat(16);
@@ -136,7 +136,9 @@ test('a container with only a loopback interface has no network counters', () =>
 });
 
 test('reclaimable cache is subtracted unless it exceeds the total', () => {
-  expect([withoutCache(10, 4), withoutCache(10, null), withoutCache(10, 12)]).toEqual([6, 10, 10]);
+  expect([memoryExcludingCache(10, 4), memoryExcludingCache(10, null), memoryExcludingCache(10, 12)]).toEqual([
+    6, 10, 10,
+  ]);
 });
 
 const sample = (atMs: number, cpuNs: number, received: number | null) => ({
@@ -175,17 +177,22 @@ test('there is no rate if a counter decreased, no time passed, or there is no ne
 
 test('cgroup v1 stats are parsed, and those of a stopped container throw', () => {
   const memory_stats = { usage: 100, stats: { total_inactive_file: 30, inactive_file: 1 } };
-  expect(fromStats({ cpu_stats: { cpu_usage: { total_usage: 9 } }, memory_stats, networks: null }, 42)).toEqual({
+  expect(
+    statsToUsageSample({ cpu_stats: { cpu_usage: { total_usage: 9 } }, memory_stats, networks: null }, 42),
+  ).toEqual({
     ...{ cpuNs: 9, memoryBytes: 70, received: null, sent: null, atMs: 42 },
   });
   expect(() =>
-    fromStats({ read: '0001-01-01T00:00:00Z', cpu_stats: { cpu_usage: { total_usage: 0 } }, memory_stats: {} }, 0),
+    statsToUsageSample(
+      { read: '0001-01-01T00:00:00Z', cpu_stats: { cpu_usage: { total_usage: 0 } }, memory_stats: {} },
+      0,
+    ),
   ).toThrow(errorWith('not-running'));
 });
 
 test('a stats response from Docker 20.10 is parsed', () => {
   const file = join(import.meta.dirname, '..', 'fixtures', 'engine', 'stats.json');
-  const parsed = fromStats(JSON.parse(readFileSync(file, 'utf8')), 0);
+  const parsed = statsToUsageSample(JSON.parse(readFileSync(file, 'utf8')), 0);
   expect(parsed).toMatchObject({ cpuNs: expect.any(Number), received: expect.any(Number), sent: expect.any(Number) });
   expect(parsed.atMs).toBeGreaterThan(Date.parse('2026-01-01'));
   expect(parsed.memoryBytes).toBeGreaterThan(1e6);

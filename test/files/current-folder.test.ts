@@ -8,7 +8,7 @@ import { composeDir } from '../../source/engine/compose/compose-dir.ts';
 import { readShippedSettings } from '../../source/engine/compose/shipped-settings.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { loadProjectConfig } from '../../source/systems/find/project-config.ts';
-import { survey } from '../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../source/systems/find/survey.ts';
 import { errorWith } from '../engine/error-with.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 
@@ -38,7 +38,7 @@ const shipped = (service = 'redis1') =>
   redis(service, 'paws', { [folderLabel]: elsewhere(), 'paws-top.system': 'redis', 'paws-top.context': 'x' });
 /** Discovers the stack, omitting members that the shipped compose file expects but that have no container. */
 async function discoverStack(project: string, ...all: ContainerDetails[]) {
-  const { topology, access } = await survey(await fakeEngine(all).connect(), all, { project });
+  const { topology, access } = await runStackDiscovery(await fakeEngine(all).connect(), all, { project });
   const missing = topology.containers.filter(({ state }) => state === 'missing').map(({ name }) => name);
   return { topology, access: access.filter(({ member }) => !missing.includes(member.container)) };
 }

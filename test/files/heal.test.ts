@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
-import { withHosts } from '../../source/commands/hosts.ts';
+import { resolveEngineHosts } from '../../source/commands/hosts.ts';
 import { createHealDependencies } from '../../source/commands/stack/healing.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
-import type { Access } from '../../source/engine/types.ts';
-import type { JournalEntry, Undo } from '../../source/systems/kit/drills/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
+import type { JournalEntry, UndoStep } from '../../source/systems/kit/drills/types.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 
 // The undo reports the password that it would use for redis1.
 vi.mock('../../source/systems/redis/actions/switchover-cleanup.ts', async (original) => ({
   ...(await original<object>()),
-  cleanUpRedisSwitchover: async (_: unknown, access: readonly Access[]) =>
+  cleanUpRedisSwitchover: async (_: unknown, access: readonly MemberAccess[]) =>
     access.find(({ member }) => member.name === 'redis1')?.credentials.password,
 }));
 
@@ -40,7 +40,7 @@ function enter(folder: string, text?: string, name = '.paws-top.yaml'): void {
   if (text !== undefined) writeFileSync(name, text);
 }
 
-const undo: Undo = { op: 'redis-settle', name: 'replica-priority', priorities: [] };
+const undo: UndoStep = { op: 'redis-settle', name: 'replica-priority', priorities: [] };
 const entry: JournalEntry = {
   ...{ schema: 1, id: 'one', project: 'paws', host: null, drill: 'redis-switchover', what: 'switchover' },
   ...{ createdAt: 0, deadlineAt: 0, undo: [undo], owner: { pid: 1, startedAt: 'never' } },
@@ -52,14 +52,14 @@ async function heal(labels: Record<string, string>): Promise<string | null> {
   const redis = { ...details('redis1'), argv: ['redis-server'], env: { REDIS_PASSWORD: 'found' }, labels };
   const engine = await fakeEngine([{ ...redis, container: { ...redis.container, project: 'paws' } }]).connect();
   const [stored = entry] = (await journal().list()).entries;
-  return createHealDependencies({}).mend(undo, stored, engine);
+  return createHealDependencies({}).applyUndo(undo, stored, engine);
 }
 
 test.each(['services: {', 'services: { redis1: none }'])('heal ignores an unrelated project file: %s', async (text) => {
   enter('empty');
   await journal().write(entry);
   enter('unrelated', text);
-  await journal().noteFailure(entry, 'timeout');
+  await journal().recordFailure(entry, 'timeout');
   expect([await heal(shipped), await heal({})]).toEqual(['found', 'found']);
 });
 
@@ -67,7 +67,7 @@ test('heal reads the project file that the fault was injected with, from any dir
   enter('own', 'services: { redis1: { password: mine } }');
   await journal().write(entry);
   enter('empty');
-  await journal().noteFailure(entry, 'timeout');
+  await journal().recordFailure(entry, 'timeout');
   expect([await heal(shipped), await heal({})]).toEqual(['mine', 'mine']);
 });
 
@@ -81,13 +81,13 @@ test('if that file has become invalid, only the shipped stack is healed without 
 
 test('an invalid list of hosts stops other commands, but not heal', async () => {
   enter('own', 'hosts: [');
-  await expect(withHosts(defaultFlags, 'status', {})).rejects.toMatchObject({ code: 'usage.invalid-yaml' });
-  expect((await withHosts(defaultFlags, 'heal', {})).host).toBeUndefined();
+  await expect(resolveEngineHosts(defaultFlags, 'status', {})).rejects.toMatchObject({ code: 'usage.invalid-yaml' });
+  expect((await resolveEngineHosts(defaultFlags, 'heal', {})).host).toBeUndefined();
 });
 
 test('down names the settings that it takes from ./.env', async () => {
   enter('own', 'PAWS_PROJECT=shop\nPAWS_BACKEND_RATE=1\n', '.env');
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  await withHosts(defaultFlags, 'down', { PAWS_BACKEND_RATE: '0' });
+  await resolveEngineHosts(defaultFlags, 'down', { PAWS_BACKEND_RATE: '0' });
   expect(write.mock.calls).toEqual([[`using PAWS_PROJECT from ${join(root, 'own', '.env')}\n`]]);
 });

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import {
   diagnoses,
+  drillBlockersIn,
   eventsFromSnapshots,
   loadRecording,
   menusOn,
-  obstaclesIn,
   plansOn,
   previewsOn,
   profilePlansOn,
@@ -24,7 +24,7 @@ test('the plans of all drills match the golden files', async () => {
 });
 
 test('the reasons that block drills match the golden file', async () => {
-  await expect(obstaclesIn(problemRecording.snapshots)).toMatchFileSnapshot('obstacles.txt');
+  await expect(drillBlockersIn(problemRecording.snapshots)).toMatchFileSnapshot('obstacles.txt');
 });
 
 test('the plans for profile changes match the golden file', async () => {

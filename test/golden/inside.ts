@@ -6,37 +6,37 @@
 import { join } from 'node:path';
 import { createActions } from '../../source/actions/actions.ts';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
-import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
+import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import { profileActions } from '../../source/actions/profile/actions.ts';
-import { planProfile } from '../../source/actions/profile/plan.ts';
-import { doctorText } from '../../source/commands/doctor/doctor-text.ts';
+import { planProfileChange } from '../../source/actions/profile/plan.ts';
+import { formatDoctorOutput } from '../../source/commands/doctor/doctor-text.ts';
 import { runDrills } from '../../source/commands/drill/drill.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { formatProfilePlan } from '../../source/commands/stack/profile-text.ts';
-import { checks } from '../../source/doctor/checks.ts';
-import { diagnose } from '../../source/doctor/doctor.ts';
-import { drillsFor } from '../../source/drills/choose.ts';
+import { doctorChecks } from '../../source/doctor/checks.ts';
+import { evaluateChecks } from '../../source/doctor/doctor.ts';
+import { applicableDrills } from '../../source/drills/choose.ts';
 import type { DrillRunner } from '../../source/drills/drilling.ts';
-import { createDrills } from '../../source/drills/drills.ts';
+import { createDrillController } from '../../source/drills/drills.ts';
 import { emptyDrillFacts } from '../../source/drills/facts.ts';
 import { planDrill } from '../../source/drills/plan.ts';
 import { type ComposeFile, parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
 import { openRecording } from '../../source/monitor/recording/recording.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { JournalEntry, StackState } from '../../source/systems/kit/drills/types.ts';
-import type { Action, ComposeDependencies, Target } from '../../source/systems/kit/types.ts';
+import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
 import { clusterTarget, fakeActionDependencies, serviceTarget } from '../actions/fake-means.ts';
 import { fakePatroni } from '../actions/fake-patroni.ts';
-import { cases } from '../doctor/ailments.ts';
+import { stackCases } from '../doctor/ailments.ts';
 import { healthyMachine, machineProblemCases } from '../doctor/machine-ailments.ts';
 import { fullStack } from '../engine/containers.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
 
 const catalogue = await loadActionCatalogue();
-const systems = await loadOperableSystems();
+const systems = await loadSystemOperations();
 
 export type { Snapshot };
 
@@ -44,7 +44,7 @@ export type { Snapshot };
 export function loadRecording(file: string) {
   const { past, events, close } = openRecording(join(import.meta.dirname, file));
   const snapshots: Snapshot[] = [];
-  for (let at = past.range?.from ?? null; at !== null; at = past.beside(at, 1)) {
+  for (let at = past.range?.from ?? null; at !== null; at = past.adjacentTime(at, 1)) {
     const snapshot = past.snapshotAt(at);
     if (snapshot !== null) snapshots.push(snapshot);
   }
@@ -57,14 +57,14 @@ export function eventsFromSnapshots(snapshots: readonly Snapshot[]) {
   const log = createEventLog();
   let before: DiffBaseline | null = null;
   for (const snapshot of snapshots) {
-    const { events, known } = eventsBetween(before, report(snapshot), snapshot.at);
+    const { events, known } = eventsBetween(before, assessSnapshot(snapshot), snapshot.at);
     log.add(events, snapshot.at, () => snapshot.at);
     before = known;
   }
   return log.events;
 }
 
-const drilling: DrillRunner = {
+const runner: DrillRunner = {
   plan: (drill, seen) => planDrill(drill, seen, { ...emptyDrillFacts, netem: true }),
   facts: () => emptyDrillFacts,
   refresh: async () => {},
@@ -76,15 +76,15 @@ export async function plansOn(
   snapshot: Snapshot,
   options: { readonly json: boolean; readonly ids?: readonly string[] },
 ) {
-  const seen = { snapshot, report: report(snapshot) };
-  const watch = { latest: () => seen, until: async () => seen, refresh: async () => {}, stop: async () => {} };
+  const seen = { snapshot, report: assessSnapshot(snapshot) };
+  const monitor = { latest: () => seen, until: async () => seen, refresh: async () => {}, stop: async () => {} };
   const written: string[] = [];
-  for (const id of options.ids ?? drillsFor(seen).map((drill) => drill.id)) {
+  for (const id of options.ids ?? applicableDrills(seen).map((drill) => drill.id)) {
     await runDrills({
       flags: { ...defaultFlags, dryRun: true, json: options.json },
-      words: [id],
-      drilling,
-      watch,
+      args: [id],
+      runner,
+      monitor,
       stdout: { write: async (text) => void written.push(text) },
       stderr: { write: () => {} },
       confirm: null,
@@ -95,13 +95,13 @@ export async function plansOn(
 }
 
 /** Lists the distinct reasons that block drills in these snapshots, each with the first drill that reports it. */
-export function obstaclesIn(snapshots: readonly Snapshot[]): string {
+export function drillBlockersIn(snapshots: readonly Snapshot[]): string {
   const left = { drill: 'cascade', what: 'kill of etcd1' } as JournalEntry;
   const busy = { ...emptyDrillFacts, netem: false, journal: [left], running: { pid: 1, drill: 'cascade' } };
   const entries = new Map<string, string>();
   for (const [index, snapshot] of snapshots.entries()) {
-    const seen = { snapshot, report: report(snapshot) };
-    for (const drill of drillsFor(seen)) {
+    const seen = { snapshot, report: assessSnapshot(snapshot) };
+    for (const drill of applicableDrills(seen)) {
       const { missing } = planDrill(drill, seen, index === 0 ? busy : emptyDrillFacts);
       for (const text of missing) if (!entries.has(text)) entries.set(text, drill.id);
     }
@@ -122,16 +122,16 @@ const composeFile = parseComposeFile(`services:\n${services.map(serviceLine).joi
 export const profilePlansOn = (snapshot: Snapshot): string =>
   ['minimal', 'full']
     .map((wanted) => {
-      const plan = planProfile(
+      const plan = planProfileChange(
         {
           systems,
-          project: { name: 'paws', file: composeFile, own: true },
-          seen: { snapshot, report: report(snapshot) },
+          project: { name: 'paws', file: composeFile, isShipped: true },
+          stackState: { snapshot, report: assessSnapshot(snapshot) },
           containers: snapshot.containers.map((one) => ({ ...one, service: one.service ?? one.name })),
           settings: {},
-          knownMemory: {},
+          savedMemoryUsage: {},
           availableBytes: 2 ** 32,
-          inTheWay: [],
+          blockers: [],
         },
         wanted,
       );
@@ -144,17 +144,17 @@ const menu = /^.*(Actions|Profiles|Failure drills) ──[\s\S]*/m;
 /** Returns the menu that each key sequence opens, without the surrounding screen. */
 export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promise<string> {
   const actions = createActions({
-    table: () => catalogue,
-    open: async () => ({ means: fakeActionDependencies(snapshot).means, close: async () => {} }),
-    more: async () => profileActions(composeFile),
-    obstacle: async () => null,
-    tell: () => {},
+    builtInActions: () => catalogue,
+    open: async () => ({ dependencies: fakeActionDependencies(snapshot).dependencies, close: async () => {} }),
+    loadProfileActions: async () => profileActions(composeFile),
+    findBlocker: async () => null,
+    logEvent: () => {},
     now: () => snapshot.at,
   });
-  const plans = (seen: StackState) => drillsFor(seen).map((drill) => drilling.plan(drill, seen));
-  const drills = createDrills({
-    open: async () => ({ drilling, plans, apps: async () => [], heal: async () => [], leftBehind: async () => [] }),
-    left: [],
+  const plans = (seen: StackState) => applicableDrills(seen).map((drill) => runner.plan(drill, seen));
+  const drills = createDrillController({
+    open: async () => ({ runner, plans, apps: async () => [], heal: async () => [], abandonedEntries: async () => [] }),
+    abandonedEntries: [],
     perSecond: 20,
   });
   const screen = await openScreen({ size: [170, 60], view: viewOf(snapshot), actions, drills });
@@ -187,14 +187,16 @@ export async function previewsOn(snapshots: readonly Snapshot[]): Promise<string
   const entries = new Map<string, string>();
   for (const action of catalogue) {
     for (const target of targetsOf(action)) {
-      const worked = stacks.find(({ running }) => action.unavailable(target, running([target]).seen) === null);
+      const worked = stacks.find(
+        ({ runContext }) => action.unavailable(target, runContext([target]).stackState) === null,
+      );
       if (worked === undefined) continue;
       const input = action.id === 'patroni.edit' ? 'max_connections = 60' : '/a-file';
-      const previewLines = await action.preview({ ...worked.running([target]), input }).then(
-        ({ effects, literal, diff, choices, refused }) => [
+      const previewLines = await action.preview({ ...worked.runContext([target]), input }).then(
+        ({ effects, commands, diff, choices, refused }) => [
           ...(refused === null ? [] : [`unavailable: ${refused}`]),
           ...effects.map((text) => `- ${text}`),
-          ...literal.map((text) => `$ ${text}`),
+          ...commands.map((text) => `$ ${text}`),
           ...diff.map(({ sign, text }) => `${sign} ${text}`),
           ...choices.map(({ id, label }) => `› ${id}: ${label}`),
         ],
@@ -208,7 +210,7 @@ export async function previewsOn(snapshots: readonly Snapshot[]): Promise<string
   return `${[...entries.values()].join('\n\n')}\n`;
 }
 
-function targetsOf({ scope, system }: Action): readonly Target[] {
+function targetsOf({ scope, system }: Action): readonly ActionTarget[] {
   if (scope === 'stack' || scope === 'profile') return [{ name: 'paws', system: null, member: null, container: null }];
   if (scope === 'cluster')
     return system === null
@@ -224,12 +226,12 @@ export function diagnoses(): string {
   const { machine, engine } = healthyMachine;
   const when = { at: 0, tookMs: 1_000 };
   const unhealthyFacts = [
-    ...cases.map(({ facts }) => ({ ...facts, machine, engine })),
+    ...stackCases.map(({ facts }) => ({ ...facts, machine, engine })),
     ...machineProblemCases.map(({ facts }) => facts),
   ];
-  const found = unhealthyFacts.flatMap((facts) => diagnose(facts, checks, when).findings);
+  const found = unhealthyFacts.flatMap((facts) => evaluateChecks(facts, doctorChecks, when).findings);
   const findings = [...new Map(found.map((finding) => [JSON.stringify(finding), finding])).values()];
-  const diagnosis = diagnose(healthyMachine, checks, when);
-  const text = doctorText({ ...diagnosis, findings }, { color: false, ascii: false, width: 120 });
+  const diagnosis = evaluateChecks(healthyMachine, doctorChecks, when);
+  const text = formatDoctorOutput({ ...diagnosis, findings }, { color: false, ascii: false, width: 120 });
   return `${text}\n\n${JSON.stringify({ ...diagnosis, findings: findings.slice(0, 2) }, null, 2)}\n`;
 }

@@ -11,7 +11,7 @@ import { createEventLog } from '../../source/monitor/event-log.ts';
 import { createHistory } from '../../source/monitor/history.ts';
 import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { createStore } from '../../source/monitor/store.ts';
-import { report as assess } from '../../source/stack/assess.ts';
+import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import {
@@ -24,10 +24,10 @@ import {
 } from '../helpers/drill-reports.ts';
 import * as s from '../helpers/snapshots.ts';
 
-const everyMs = 5_000;
-const healthy = s.healthySnapshot({ intervalMs: everyMs });
-const having = (...modifiers: readonly s.Modifier[]) => s.having(healthy, ...modifiers);
-const core = { intervalMs: everyMs, profile: 'minimal' } as const;
+const intervalMs = 5_000;
+const healthy = s.healthySnapshot({ intervalMs });
+const having = (...modifiers: readonly s.Modifier[]) => s.withChanges(healthy, ...modifiers);
+const core = { intervalMs, profile: 'minimal' } as const;
 const settings = { ...s.patroniSettings, synchronousMode: 'off' } as const;
 const markMasterDown = (...members: readonly string[]) =>
   members.map((name) =>
@@ -96,12 +96,12 @@ const situations: readonly Snapshot[] = [
     s.withContainerFields('backend', { health: 'unhealthy', restarts: 4 }),
     s.withContainerFields('etcd2', { state: 'restarting', restarts: 7 }),
   ),
-  s.having(healthy, s.engineLost(0)),
+  s.withChanges(healthy, s.engineLost(0)),
   // other stacks
   s.healthySnapshot(core),
   s.healthySnapshot({ ...core, profile: 'backend', etcd: null, sentinel: null }),
-  s.having(
-    s.healthySnapshot({ intervalMs: everyMs }, { syncMode: 'quorum', syncStandbys: ['patroni1', 'patroni3'] }),
+  s.withChanges(
+    s.healthySnapshot({ intervalMs }, { syncMode: 'quorum', syncStandbys: ['patroni1', 'patroni3'] }),
     s.withMemberStatus('patroni', 'patroni2', () => ({ settings })),
   ),
   s.healthySnapshot({ ...core, profile: null, containers: [], etcd: null, patroni: null, redis: null, sentinel: null }),
@@ -219,7 +219,7 @@ const situations: readonly Snapshot[] = [
   ),
   // healthy, with different leaders
   s.healthySnapshot(
-    { intervalMs: everyMs },
+    { intervalMs },
     { etcdLeader: 'etcd3', patroniLeader: 'patroni1', syncStandbys: ['patroni2'], timeline: 8, redisMaster: 'redis2' },
   ),
 ];
@@ -232,7 +232,7 @@ const shiftTime = (snapshot: Snapshot, ms: number): Snapshot =>
 
 const [path = ''] = process.argv.slice(2);
 const store = createStore();
-const history = createHistory(everyMs);
+const history = createHistory(intervalMs);
 const log = createEventLog();
 const recorder = startRecorder({
   path,
@@ -249,7 +249,7 @@ const recorder = startRecorder({
 });
 let previous: Parameters<typeof eventsBetween>[0] = null;
 for (const [index, wanted] of situations.flatMap((situation) => [healthy, situation]).entries()) {
-  const snapshot = shiftTime(wanted, index * everyMs);
+  const snapshot = shiftTime(wanted, index * intervalMs);
   const report = assess(snapshot);
   const { events, known } = eventsBetween(previous, report, snapshot.at);
   log.add(events, snapshot.at, () => snapshot.at);

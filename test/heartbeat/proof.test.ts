@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import { sendTestWrite } from '../../source/heartbeat/proof.ts';
 import { closedPort } from '../systems/fake-server.ts';
 
-const accessWith = (system: string, endpoint: object | null): Access =>
+const accessWith = (system: string, endpoint: object | null): MemberAccess =>
   ({
     member: { system, name: 'one' },
     endpoint,
     postgres: system === 'patroni' ? { endpoint, credentials: {}, database: 'postgres' } : null,
     credentials: {},
     tls: false,
-  }) as unknown as Access;
+  }) as unknown as MemberAccess;
 
 test.each(['patroni', 'redis', 'sentinel'])(
   '%s: the result is null if the test write cannot be sent',

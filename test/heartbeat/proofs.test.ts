@@ -1,27 +1,31 @@
 import { expect, test } from 'vitest';
 import type { HeartbeatState } from '../../source/base/heartbeat.ts';
-import type { Discovered } from '../../source/engine/types.ts';
+import type { DiscoveredStack } from '../../source/engine/types.ts';
 import { createHeartbeat } from '../../source/monitor/heartbeat.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
 test('only an acknowledged test write clears an earlier failed one', async () => {
-  const healthy = report(healthySnapshot());
+  const healthy = assessSnapshot(healthySnapshot());
   const name = healthy.patroni?.leader ?? '';
   const failed = { member: name, since: 1, why: 'refused' };
   const acknowledged = { member: name, since: null, why: null };
   const answers: (HeartbeatState | null)[] = [failed, null, acknowledged];
-  const options = { open: null, openProof: async () => async () => answers.shift() ?? null, everywhere: true };
+  const options = {
+    open: null,
+    loadTestWrite: async () => async () => answers.shift() ?? null,
+    writesToAnyStack: true,
+  };
   const heartbeat = createHeartbeat(
     options,
     () => {},
     () => null,
   );
   const access = [accessTo(1, 'patroni', { member: { name, system: 'patroni', container: name, aliases: [] } })];
-  heartbeat.follow({ access } as unknown as Discovered);
+  heartbeat.follow({ access } as unknown as DiscoveredStack);
   for (const expected of [failed, failed, acknowledged]) {
-    await heartbeat.prove(healthy);
+    await heartbeat.sendTestWrites(healthy);
     expect(heartbeat.read().heartbeat?.patroni).toEqual(expected);
   }
 });

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from '../../source/heartbeat/pulse.ts';
 import type { HeartbeatConnection, HeartbeatOutcome } from '../../source/systems/kit/heartbeat.ts';
 
@@ -26,7 +26,7 @@ let closeListeners: Record<string, (() => void)[]>;
 let notices: HeartbeatNotice[];
 let writer: HeartbeatWriter;
 
-function open(access: Access): HeartbeatConnection {
+function open(access: MemberAccess): HeartbeatConnection {
   const { name } = access.member;
   const one = servers[name] as Server;
   one.opened += 1;
@@ -56,8 +56,11 @@ function open(access: Access): HeartbeatConnection {
     close: gone,
   };
 }
-const accessOf = (name: string): Access =>
-  ({ member: { system: 'redis', name }, endpoint: { via: 'published', host: name, port: 1 } }) as unknown as Access;
+const accessOf = (name: string): MemberAccess =>
+  ({
+    member: { system: 'redis', name },
+    endpoint: { via: 'published', host: name, port: 1 },
+  }) as unknown as MemberAccess;
 const kill = (name: string): void => {
   (servers[name] as Server).up = false;
   for (const end of closeListeners[name]?.splice(0) ?? []) end();
@@ -75,7 +78,7 @@ beforeEach(async () => {
     async () => false,
     (notice) => void notices.push(notice),
   );
-  writer.follow([accessOf('a'), accessOf('b')]);
+  writer.setMembers([accessOf('a'), accessOf('b')]);
   await advance(2_500);
 });
 afterEach(async () => {
@@ -159,12 +162,12 @@ test("a rejected write is reported with the server's error message", async () =>
 
 test('with no members left, the heartbeat pauses without events and later starts afresh', async () => {
   kill('a');
-  writer.follow([]);
+  writer.setMembers([]);
   await advance(10_000);
   expect(notices).toEqual([]);
   expect(writer.state()).toBeNull();
   (servers.b as Server).writes = true;
-  writer.follow([accessOf('b')]);
+  writer.setMembers([accessOf('b')]);
   await advance(2_000);
   expect(writer.state()).toMatchObject({ member: 'b' });
   expect(notices).toEqual([]);

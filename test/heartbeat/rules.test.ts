@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import type { HeartbeatState } from '../../source/base/heartbeat.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { formatIncident, formatIncidentBrief } from '../../source/stack/incident-text.ts';
 import { incidentsOf } from '../../source/stack/incidents.ts';
 import { eventOf } from '../helpers/events.ts';
 import * as h from '../helpers/snapshots.ts';
-import { coded } from '../systems/redis/coded.ts';
+import { matchingCode } from '../systems/redis/coded.ts';
 
 const healthy = h.healthySnapshot();
 const reportWithHeartbeat = (
@@ -17,32 +17,32 @@ const reportWithHeartbeat = (
 ) => {
   const since = silentMs === null ? null : healthy.at - silentMs;
   const beat: HeartbeatState = { member, since, why: since === null ? null : why };
-  return report({ ...healthy, heartbeat: { [system]: beat } });
+  return assessSnapshot({ ...healthy, heartbeat: { [system]: beat } });
 };
 
 test('acknowledged writes do not change a healthy report', () => {
-  expect(reportWithHeartbeat('patroni', 'patroni2', null)).toEqual(report(healthy));
-  expect(reportWithHeartbeat('redis', 'redis1', null)).toEqual(report(healthy));
+  expect(reportWithHeartbeat('patroni', 'patroni2', null)).toEqual(assessSnapshot(healthy));
+  expect(reportWithHeartbeat('redis', 'redis1', null)).toEqual(assessSnapshot(healthy));
 });
 
 test('a leader that looks healthy but acknowledges no writes is degraded, then down', () => {
   const soon = reportWithHeartbeat('patroni', 'patroni2', 4_000);
   expect(soon.patroni).toMatchObject({ verdict: 'degraded', writable: false, unwrittenMs: 4_000 });
-  expect(soon.verdict.reasons).toEqual([coded('patroni.writes-unacknowledged', 'patroni2', '4 s', 'no answer')]);
+  expect(soon.verdict.reasons).toEqual([matchingCode('patroni.writes-unacknowledged', 'patroni2', '4 s', 'no answer')]);
   expect(reportWithHeartbeat('patroni', 'patroni2', 12_000).verdict.level).toBe('down');
 });
 
 test('a Redis master that acknowledges no writes is down', () => {
   const long = reportWithHeartbeat('redis', 'redis1', 75_000, 'NOREPLICAS Not enough good replicas to write.');
   expect(long.redis).toMatchObject({ verdict: 'down', unwrittenMs: 75_000 });
-  expect(long.verdict.reasons).toEqual([coded('redis.writes-unacknowledged', 'redis1', '1m 15s', 'NOREPLICAS')]);
+  expect(long.verdict.reasons).toEqual([matchingCode('redis.writes-unacknowledged', 'redis1', '1m 15s', 'NOREPLICAS')]);
 });
 
 test('an acknowledged write proves that the cluster is writable even if PostgreSQL could not be queried', () => {
-  const unresponsive = h.having(healthy, h.silent('patroni2'));
-  expect(report(unresponsive).patroni?.writable).toBeNull();
+  const unresponsive = h.withChanges(healthy, h.silent('patroni2'));
+  expect(assessSnapshot(unresponsive).patroni?.writable).toBeNull();
   const beat: HeartbeatState = { member: 'patroni2', since: null, why: null };
-  expect(report({ ...unresponsive, heartbeat: { patroni: beat } }).patroni?.writable).toBe(true);
+  expect(assessSnapshot({ ...unresponsive, heartbeat: { patroni: beat } }).patroni?.writable).toBe(true);
 });
 
 /** The events of a killed Redis master. `at` is in seconds. */

@@ -5,8 +5,8 @@ import type {
   ActionController,
   ActionPreview,
   ActionProgress,
+  ActionTarget,
   StackState,
-  Target,
 } from '../../source/systems/kit/types.ts';
 import { eventually } from './stack.ts';
 import { withActionDependencies } from './stack-means.ts';
@@ -16,8 +16,8 @@ const catalogue = await loadActionCatalogue();
 /** Runs actions on the real stack, as the screen does. */
 export type ActionDriver = {
   /** The messages that were sent to the timeline. */
-  readonly told: readonly string[];
-  readonly seen: () => StackState;
+  readonly timelineMessages: readonly string[];
+  readonly stackState: () => StackState;
   /** Resolves when the stack state satisfies the condition. */
   readonly until: (fulfilled: (seen: StackState) => boolean, what: string) => Promise<StackState>;
   /** Runs an action with the given choice, or else the first one, as a user would. Resolves with the outcome. */
@@ -27,32 +27,32 @@ type ActionOptions = { readonly on?: string; readonly input?: string; readonly c
 type ActionRunResult = { readonly preview: ActionPreview; readonly progress: ActionProgress; readonly ms: number };
 
 export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, project?: string): Promise<T> {
-  return withActionDependencies((means) => {
-    const told: string[] = [];
+  return withActionDependencies((dependencies) => {
+    const timelineMessages: string[] = [];
     const actions = createActions({
-      table: () => catalogue,
+      builtInActions: () => catalogue,
       now: Date.now,
-      tell: (text) => told.push(text),
-      obstacle: async () => null,
-      more: async () => [],
-      open: async () => ({ means, close: async () => {} }),
+      logEvent: (text) => timelineMessages.push(text),
+      findBlocker: async () => null,
+      loadProfileActions: async () => [],
+      open: async () => ({ dependencies, close: async () => {} }),
     });
-    const seen = (): StackState => {
-      const now = means.seen();
+    const stackState = (): StackState => {
+      const now = dependencies.stackState();
       if (now === null) throw new Error('the stack state is not available');
       return now;
     };
     return use({
-      told,
-      seen,
-      until: (fulfilled, what) => means.until(fulfilled, { deadlineMs: 60_000, what }),
+      timelineMessages,
+      stackState,
+      until: (fulfilled, what) => dependencies.waitUntil(fulfilled, { timeoutMs: 60_000, what }),
       async act(id, { on, input = '', choice } = {}) {
         const action = actions.list().find((one) => one.id === id);
         if (action === undefined) throw new Error(`unknown action "${id}"`);
-        const targets = [targetOf(action, on ?? null, seen())];
+        const targets = [targetOf(action, on ?? null, stackState())];
         // Retry, because one late response from a member can briefly block some actions.
         const preview = await eventually(async () => {
-          const shown = await actions.preview(action, targets, input, seen());
+          const shown = await actions.preview(action, targets, input, stackState());
           return shown.refused === null ? shown : null;
         }, 10_000);
         const startedAt = performance.now();
@@ -63,7 +63,7 @@ export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, 
   }, project);
 }
 
-function targetOf({ scope, system }: Action, on: string | null, { snapshot }: StackState): Target {
+function targetOf({ scope, system }: Action, on: string | null, { snapshot }: StackState): ActionTarget {
   if (on === null) return { name: system ?? snapshot.stack, system, member: null, container: null };
   const container = snapshot.containers.find(({ service }) => service === on)?.name ?? null;
   return { name: on, system, member: scope === 'member' ? on : null, container };

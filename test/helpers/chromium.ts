@@ -40,7 +40,7 @@ export type Page = {
   /** All requested URLs, starting with that of the page. */
   readonly requests: readonly string[];
   /** Messages from the console log, including content security policy violations. */
-  readonly complaints: readonly string[];
+  readonly consoleMessages: readonly string[];
   evaluate<T>(expression: string): Promise<T>;
   resize(width: number, height: number): Promise<void>;
   dark(): Promise<void>;
@@ -90,12 +90,12 @@ export async function openPage(browser: string, url: string): Promise<Page> {
   const page = (method: string, params: object = {}) => send(method, params, sessionId as string);
 
   const requests: string[] = [];
-  const complaints: string[] = [];
+  const consoleMessages: string[] = [];
   const loaded = new Promise<void>((resolve) => {
     listeners.add(({ method, params = {} }) => {
       if (method === 'Page.loadEventFired') resolve();
       if (method === 'Network.requestWillBeSent') requests.push((params.request as { url: string }).url);
-      if (method === 'Log.entryAdded') complaints.push((params.entry as { text: string }).text);
+      if (method === 'Log.entryAdded') consoleMessages.push((params.entry as { text: string }).text);
     });
   });
   await Promise.all(['Page.enable', 'Network.enable', 'Log.enable', 'Runtime.enable'].map((method) => page(method)));
@@ -103,7 +103,7 @@ export async function openPage(browser: string, url: string): Promise<Page> {
   await loaded;
   return {
     requests,
-    complaints,
+    consoleMessages,
     async evaluate<T>(expression: string) {
       const { result, exceptionDetails } = await page('Runtime.evaluate', { expression, returnByValue: true });
       if (exceptionDetails) throw new Error(JSON.stringify(exceptionDetails));

@@ -2,7 +2,7 @@ import process from 'node:process';
 import { createHistory } from '../../source/monitor/history.ts';
 import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { createStore } from '../../source/monitor/store.ts';
-import { report as assess } from '../../source/stack/assess.ts';
+import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import { healthySnapshot } from './snapshots.ts';
 
 /** Records 20 snapshots per second to the given file until it is killed, and prints the time of each. */

@@ -1,5 +1,10 @@
 /** Sample drill reports modelled on the real stack, one for each kind of outcome. */
-import type { DrillReport, Prediction, SystemResult, WriteLane } from '../../source/systems/kit/drills/types.ts';
+import type {
+  DowntimePrediction,
+  DrillReport,
+  SystemDrillResult,
+  WriteHistogram,
+} from '../../source/systems/kit/drills/types.ts';
 
 type WriteOutcome = 'acked' | 'failed' | 'indeterminate';
 /** The outcome of the writes sent in a period. Times are relative to the injection. */
@@ -11,7 +16,7 @@ type Stretch = {
 };
 
 /** Builds a lane of two writes per 100 ms, all acknowledged except in the given periods. */
-function lane(fromMs: number, toMs: number, stretches: readonly Stretch[] = []): WriteLane {
+function lane(fromMs: number, toMs: number, stretches: readonly Stretch[] = []): WriteHistogram {
   const sliceMs = 100;
   const slices = Array.from({ length: Math.round((toMs - fromMs) / sliceMs) }, (_, index) => fromMs + index * sliceMs);
   const ends = (outcome: WriteOutcome) =>
@@ -28,10 +33,10 @@ const nothing = { attempted: 0, acked: 0, failed: 0, indeterminate: 0 };
 /** Builds a system's result from its lane. Other fields default to those of a successful drill. */
 function systemResult(
   system: 'patroni' | 'redis' | 'etcd',
-  predicted: Prediction,
-  measured: Pick<SystemResult, 'lane' | 'phases' | 'outageMs'> & Partial<Omit<SystemResult, 'writes'>>,
-  writes: Partial<SystemResult['writes']> = {},
-): SystemResult {
+  predicted: DowntimePrediction,
+  measured: Pick<SystemDrillResult, 'lane' | 'phases' | 'outageMs'> & Partial<Omit<SystemDrillResult, 'writes'>>,
+  writes: Partial<SystemDrillResult['writes']> = {},
+): SystemDrillResult {
   const [acked, failed, indeterminate] = [
     sum(measured.lane.acked),
     sum(measured.lane.failed),
@@ -67,13 +72,13 @@ function systemResult(
   };
 }
 
-const leasePrediction: Prediction = {
+const leasePrediction: DowntimePrediction = {
   minMs: 18_000,
   maxMs: 24_000,
   boundMs: 24_000,
   why: 'the lease of the dead leader expires after 18.0 to 20.0 s (ttl 20 s, renewed every loop_wait 2 s); promotion takes up to 4 s',
 };
-const switchPrediction: Prediction = {
+const switchPrediction: DowntimePrediction = {
   minMs: 200,
   maxMs: 2_500,
   boundMs: 2_500,

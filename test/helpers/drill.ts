@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { stackDir, stateDir } from '../../source/engine/state-dir.ts';
-import type { DrillReport, MeasuredSystem, SystemResult } from '../../source/systems/kit/drills/types.ts';
+import { stackStateDir, stateDir } from '../../source/engine/state-dir.ts';
+import type { DrillReport, MeasuredSystem, SystemDrillResult } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from './markers.ts';
 import { cli, plainEnvironment } from './pty.ts';
 import { containerOf, docker, eventually, project, projectArgs } from './stack.ts';
@@ -21,11 +21,11 @@ export type RunningDrill = {
   readonly pid: number;
   signal(name: NodeJS.Signals): void;
   /** Returns the progress output (stderr) so far. */
-  said(): string;
+  stderrSoFar(): string;
   /** Sends SIGINT, like Ctrl+C, unless the process has exited. Resolves when it has exited. */
   end(): Promise<void>;
   /** Resolves once the progress output matches. Rejects if the process exits first, or after `withinMs`. */
-  says(condition: RegExp, withinMs?: number): Promise<void>;
+  waitForOutput(condition: RegExp, withinMs?: number): Promise<void>;
   readonly finished: Promise<DrillProcessResult>;
 };
 
@@ -70,12 +70,12 @@ export function startDrill(args: readonly string[], timeoutMs = defaultTimeoutMs
   return {
     pid: child.pid ?? 0,
     signal: (name) => void child.kill(name),
-    said: () => stderr,
+    stderrSoFar: () => stderr,
     async end() {
       if (!ended) child.kill('SIGINT');
       await finished;
     },
-    says: (condition, withinMs = 60_000) =>
+    waitForOutput: (condition, withinMs = 60_000) =>
       new Promise((resolve, reject) => {
         const settle = (finish: () => void) => {
           clearTimeout(timeoutTimer);
@@ -122,7 +122,7 @@ function parseReport(text: string): DrillReport | null {
   }
 }
 
-export function resultOf(report: DrillReport, system: MeasuredSystem): SystemResult {
+export function resultOf(report: DrillReport, system: MeasuredSystem): SystemDrillResult {
   const result = report.systems.find((one) => one.system === system);
   if (result === undefined) throw new Error(`${report.drill} has no result for ${system}: ${report.why}`);
   return result;
@@ -208,7 +208,7 @@ const lines = (text: string): readonly string[] => text.split('\n').filter(Boole
 /** Lists a lock's live holders. Entries of dead processes block nothing, and the next process removes them. */
 function liveLockHolders(lock: string): readonly string[] {
   try {
-    return readdirSync(join(stackDir(process.env, project), lock)).filter((name) =>
+    return readdirSync(join(stackStateDir(process.env, project), lock)).filter((name) =>
       existsSync(`/proc/${Number.parseInt(name, 10)}`),
     );
   } catch {

@@ -15,7 +15,7 @@ export const noControl: ContainerControl = {
   networksOf: refuse,
   disconnect: refuse,
   connect: refuse,
-  runBeside: refuse,
+  runSidecar: refuse,
   command: refuse,
 };
 
@@ -40,7 +40,7 @@ export function fakeControl(parts: Partial<ContainerControl> = {}): { control: C
     networksOf: parts.networksOf ?? (async () => []),
     disconnect: recorded('disconnect', parts.disconnect ?? nothing),
     connect: recorded('connect', parts.connect ?? nothing),
-    runBeside: parts.runBeside ?? quiet,
+    runSidecar: parts.runSidecar ?? quiet,
     command: parts.command ?? quiet,
   };
   return { control, calls };

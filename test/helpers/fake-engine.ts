@@ -1,5 +1,5 @@
 import { PassThrough, Readable } from 'node:stream';
-import { reachPublishedAt } from '../../source/engine/machine.ts';
+import { createPublishedPortResolver } from '../../source/engine/machine.ts';
 import type { ContainerControl, ContainerDetails, Engine, EngineEvent } from '../../source/engine/types.ts';
 import { noControl } from './fake-control.ts';
 
@@ -12,32 +12,32 @@ export type FakeEngine = {
   /** Sends an event to every open event stream. */
   emit(event: Partial<EngineEvent> & { containerId: string; action: string }): void;
   /** Sets how far the engine's clock is ahead of the local one, starting with the next connection. */
-  setAhead(ms: number): void;
+  setClockSkew(ms: number): void;
   /** Sets the past events that the engine returns. */
-  remember(events: readonly EngineEvent[]): void;
+  setPastEvents(events: readonly EngineEvent[]): void;
   /** Ends all streams; connecting fails until `restore`. */
   lose(): void;
   restore(): void;
   /** Holds the next inspect call so that the test can resolve or reject it. */
-  holdInspect(): { asked: Promise<void>; answer(details: ContainerDetails): void; fail(error: Error): void };
+  holdInspect(): { requested: Promise<void>; answer(details: ContainerDetails): void; fail(error: Error): void };
   /** Holds the next list call until it is released. It returns the state from when it was called. */
-  holdList(): { asked: Promise<void>; release(): void };
+  holdList(): { requested: Promise<void>; release(): void };
   readonly calls: { connect: number; list: number; inspect: number };
 };
 
-type Hold = { asked: PromiseWithResolvers<void>; answer: PromiseWithResolvers<ContainerDetails | null> };
+type Hold = { requested: PromiseWithResolvers<void>; answer: PromiseWithResolvers<ContainerDetails | null> };
 
 export function fakeEngine(
   initial: readonly ContainerDetails[],
   control: ContainerControl = noControl,
-  logs: Engine['logs'] = async () => ({ stream: Readable.from([]), framed: true, stampsParts: false }),
+  logs: Engine['logs'] = async () => ({ stream: Readable.from([]), framed: true, timestampsEachPart: false }),
 ): FakeEngine {
   const containers = new Map(initial.map((details) => [details.container.id, details]));
   const streams = new Set<{ push(event: EngineEvent): void; end(error: Error): void }>();
   const calls = { connect: 0, list: 0, inspect: 0 };
   let lost = false;
   let held: Hold | null = null;
-  let heldList: { asked: PromiseWithResolvers<void>; released: PromiseWithResolvers<void> } | null = null;
+  let heldList: { requested: PromiseWithResolvers<void>; released: PromiseWithResolvers<void> } | null = null;
   let past: readonly EngineEvent[] = [];
   let aheadMs = 0;
 
@@ -66,7 +66,12 @@ export function fakeEngine(
   const engine: Engine = {
     address: 'fake:',
     local: false,
-    machine: { name: 'elsewhere', addresses: [], door: null, reach: reachPublishedAt('127.0.0.1') },
+    machine: {
+      name: 'elsewhere',
+      addresses: [],
+      controlPort: null,
+      resolveEndpoint: createPublishedPortResolver('127.0.0.1'),
+    },
     clientEnvironment: async () => ({}),
     version: async () => 'Docker 99',
     skew: async () => ({ ms: aheadMs, halfTripMs: 0 }),
@@ -76,7 +81,7 @@ export function fakeEngine(
       const list = [...containers.values()];
       const hold = heldList;
       heldList = null;
-      hold?.asked.resolve();
+      hold?.requested.resolve();
       await hold?.released.promise;
       return list;
     },
@@ -85,16 +90,16 @@ export function fakeEngine(
       const hold = held;
       held = null;
       if (hold !== null) {
-        hold.asked.resolve();
+        hold.requested.resolve();
         return hold.answer.promise;
       }
       return containers.get(id) ?? null;
     },
     events,
-    happened: async (since, until) => past.filter(({ at }) => at >= since && at <= until),
+    pastEvents: async (since, until) => past.filter(({ at }) => at >= since && at <= until),
     exec: async () => new PassThrough(),
     processes: async () => [],
-    listening: async () => [],
+    listeningPorts: async () => [],
     peers: async () => [],
     readFile: async () => '',
     logs,
@@ -117,10 +122,10 @@ export function fakeEngine(
         stream.push({ name: `paws-${event.containerId}-1`, project: null, at: 0, attributes: {}, ...event });
       }
     },
-    setAhead(ms) {
+    setClockSkew(ms) {
       aheadMs = ms;
     },
-    remember(events) {
+    setPastEvents(events) {
       past = events;
     },
     lose() {
@@ -132,13 +137,13 @@ export function fakeEngine(
       lost = false;
     },
     holdList() {
-      heldList = { asked: Promise.withResolvers(), released: Promise.withResolvers() };
-      return { asked: heldList.asked.promise, release: heldList.released.resolve };
+      heldList = { requested: Promise.withResolvers(), released: Promise.withResolvers() };
+      return { requested: heldList.requested.promise, release: heldList.released.resolve };
     },
     holdInspect() {
-      const hold: Hold = { asked: Promise.withResolvers(), answer: Promise.withResolvers() };
+      const hold: Hold = { requested: Promise.withResolvers(), answer: Promise.withResolvers() };
       held = hold;
-      return { asked: hold.asked.promise, answer: hold.answer.resolve, fail: hold.answer.reject };
+      return { requested: hold.requested.promise, answer: hold.answer.resolve, fail: hold.answer.reject };
     },
   };
 }

@@ -49,7 +49,11 @@ export function foreignStackForFile(project: string, files: Files) {
     folder: async (): Promise<string> => (await started.promise).folder,
     compose: async (...args: readonly string[]): Promise<string> => (await started.promise).compose(...args),
     /** Polls `status` until its report satisfies the predicate. */
-    told: (predicate: (report: Report) => boolean, withinMs = 60_000, more: readonly string[] = []): Promise<Report> =>
+    waitForReport: (
+      predicate: (report: Report) => boolean,
+      withinMs = 60_000,
+      more: readonly string[] = [],
+    ): Promise<Report> =>
       eventually(async () => {
         const { stdout } = await runCli(['status', '--json', '--project', project, ...more]);
         const report = JSON.parse(stdout) as Report;

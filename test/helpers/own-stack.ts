@@ -4,7 +4,7 @@ import { projectArgs } from './stack.ts';
 import { stackEnvironment } from './stack-environment.ts';
 
 /** Starts a separate copy of the shipped stack for a test file that sets PAWS_PROJECT before its imports. */
-export function ownStack(subnet: string, port: number, up: readonly string[]): void {
+export function setUpSeparateStack(subnet: string, port: number, up: readonly string[]): void {
   const further = ['HAPROXY', 'HAPROXY_REPLICAS', 'HAPROXY_STATS', 'PGBOUNCER', 'PROMETHEUS'];
   Object.assign(
     process.env,

@@ -2,14 +2,14 @@ import type { SnapshotHistory } from '../../source/monitor/types.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 
 /** Builds a snapshot history from exactly these snapshots, oldest first. The array may grow afterwards. */
-export function pastOf(taken: readonly Snapshot[]): SnapshotHistory {
+export function snapshotHistoryOf(taken: readonly Snapshot[]): SnapshotHistory {
   return {
     get range() {
       const [first, last] = [taken[0], taken.at(-1)];
       return first === undefined || last === undefined ? null : { from: first.at, to: last.at };
     },
     snapshotAt: (at) => taken.findLast((snapshot) => snapshot.at <= at) ?? null,
-    beside: (at, by) =>
+    adjacentTime: (at, by) =>
       (by === 1 ? taken.find((snapshot) => snapshot.at > at) : taken.findLast((snapshot) => snapshot.at < at))?.at ??
       null,
   };

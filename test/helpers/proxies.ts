@@ -1,5 +1,5 @@
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { HaproxyRoute, HaproxyServer } from '../../source/systems/haproxy/parse-stats.ts';
+import type { HaproxyBackend, HaproxyServer } from '../../source/systems/haproxy/parse-stats.ts';
 import type { PgbouncerDatabase, PgbouncerStatus } from '../../source/systems/pgbouncer/parse-status.ts';
 import { now } from './snapshots.ts';
 
@@ -26,7 +26,7 @@ const server = (name: string, fields: Partial<HaproxyServer> = {}): HaproxyServe
 /** An HAProxy member configured like compose/proxy/haproxy.cfg, routing writes to the server `to`. */
 export const haproxyMember = (
   to: string | null,
-  fields: Partial<HaproxyRoute> = {},
+  fields: Partial<HaproxyBackend> = {},
   others: Partial<HaproxyServer> = {},
 ): Member<'haproxy'> =>
   probed('haproxy', {

@@ -1,6 +1,6 @@
 /** Runs the actions of a proxy against a real process, with a journal in memory. */
 
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { ActionDependencies, StackState, SystemUndo } from '../../source/systems/kit/types.ts';
 import type { System } from '../../source/systems/system.ts';
@@ -11,7 +11,7 @@ import { healthySnapshot, now } from './snapshots.ts';
 
 type Options = { readonly input?: string; readonly signal?: AbortSignal; readonly onJournaled?: () => void };
 
-export function createProxyOperator(access: Access) {
+export function createProxyOperator(access: MemberAccess) {
   const { name, system: kind, container, aliases } = access.member;
   const system: System = systems[kind];
   const target = { name, system: kind, member: name, container };
@@ -21,7 +21,7 @@ export function createProxyOperator(access: Access) {
   async function readState(): Promise<StackState> {
     const open = await (kind === 'haproxy' ? systems.haproxy.probes.haproxy : systems.pgbouncer.probes.pgbouncer)();
     const probe = open(access, 5_000);
-    const value = await probe.ask().finally(() => probe.close());
+    const value = await probe.query().finally(() => probe.close());
     const reading = { status: 'ok', value, at: now, tookMs: 1, problem: null };
     return stateFromSnapshot({
       ...healthySnapshot(),
@@ -38,17 +38,17 @@ export function createProxyOperator(access: Access) {
       if (action === undefined) throw new Error(`no action ${id}`);
       const seen = await readState();
       const fake = fakeActionDependencies(seen.snapshot, { access: [access] });
-      const means: ActionDependencies = {
-        ...fake.means,
-        until: readState,
-        async keep(_what, undo) {
+      const dependencies: ActionDependencies = {
+        ...fake.dependencies,
+        waitUntil: readState,
+        async journalUndo(_what, undo) {
           const steps = undo as readonly SystemUndo[];
           journal.add(steps);
           onJournaled?.();
-          return async (how) => void (how?.left || journal.delete(steps));
+          return async (how) => void (how?.keepEntry || journal.delete(steps));
         },
       };
-      const running = fake.running([target], { input, signal, means });
+      const running = fake.runContext([target], { input, signal, dependencies });
       const refused = action.unavailable(target, seen) ?? (await action.preview(running)).refused;
       if (refused !== null) throw new Error(`refused: ${refused}`);
       return action.run(running);

@@ -41,7 +41,7 @@ async function startProgram(name: string, files: Files, args: readonly string[],
     if (child.exitCode !== null) throw new Error(`${name} exited:\n${log}`);
     return isListening(port);
   };
-  await pollUntil(isReady, { everyMs: 20, deadlineMs: 20_000, what: `${name} is listening` });
+  await pollUntil(isReady, { intervalMs: 20, timeoutMs: 20_000, what: `${name} is listening` });
   return {
     port,
     folder,

@@ -32,7 +32,7 @@ export type PtyTerminal = {
   /** Returns the most recent raw output, including escape sequences. */
   sent(): string;
   /** Returns the number of bytes still in transit to the terminal; 0 without a `link`. */
-  underWay(): number;
+  bytesInTransit(): number;
   /** Calls the listener with each chunk's arrival time and size after the chunk is rendered. */
   onDrawn(listener: (arrivedAt: number, bytes: number) => void): void;
   /** Returns terminal input that the program did not read, which a shell would treat as typed. Call it after the exit. */
@@ -221,7 +221,7 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
     exit,
     bytes: () => bytes,
     sent: () => sent,
-    underWay: () => link?.underWay() ?? 0,
+    bytesInTransit: () => link?.bytesInTransit() ?? 0,
     onDrawn: (listener) => {
       listeners.add(listener);
     },

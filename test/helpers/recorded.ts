@@ -9,7 +9,7 @@ import { secretsFile } from '../../source/engine/compose/secrets.ts';
 import { type OpenedRecording, openRecording } from '../../source/monitor/recording/recording.ts';
 import { openRecordingFile, recordKinds } from '../../source/monitor/recording/recording-file.ts';
 import { createFrameDecompressor, decompressJson } from '../../source/monitor/recording/recording-pack.ts';
-import { report as assess } from '../../source/stack/assess.ts';
+import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import type { Report } from '../../source/stack/report.ts';
 import { plainEnvironment } from './pty.ts';
 import { eventually, project } from './stack.ts';
@@ -19,7 +19,7 @@ export type PublishedView = { readonly at: number; readonly report: Report; read
 
 export type RecordingProcess = {
   readonly file: string;
-  served(): readonly PublishedView[];
+  publishedViews(): readonly PublishedView[];
   /** Kills the process with SIGKILL to simulate a power failure. Resolves when it has exited. */
   kill(): Promise<void>;
 };
@@ -35,15 +35,15 @@ export async function startRecording(): Promise<RecordingProcess> {
   });
   const ended = once(child, 'exit');
   onTestFinished(() => void child.kill('SIGKILL'));
-  const served = (): readonly PublishedView[] =>
+  const publishedViews = (): readonly PublishedView[] =>
     readFileSync(kept, 'utf8')
       .split('\n')
       .slice(0, -1)
       .map((line) => JSON.parse(line) as PublishedView);
-  await eventually(() => served().at(-1)?.report.verdict.level === 'ok' || null, 20_000);
+  await eventually(() => publishedViews().at(-1)?.report.verdict.level === 'ok' || null, 20_000);
   return {
     file,
-    served,
+    publishedViews,
     async kill() {
       child.kill('SIGKILL');
       await ended;
@@ -52,7 +52,7 @@ export async function startRecording(): Promise<RecordingProcess> {
 }
 
 /** Opens the recording of a killed process, and asserts that every second matches what the process published. */
-export function openVerifiedRecording({ file, served: all }: RecordingProcess): {
+export function openVerifiedRecording({ file, publishedViews: all }: RecordingProcess): {
   readonly recording: OpenedRecording;
   reportAt(at: number): Report;
 } {

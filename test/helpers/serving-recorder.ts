@@ -11,7 +11,7 @@ import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 const [file = '', served = '', project = ''] = process.argv.slice(2);
 const { env } = process;
 const flags = { host: undefined, cluster: undefined, project, interval: 1_000, readOnly: false, heartbeat: false };
-const monitor = openMonitor({ flags, env, whole: true, keepsPast: true });
+const monitor = openMonitor({ flags, env, isContinuous: true, keepsPast: true });
 const { store } = monitor;
 store.subscribe(() => {
   const view = store.get();

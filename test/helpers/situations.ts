@@ -9,11 +9,11 @@ import type {
 } from '../../source/base/usage.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 
-/** Applies one change to a snapshot and nothing else. Combine modifiers with `having`. */
+/** Applies one change to a snapshot and nothing else. Combine modifiers with `withChanges`. */
 export type Modifier = (snapshot: Snapshot) => Snapshot;
 
 /** `having(healthySnapshot(), stopped('patroni3'), silent('etcd1', 4000))` */
-export const having = (snapshot: Snapshot, ...modifiers: readonly Modifier[]): Snapshot =>
+export const withChanges = (snapshot: Snapshot, ...modifiers: readonly Modifier[]): Snapshot =>
   modifiers.reduce((changed, modify) => modify(changed), snapshot);
 
 type ContainerFields = Partial<Omit<Snapshot['containers'][number], 'name'>>;
@@ -102,7 +102,7 @@ const problem = (kind: Problem['kind'], message: string, tookMs: number | null =
 export const stopped =
   (member: string, exitCode = 137, agoMs = 3000): Modifier =>
   (snapshot) =>
-    having(
+    withChanges(
       snapshot,
       usage(member, { status: 'absent', value: null }),
       withContainerFields(member, {
@@ -124,7 +124,7 @@ export const stopped =
 export const missing =
   (member: string): Modifier =>
   (snapshot) =>
-    having(
+    withChanges(
       snapshot,
       stopped(member),
       withContainerFields(member, { id: '', state: 'missing', exitCode: null, finishedAt: null }),
@@ -143,7 +143,7 @@ export const silent = (member: string, ageMs = 4000): Modifier =>
 export const paused =
   (member: string, ageMs = 4000): Modifier =>
   (snapshot) =>
-    having(snapshot, withContainerFields(member, { state: 'paused' }), silent(member, ageMs));
+    withChanges(snapshot, withContainerFields(member, { state: 'paused' }), silent(member, ageMs));
 
 /** The member runs but refuses connections. */
 export const refusing = (member: string): Modifier =>
@@ -157,7 +157,7 @@ export const refusing = (member: string): Modifier =>
 export const starting =
   (member: string, agoMs = 1500): Modifier =>
   (snapshot) =>
-    having(
+    withChanges(
       snapshot,
       withContainerFields(member, { state: 'running', health: 'starting', startedAt: snapshot.at - agoMs }),
       readings(member, (reading) => ({
@@ -188,7 +188,7 @@ export const postgresRefusing =
 
 /** No member holds Patroni's leader key, and all members report that. */
 export const noLeader: Modifier = (snapshot) =>
-  having(
+  withChanges(
     snapshot,
     ...(snapshot.patroni ?? []).flatMap((row) => [
       withMemberStatus('patroni', row.name, (status) => ({
@@ -216,7 +216,10 @@ export const twoMasters = (member = 'redis3'): Modifier =>
 export const leaderless =
   (...members: readonly string[]): Modifier =>
   (snapshot) =>
-    having(snapshot, ...members.map((name) => withMemberStatus('etcd', name, () => ({ leaderId: null, term: 5 }))));
+    withChanges(
+      snapshot,
+      ...members.map((name) => withMemberStatus('etcd', name, () => ({ leaderId: null, term: 5 }))),
+    );
 
 /** The engine has been unreachable for `agoMs`, and all readings predate that. */
 export const engineLost =

@@ -49,6 +49,6 @@ export function slowLink(bytesPerSecond: number, deliver: (data: Buffer) => void
       size = 0;
       for (const data of waiting.splice(0)) deliver(data);
     },
-    underWay: () => size,
+    bytesInTransit: () => size,
   };
 }

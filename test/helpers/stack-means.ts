@@ -1,9 +1,9 @@
 import { openActionDependencies } from '../../source/commands/action-dependencies.ts';
-import { watchOf } from '../../source/commands/drill/drill-context.ts';
+import { startDrillMonitor } from '../../source/commands/drill/drill-context.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
-import { survey } from '../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../source/systems/find/survey.ts';
 import type { ActionDependencies } from '../../source/systems/kit/types.ts';
 import { cli } from './pty.ts';
 import { project as ours } from './stack.ts';
@@ -14,21 +14,21 @@ export async function withActionDependencies<T>(
   project = ours,
 ): Promise<T> {
   const { env } = process;
-  const { means, close } = await openActionDependencies({
+  const { dependencies, close } = await openActionDependencies({
     host: null,
     env,
     project,
     cluster: null,
     composeFile: null,
     program: [process.execPath, cli],
-    openWatch: async () => {
-      const watch = watchOf(
+    openDrillMonitor: async () => {
+      const watch = startDrillMonitor(
         createMonitor({
           connect: () => connectEngine({ host: null, env }),
-          survey: (engine, details) => survey(engine, details, { project }),
+          discover: (engine, details) => runStackDiscovery(engine, details, { project }),
           openProbe: async (...args) => openProbe(...args),
           intervalMs: 500,
-          deadlineMs: 900,
+          timeoutMs: 900,
           now: Date.now,
         }),
       );
@@ -37,7 +37,7 @@ export async function withActionDependencies<T>(
     },
   });
   try {
-    return await use(means);
+    return await use(dependencies);
   } finally {
     await close();
   }

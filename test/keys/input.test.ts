@@ -53,7 +53,7 @@ for (const [name, report] of Object.entries(reports)) {
       const begun = input.push(report.slice(0, cut));
       expect(begun).toEqual([]);
       // Only a lone Esc times out this quickly, because a longer wait would be noticeable.
-      const late = cut === 1 ? input.giveUp() : [];
+      const late = cut === 1 ? input.flush() : [];
       expect(keysOf(late)).toBe(cut === 1 ? esc : '');
       expect(input.push(`${report.slice(cut)}S`)).toEqual([{ report: expect.stringContaining(report) }, { keys: 'S' }]);
     }
@@ -91,7 +91,7 @@ test('any mix of keys and terminal reports, split anywhere, yields exactly the k
       const ends = [...cuts.filter((cut) => cut < sent.length).sort((a, b) => a - b), sent.length];
       const input = inUse();
       const pieces = ends.flatMap((end, index) => input.push(sent.slice(ends[index - 1] ?? 0, end)));
-      expect(input.patience()).toBe(null);
+      expect(input.pendingTimeoutMs()).toBe(null);
       expect(keysOf(pieces)).toBe(items.map((one) => one.keys).join(''));
       expect(reportsOf(pieces)).toEqual(items.flatMap((one) => one.reports));
     }),
@@ -116,11 +116,11 @@ test('typed keys are delivered immediately, and a lone Esc after 30 ms', () => {
   const input = createTerminalInputParser();
   for (const typed of '[<0;12;7M]11;rgb:[[O') {
     expect(input.push(typed)).toEqual([{ keys: typed }]);
-    expect(input.patience()).toBe(null);
+    expect(input.pendingTimeoutMs()).toBe(null);
   }
   expect(input.push('\x1b')).toEqual([]);
-  expect(input.patience()).toBe(30);
-  expect(input.giveUp()).toEqual([{ keys: esc }]);
+  expect(input.pendingTimeoutMs()).toBe(30);
+  expect(input.flush()).toEqual([{ keys: esc }]);
   for (const typed of '[<0') expect(input.push(typed)).toEqual([{ keys: typed }]);
   // Sequences from Alt combinations, the Linux console, PuTTY and rxvt.
   for (const key of ['\x1bj', '\x1b\x1b[A', '\x1b[[A', '\x1b[[5~', '\x1b[5$', '\x1b[a', '\x1b[5^', '\x1bOa']) {
@@ -147,7 +147,7 @@ test('a bracketed paste is passed through unchanged, whatever it contains and ho
 test('an incomplete terminal report delays the next key by at most half a second', () => {
   const input = inUse();
   expect(input.push('\x1b]11;rgb:1e')).toEqual([]);
-  expect(input.patience()).toBe(500);
-  expect(input.giveUp()).toEqual([]);
+  expect(input.pendingTimeoutMs()).toBe(500);
+  expect(input.flush()).toEqual([]);
   expect(input.push('j')).toEqual([{ keys: 'j' }]);
 });

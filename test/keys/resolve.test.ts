@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { chordsOf, type KeyFlags, showChord } from '../../source/keys/chord.ts';
+import { chordsOf, formatChord, type KeyFlags } from '../../source/keys/chord.ts';
 import { resolveChord } from '../../source/keys/resolve.ts';
 
 const none: KeyFlags = {
@@ -61,12 +61,12 @@ test('Alt+x and unnamed keys produce no chord', () => {
 });
 
 test('chords are displayed in their conventional notation', () => {
-  expect(['ctrl+r', 'shift+tab', 'up', 'G', 'esc'].map((chord) => showChord(chord))).toEqual([
+  expect(['ctrl+r', 'shift+tab', 'up', 'G', 'esc'].map((chord) => formatChord(chord))).toEqual([
     '^R',
     '⇧Tab',
     '↑',
     'G',
     'Esc',
   ]);
-  expect(showChord('shift+tab', true)).toBe('Shift+Tab');
+  expect(formatChord('shift+tab', true)).toBe('Shift+Tab');
 });

@@ -1,13 +1,18 @@
 import { expect, test } from 'vitest';
-import { isLogBinding, keyGroups, keysMarkdown, keysText } from '../../source/keys/markdown.ts';
+import {
+  formatKeysAsMarkdown,
+  formatKeysAsText,
+  groupBindingsByScope,
+  isLogBinding,
+} from '../../source/keys/markdown.ts';
 import { mouseHelp } from '../../source/keys/mouse.ts';
-import { bindings } from '../../source/keys/table.ts';
-import { type Binding, scopes } from '../../source/keys/types.ts';
+import { keyBindings } from '../../source/keys/table.ts';
+import { type KeyBinding, keyScopes } from '../../source/keys/types.ts';
 
-const all: readonly Binding[] = bindings;
+const all: readonly KeyBinding[] = keyBindings;
 
 test('no chord is bound twice within a scope', () => {
-  for (const scope of scopes) {
+  for (const scope of keyScopes) {
     const chords = all.filter((binding) => binding.scope === scope).flatMap((binding) => binding.chords);
     expect(chords.filter((chord, index) => chords.indexOf(chord) !== index)).toEqual([]);
   }
@@ -35,14 +40,16 @@ test('every key that changes the stack is flagged and can be filtered out', () =
     ['break', 'choose', 'heal', 'actions', 'act', 'action-stop', 'console', 'profiles'].includes(intent.ui),
   );
   expect(changing.map(({ chords }) => chords[0])).toEqual(['x', 'r', 'S', 'e', 'E', '!', 'H', 'P', 'enter', 'S']);
-  expect(changing.every(({ changes }) => changes === true)).toBe(true);
-  const harmless = keyGroups(({ changes }) => changes !== true).flatMap(({ bindings: kept }) => kept);
-  expect(harmless.filter(({ changes }) => changes === true)).toEqual([]);
+  expect(changing.every(({ changesStack }) => changesStack === true)).toBe(true);
+  const harmless = groupBindingsByScope(({ changesStack }) => changesStack !== true).flatMap(
+    ({ bindings: kept }) => kept,
+  );
+  expect(harmless.filter(({ changesStack }) => changesStack === true)).toEqual([]);
   expect(harmless).toHaveLength(all.length - changing.length);
 });
 
 test('filtering out the log bindings leaves no key that refers to logs', () => {
-  const without = keyGroups((binding) => !isLogBinding(binding)).flatMap(({ bindings: kept }) => kept);
+  const without = groupBindingsByScope((binding) => !isLogBinding(binding)).flatMap(({ bindings: kept }) => kept);
   expect(without.filter(({ scope, label, help }) => scope === 'log' || /\blogs?\b/.test(`${label} ${help}`))).toEqual(
     [],
   );
@@ -55,13 +62,13 @@ test('no function key is bound, because Ink does not deliver them', () => {
 });
 
 test('the Markdown and text references list every binding, the Markdown as a three-column table', () => {
-  const markdown = keysMarkdown();
-  const listed = all.filter(({ further }) => further !== true);
+  const markdown = formatKeysAsMarkdown();
+  const listed = all.filter(({ isOptionalPane }) => isOptionalPane !== true);
   for (const { help } of listed) {
     expect(markdown).toContain(help);
-    expect(keysText()).toContain(help);
+    expect(formatKeysAsText()).toContain(help);
   }
   const lines = markdown.trim().split('\n');
-  expect(lines).toHaveLength(listed.length + mouseHelp.deeds.length + 2);
+  expect(lines).toHaveLength(listed.length + mouseHelp.entries.length + 2);
   for (const line of lines) expect(line).toMatch(/^\|[^|]+\|[^|]+\|[^|]+\|$/);
 });

@@ -52,7 +52,7 @@ async function readBack(
       tail: options.tail ?? null,
       line: (at, kind, text) => lines.push({ kind, at, text: Buffer.from(text) }),
       ready: async () => {},
-      say: options.warnings === undefined ? failOnMessage : (line) => options.warnings?.push(line),
+      print: options.warnings === undefined ? failOnMessage : (line) => options.warnings?.push(line),
       signal: new AbortController().signal,
     });
   }
@@ -72,7 +72,7 @@ test('arbitrary lines are read back unchanged across rotated files', async () =>
   await fc.assert(
     fc.asyncProperty(lines, fc.integer({ min: 200, max: 20_000 }), fc.nat(20), async (given, rotateBytes, every) => {
       const dir = mkdtempSync(join(tmpdir(), 'paws-top-archive-'));
-      const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage, rotateBytes });
+      const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage, rotateBytes });
       let ms = startedAt;
       const written: Written[] = [];
       for (const { step, ns, kind, text } of given) {
@@ -91,7 +91,7 @@ test('arbitrary lines are read back unchanged across rotated files', async () =>
 
 test('archive files are gzipped text, named by service and start time, and readable only by the owner', async () => {
   const dir = directory();
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage });
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage });
   writer.add(line(0, numbered(0)));
   writer.add({ ...line(0, { ...numbered(1), kind: 'err' }), cut: 1_234 });
   await writer.close();
@@ -110,7 +110,7 @@ test('archive files are gzipped text, named by service and start time, and reada
 
 test('flushed lines are readable even if the writer was never closed', async () => {
   const dir = directory();
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage });
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage });
   const lines = Array.from({ length: 500 }, (_, index) => numbered(index));
   for (const each of lines) writer.add(line(0, each));
   await writer.flush();
@@ -126,7 +126,7 @@ test('flushed lines are readable even if the writer was never closed', async () 
 
 test('a corrupt file is read up to the corruption, with a warning', async () => {
   const dir = directory();
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage });
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage });
   for (let number = 0; number < 20_000; number++) writer.add(line(0, numbered(number)));
   await writer.close();
   const [name = ''] = readdirSync(dir);
@@ -143,7 +143,7 @@ test('a corrupt file is read up to the corruption, with a warning', async () => 
 
 test('since and tail skip older lines across files', async () => {
   const dir = directory();
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage, rotateBytes: 1_000 });
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage, rotateBytes: 1_000 });
   for (let number = 0; number < 300; number++) {
     writer.add(line(0, numbered(number * 100)));
     if (number % 25 === 0) await writer.flush();
@@ -168,7 +168,7 @@ test('over the size limit, the oldest files are removed with a notice, but never
     dir,
     limit,
     sourceOf,
-    say: (line) => messages.push(line),
+    print: (line) => messages.push(line),
     rotateBytes: 40_000,
   });
   const noise = Buffer.from(
@@ -205,7 +205,7 @@ test('files that are not archives are listed as foreign and ignored', async () =
   expect(await openArchive(dir)).toEqual({
     dir,
     sources: [],
-    foreign: ['notes.txt', 'web0.20261123T211057.123Z.log.gz'],
+    otherFiles: ['notes.txt', 'web0.20261123T211057.123Z.log.gz'],
   });
   await expect(openArchive(join(dir, 'nowhere'))).rejects.toMatchObject({ code: 'precondition.cannot-read' });
 });
@@ -217,7 +217,7 @@ test('two writers that start in the same millisecond use separate files', async 
       dir,
       limit: 2 ** 30,
       sourceOf: () => ({ service: 'web', container }),
-      say: failOnMessage,
+      print: failOnMessage,
     });
     writer.add(line(0, numbered(0)));
     await writer.close();
@@ -231,7 +231,7 @@ test('two writers that start in the same millisecond use separate files', async 
 test('if the open file is removed, writing continues in a new file', async () => {
   const dir = directory();
   const messages: string[] = [];
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: (line) => messages.push(line) });
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: (line) => messages.push(line) });
   writer.add(line(0, numbered(0)));
   await writer.flush();
   const [name = ''] = readdirSync(dir);
@@ -251,7 +251,7 @@ test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(
       dir,
       limit: 2 ** 30,
       sourceOf: () => ({ service, container: 'c' }),
-      say: failOnMessage,
+      print: failOnMessage,
     });
     writer.add(line(0, numbered(0)));
     await writer.close();
@@ -272,7 +272,7 @@ test('reading a file without newlines stops at the line length limit', async () 
     tail: null,
     line: () => expect.fail('there is no line'),
     ready: async () => {},
-    say: (text) => messages.push(text),
+    print: (text) => messages.push(text),
     signal: new AbortController().signal,
   });
   expect(messages).toEqual([expect.stringContaining('8 MiB')]);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLineAssembler, maxLogLineBytes } from '../../source/logs/assemble.ts';
-import { chunked, frame } from './frame.ts';
+import { buildLogFrame, splitIntoChunks } from './frame.ts';
 
 const part = 16 * 1024;
 const second = '2026-11-23T21:24:36';
@@ -11,13 +11,13 @@ const stamped = (nano: number, text: Uint8Array | string) =>
 type WrittenLine = { kind: string; nano: number; text: Buffer };
 type Read = { kind: string; nano: number; text: Buffer; cut: number };
 
-function read(chunks: readonly Uint8Array[], { framed = true, stampsParts = false, whole = true } = {}): Read[] {
+function read(chunks: readonly Uint8Array[], { framed = true, timestampsEachPart = false, whole = true } = {}): Read[] {
   const lines: Read[] = [];
   const lineReader = createLineAssembler({
     framed,
-    stampsParts,
+    timestampsEachPart: timestampsEachPart,
     now: () => 0,
-    written: (kind, at, text, cut) =>
+    onLine: (kind, at, text, cut) =>
       lines.push({ kind, nano: (at.ms - Date.parse(`${second}Z`)) * 1e6 + at.ns, text: Buffer.from(text), cut }),
   });
   for (const chunk of chunks) lineReader.push(chunk);
@@ -70,8 +70,10 @@ const cuts = fc.array(fc.nat({ max: 200_000 }), { maxLength: 50 });
 test('lines are reassembled unchanged from any parts and chunks, even with invalid UTF-8', () => {
   fc.assert(
     fc.property(writtenLines(['out', 'err']), cuts, (lines, at) => {
-      const bytes = Buffer.concat(lines.flatMap((line) => messages(line).map((each) => frame(line.kind, each))));
-      expect(comparable(read(chunked(bytes, at)), lines)).toEqual(expected(lines));
+      const bytes = Buffer.concat(
+        lines.flatMap((line) => messages(line).map((each) => buildLogFrame(line.kind, each))),
+      );
+      expect(comparable(read(splitIntoChunks(bytes, at)), lines)).toEqual(expected(lines));
     }),
     { numRuns: 200 },
   );
@@ -82,7 +84,7 @@ test('in an unframed TTY stream, timestamps in the middle of long lines are remo
     fc.property(writtenLines(['out']), cuts, (lines, at) => {
       const bytes = Buffer.concat(lines.flatMap(messages));
       // A chunk that starts with a timestamp starts a message, so never split at a timestamp within the text.
-      expect(comparable(read(chunked(bytes, at), { framed: false }), lines)).toEqual(expected(lines));
+      expect(comparable(read(splitIntoChunks(bytes, at), { framed: false }), lines)).toEqual(expected(lines));
     }),
     { numRuns: 200 },
   );
@@ -92,15 +94,15 @@ test('a timestamp logged by the program itself stays text, even at the start of 
   const texts = [`${second}.5Z begun`, `${second}Z`, `two ${second}.000000001Z and ${second}.123456Z`, ''];
   const bytes = Buffer.concat(texts.map((text, at) => stamped(1000 + at, `${text}\r\n`)));
   for (let cut = 1; cut < bytes.length; cut++) {
-    const lines = read(chunked(bytes, [cut]), { framed: false });
+    const lines = read(splitIntoChunks(bytes, [cut]), { framed: false });
     expect(lines.map(({ nano, text }) => [nano, `${text}`])).toEqual(texts.map((text, at) => [1000 + at, text]));
   }
 });
 
 test('interleaved parts of stdout and stderr are assembled separately', () => {
   const [out, err] = [Buffer.alloc(part, 'o'), Buffer.alloc(part, 'e')];
-  const chunks = [frame('out', stamped(1, out)), frame('err', stamped(2, err))];
-  chunks.push(frame('out', stamped(1, 'OUT\n')), frame('err', stamped(2, 'ERR\r\n')));
+  const chunks = [buildLogFrame('out', stamped(1, out)), buildLogFrame('err', stamped(2, err))];
+  chunks.push(buildLogFrame('out', stamped(1, 'OUT\n')), buildLogFrame('err', stamped(2, 'ERR\r\n')));
   expect(read(chunks).map(({ kind, text }) => [kind, text.length, text.subarray(part).toString()])).toEqual([
     ['out', part + 3, 'OUT'],
     ['err', part + 3, 'ERR'],
@@ -108,22 +110,29 @@ test('interleaved parts of stdout and stderr are assembled separately', () => {
 });
 
 test.each([true, false])('unterminated output of a process that died becomes a line (framed: %o)', (framed) => {
-  const pack = (text: string, nano: number) => (framed ? frame('out', stamped(nano, text)) : stamped(nano, text));
+  const pack = (text: string, nano: number) =>
+    framed ? buildLogFrame('out', stamped(nano, text)) : stamped(nano, text);
   const chunks = [pack('no end', 1), pack('new\n', 2), pack('$ ', 3)];
   expect(read(chunks, { framed }).map(({ text }) => text.toString())).toEqual(['no end', 'new', '$ ']);
 });
 
 test('a partial line cut off by a lost engine connection is not emitted, because it will be read again', () => {
-  const chunks = [frame('out', stamped(1, 'whole\n')), frame('out', stamped(2, Buffer.alloc(part, 'x')))];
+  const chunks = [
+    buildLogFrame('out', stamped(1, 'whole\n')),
+    buildLogFrame('out', stamped(2, Buffer.alloc(part, 'x'))),
+  ];
   expect(read(chunks, { whole: false }).map(({ text }) => text.toString())).toEqual(['whole']);
   expect(read(chunks).map(({ text }) => text.length)).toEqual([5, part]);
 });
 
 test("Podman's parts of any length, each with its own timestamp and UTC offset, are assembled", () => {
   const stamp = (nano: number) => `${second}.${String(nano).padStart(9, '0')}+00:00 `;
-  const chunks = [frame('out', Buffer.from(`${stamp(1)}one `)), frame('err', Buffer.from(`${stamp(2)}other\n`))];
-  chunks.push(frame('out', Buffer.from(`${stamp(3)}line\n`)));
-  expect(read(chunks, { stampsParts: true }).map(({ kind, text }) => [kind, text.toString()])).toEqual([
+  const chunks = [
+    buildLogFrame('out', Buffer.from(`${stamp(1)}one `)),
+    buildLogFrame('err', Buffer.from(`${stamp(2)}other\n`)),
+  ];
+  chunks.push(buildLogFrame('out', Buffer.from(`${stamp(3)}line\n`)));
+  expect(read(chunks, { timestampsEachPart: true }).map(({ kind, text }) => [kind, text.toString()])).toEqual([
     ['err', 'other'],
     ['out', 'one line'],
   ]);
@@ -132,7 +141,10 @@ test("Podman's parts of any length, each with its own timestamp and UTC offset, 
 test('a stream that is unexpectedly not framed is read as plain text', () => {
   const lines = [stamped(1, 'first\n'), stamped(2, 'second\n')];
   for (let cut = 0; cut < 30; cut++) {
-    const chunks = chunked(Buffer.concat([frame('out', stamped(0, 'framed\n')), ...lines]), [50, 50 + cut]);
+    const chunks = splitIntoChunks(Buffer.concat([buildLogFrame('out', stamped(0, 'framed\n')), ...lines]), [
+      50,
+      50 + cut,
+    ]);
     expect(read(chunks).map(({ nano, text }) => [nano, text.toString()])).toEqual([
       [0, 'framed'],
       [1, 'first'],
@@ -144,7 +156,7 @@ test('a stream that is unexpectedly not framed is read as plain text', () => {
 test('random bytes cause no hang or exception, and no line exceeds the limit', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), cuts, fc.boolean(), (bytes, at, framed) => {
-      for (const { text } of read(chunked(Buffer.from(bytes), at), { framed })) {
+      for (const { text } of read(splitIntoChunks(Buffer.from(bytes), at), { framed })) {
         expect(text.length).toBeLessThanOrEqual(maxLogLineBytes);
       }
     }),

@@ -142,7 +142,7 @@ function check(bounds: LogBufferBounds, steps: readonly (readonly LogLine[] | 's
     expect(seqsOf(buffer, Int32Array.from(slots))).toEqual(model.lines.map((line) => line.seq));
     expect(buffer.counts).toEqual(model.counts);
     const kept = new Set(model.lines.map((line) => line.seq));
-    expect(gone.filter((id) => buffer.holds(id) !== kept.has(id.seq))).toEqual([]);
+    expect(gone.filter((id) => buffer.contains(id) !== kept.has(id.seq))).toEqual([]);
     gone = gone.filter((id) => !kept.has(id.seq)).slice(-50);
     expect(gone.map(buffer.positionOf).filter((position) => position !== null)).toEqual([]);
     if (step === 'settle')

@@ -1,13 +1,13 @@
 import { PassThrough } from 'node:stream';
 import type { StackError } from '../../source/base/errors.ts';
 import type { Engine, LogRange } from '../../source/engine/types.ts';
-import { frame } from './frame.ts';
+import { buildLogFrame } from './frame.ts';
 
 /** Fakes an engine's log API: `since` is inclusive, `tail` is applied first, and the order is always the same. */
 export type FakeLogStore = {
   readonly logs: Engine['logs'];
   /** The requests received, oldest first. */
-  readonly asked: (LogRange & { readonly id: string })[];
+  readonly requests: (LogRange & { readonly id: string })[];
   /** Appends a log line. `at` is in epoch ms. */
   write(id: string, text: string, at: number, kind?: 'out' | 'err'): void;
   /** Simulates a container exit by ending its follow streams. */
@@ -26,15 +26,15 @@ export function createFakeLogStore(): FakeLogStore {
   const entries = new Map<string, Entry[]>();
   const refused = new Map<string, StackError>();
   const open = new Map<PassThrough, { readonly id: string; readonly since: number }>();
-  const asked: (LogRange & { id: string })[] = [];
+  const requests: (LogRange & { id: string })[] = [];
 
   const send = (stream: PassThrough, { kind, at, text }: Entry) =>
-    stream.write(frame(kind, Buffer.from(`${new Date(at).toISOString()} ${text}\n`)));
+    stream.write(buildLogFrame(kind, Buffer.from(`${new Date(at).toISOString()} ${text}\n`)));
 
   return {
-    asked,
+    requests,
     async logs(id, range, signal) {
-      asked.push({ id, ...range });
+      requests.push({ id, ...range });
       const error = refused.get(id);
       if (error !== undefined) throw error;
       const stream = new PassThrough();
@@ -44,13 +44,13 @@ export function createFakeLogStore(): FakeLogStore {
       for (const entry of range.tail === undefined ? all : all.slice(-range.tail)) {
         if (entry.at >= since && entry.at <= until) send(stream, entry);
       }
-      if (range.follow === true) {
+      if (range.afterIntent === true) {
         open.set(stream, { id, since });
         const forget = () => open.delete(stream);
         stream.on('close', forget);
         signal.addEventListener('abort', () => stream.destroy());
       } else stream.end();
-      return { stream, framed: true, stampsParts: false };
+      return { stream, framed: true, timestampsEachPart: false };
     },
     write(id, text, at, kind = 'out') {
       const entry: Entry = { kind, at, text };

@@ -83,29 +83,29 @@ export async function countLoggedLines(container: Docker.Container): Promise<num
 export type ReceivedLine = { readonly kind: string; readonly text: string; readonly at: number; readonly cut: number };
 
 /** Follows a service of the test project and collects its lines. */
-export function follow(service: string, { host = null as string | null, bound = 1_000_000 } = {}) {
-  const heard: ReceivedLine[] = [];
+export function followService(service: string, { host = null as string | null, bound = 1_000_000 } = {}) {
+  const received: ReceivedLine[] = [];
   const following: HeadlessLogFollower = createStackLogFollower({
     connect: () => connectEngine({ host, env: process.env }),
     project: () => project,
-    bound,
+    maxLines: bound,
     now: Date.now,
     after(ms, callback) {
       const timer = setTimeout(callback, ms);
       return () => clearTimeout(timer);
     },
     sink: ({ kind, at, text, cut }) =>
-      heard.push({ kind, text: Buffer.from(text).toString('latin1'), at: at.ms * 1e6 + at.ns, cut }),
+      received.push({ kind, text: Buffer.from(text).toString('latin1'), at: at.ms * 1e6 + at.ns, cut }),
   });
   onTestFinished(() => following.stop());
-  following.choose([service]);
+  following.select([service]);
   return {
     following,
-    heard,
+    received,
     state: () => following.sources.find(({ source }) => source.service === service)?.state,
-    texts: () => heard.filter(({ kind }) => kind !== 'note').map(({ text }) => text),
+    texts: () => received.filter(({ kind }) => kind !== 'note').map(({ text }) => text),
     /** Returns the texts of the notes, in arrival order. */
-    notes: () => heard.filter(({ kind }) => kind === 'note').map(({ text }) => text),
+    notes: () => received.filter(({ kind }) => kind === 'note').map(({ text }) => text),
   };
 }
 
@@ -113,7 +113,7 @@ export function follow(service: string, { host = null as string | null, bound = 
 export async function startBreakableEngineProxy(): Promise<{
   host: string;
   cut(): Promise<void>;
-  mend(): Promise<void>;
+  restore(): Promise<void>;
 }> {
   const folder = mkdtempSync(join(tmpdir(), 'logs-'));
   const path = join(folder, 'engine.sock');
@@ -129,17 +129,17 @@ export async function startBreakableEngineProxy(): Promise<{
       from.pipe(to);
     }
   });
-  const mend = () => new Promise<void>((resolve) => server.listen(path, resolve));
+  const restore = () => new Promise<void>((resolve) => server.listen(path, resolve));
   const cut = () =>
     new Promise<void>((resolve) => {
       server.close(() => resolve());
       for (const socket of sockets) socket.destroy();
       sockets.clear();
     });
-  await mend();
+  await restore();
   onTestFinished(async () => {
     if (server.listening) await cut();
     rmSync(folder, { recursive: true });
   });
-  return { host: `unix://${path}`, cut, mend };
+  return { host: `unix://${path}`, cut, restore };
 }

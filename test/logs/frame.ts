@@ -1,5 +1,5 @@
 /** Builds a log frame as the engine sends it. */
-export function frame(kind: string, payload: Uint8Array): Buffer {
+export function buildLogFrame(kind: string, payload: Uint8Array): Buffer {
   const head = Buffer.alloc(8);
   head[0] = kind === 'out' ? 1 : 2;
   head.writeUInt32BE(payload.length, 4);
@@ -7,7 +7,7 @@ export function frame(kind: string, payload: Uint8Array): Buffer {
 }
 
 /** Splits bytes into chunks that end at the given offsets. */
-export function chunked(bytes: Buffer, ends: readonly number[]): Buffer[] {
+export function splitIntoChunks(bytes: Buffer, ends: readonly number[]): Buffer[] {
   const sorted = [...ends, bytes.length].map((end) => Math.min(end, bytes.length)).sort((a, b) => a - b);
   return sorted.map((end, at) => bytes.subarray(sorted[at - 1] ?? 0, end)).filter((chunk) => chunk.length > 0);
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createFrameReader } from '../../source/logs/frames.ts';
 import { createTimestampReader } from '../../source/logs/timestamp.ts';
-import { chunked, frame } from './frame.ts';
+import { buildLogFrame, splitIntoChunks } from './frame.ts';
 
 const kinds = fc.constantFrom('out', 'err');
 const payloads = fc.array(fc.tuple(kinds, fc.uint8Array({ maxLength: 300 })), { maxLength: 30 });
@@ -24,8 +24,8 @@ function read(chunks: readonly Uint8Array[]): { messages: [string, Buffer, numbe
 test('frames are decoded unchanged, wherever the chunks are split', () => {
   fc.assert(
     fc.property(payloads, cuts, (sent, at) => {
-      const bytes = Buffer.concat(sent.map(([kind, payload]) => frame(kind, payload)));
-      const { messages, from } = read(chunked(bytes, at));
+      const bytes = Buffer.concat(sent.map(([kind, payload]) => buildLogFrame(kind, payload)));
+      const { messages, from } = read(splitIntoChunks(bytes, at));
       expect(messages).toEqual(sent.map(([kind, payload]) => [kind, Buffer.from(payload), 0]));
       expect(from).toBe(-1);
     }),
@@ -33,7 +33,7 @@ test('frames are decoded unchanged, wherever the chunks are split', () => {
 });
 
 test('a frame within one chunk is not copied', () => {
-  const bytes = frame('out', Buffer.from('text'));
+  const bytes = buildLogFrame('out', Buffer.from('text'));
   let receivedBuffer: ArrayBufferLike | null = null;
   createFrameReader((_, from) => {
     receivedBuffer = from.buffer;
@@ -42,7 +42,7 @@ test('a frame within one chunk is not copied', () => {
 });
 
 test('an invalid header is reported, even in the middle of a chunk or across two chunks', () => {
-  const good = frame('out', Buffer.from('good'));
+  const good = buildLogFrame('out', Buffer.from('good'));
   for (const [garbage, why] of [
     ['hello, world', 'text'],
     ['\x01\0\0\x01\0\0\0\x04', 'no zeros'],
@@ -50,7 +50,7 @@ test('an invalid header is reported, even in the middle of a chunk or across two
   ]) {
     const bytes = Buffer.concat([good, Buffer.from(garbage ?? '', 'latin1')]);
     for (let cut = 0; cut <= bytes.length; cut++) {
-      const frames = read(chunked(bytes, [cut]));
+      const frames = read(splitIntoChunks(bytes, [cut]));
       expect(frames.messages, `${why}, cut at ${cut}`).toEqual([['out', Buffer.from('good'), 0]]);
       expect(frames.from, `${why}, cut at ${cut}`).toBeGreaterThanOrEqual(0);
     }
@@ -59,11 +59,15 @@ test('an invalid header is reported, even in the middle of a chunk or across two
 
 test('an oversized frame is truncated without being buffered, and the skipped bytes are counted', () => {
   const length = 10 * 1024 * 1024;
-  const head = frame('err', Buffer.alloc(0));
+  const head = buildLogFrame('err', Buffer.alloc(0));
   head.writeUInt32BE(length, 4);
   const megabyte = Buffer.alloc(1024 * 1024, 'x');
   const before = process.memoryUsage().arrayBuffers;
-  const { messages } = read([head, ...Array.from({ length: 10 }, () => megabyte), frame('out', Buffer.from('next'))]);
+  const { messages } = read([
+    head,
+    ...Array.from({ length: 10 }, () => megabyte),
+    buildLogFrame('out', Buffer.from('next')),
+  ]);
   expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(2 * 1024 * 1024);
   expect(messages).toHaveLength(2);
   expect((messages[0]?.[1].length ?? 0) + (messages[0]?.[2] ?? 0)).toBe(length);
@@ -73,7 +77,7 @@ test('an oversized frame is truncated without being buffered, and the skipped by
 test('random bytes cause no hang or exception', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 5000 }), cuts, (bytes, at) => {
-      const { messages } = read(chunked(Buffer.from(bytes), at));
+      const { messages } = read(splitIntoChunks(Buffer.from(bytes), at));
       expect(messages.reduce((sum, [, text]) => sum + text.length, 0)).toBeLessThanOrEqual(bytes.length);
     }),
   );

@@ -5,7 +5,7 @@ import { parseAnsiSpans, stripEscapeSequences } from '../../source/logs/ansi.ts'
 import { createEntryTracker } from '../../source/logs/entries.ts';
 import { parseLogLevel } from '../../source/logs/levels.ts';
 import { parseLogLine } from '../../source/logs/parse-line.ts';
-import { sanitizeForTerminal, toSanitizedPieces } from '../../source/logs/sanitize.ts';
+import { sanitizeForTerminal, toSanitizedSpans } from '../../source/logs/sanitize.ts';
 import { logLevels } from '../../source/logs/types.ts';
 import { displayWidthOf } from '../../source/text/cells.ts';
 import { widthOf } from '../../source/text/text.ts';
@@ -66,7 +66,7 @@ const points = fc.string({ unit: 'binary', maxLength: 200 });
 const lines = fc.oneof(garbage, mixed, units, points);
 
 const shownOf = (line: string): string =>
-  toSanitizedPieces(line, true)
+  toSanitizedSpans(line, true)
     .map((piece) => piece.text)
     .join('');
 const dangerous = /[\x00-\x1f\x7f-\x9f\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\p{Surrogate}]/u;
@@ -88,7 +88,7 @@ test('sanitized text contains no control characters, for any input', () => {
 test('sanitized text has the same width whether measured whole, by piece or by character', () => {
   fc.assert(
     fc.property(lines, (line) => {
-      const pieces = toSanitizedPieces(line, true);
+      const pieces = toSanitizedSpans(line, true);
       const text = shownOf(line);
       expect(pieces.reduce((columns, piece) => columns + widthOf(piece.text), 0)).toBe(widthOf(text));
       expect(displayWidthOf(text)).toBe(widthOf(text));
@@ -122,7 +122,7 @@ test('a sanitized line takes one row of the measured width and leaves the termin
   await fc.assert(
     fc.asyncProperty(narrowOrHan, async (parts) => {
       const screen = createTerminalEmulator(200, 3);
-      const pieces = toSanitizedPieces(parts.join(''), true);
+      const pieces = toSanitizedSpans(parts.join(''), true);
       const painted = pieces.map(({ text, sgr }) => `\x1b[${sgr}m${text}\x1b[0m`).join('');
       await new Promise<void>((done) => screen.write(`${painted}|\r\nbelow`, done));
       const columns = pieces.reduce((sum, piece) => sum + widthOf(piece.text), 0);
@@ -237,7 +237,7 @@ test.each(Object.entries(pathologicalInputs))('a 1 MB line of %s is processed in
     parseLogLevel,
     parseLogLine,
     stripEscapeSequences,
-    (line) => toSanitizedPieces(line, true),
+    (line) => toSanitizedSpans(line, true),
   ];
   const [short, long] = [of(125_000), of(1_000_000)];
   for (const work of works) {

@@ -9,9 +9,9 @@ function setUp({ own = false } = {}) {
   let sink: LogSink = () => {};
   const follower: { listener: () => void; stopped: number } = { listener: () => {}, stopped: 0 };
   const following: StackLogFollower = {
-    choose: () => {},
+    select: () => {},
     sources: [],
-    trouble: null,
+    error: null,
     subscribe(listener) {
       follower.listener = listener;
       return () => {
@@ -185,8 +185,8 @@ test('the engine is not connected until services are selected', async () => {
   all.logs.settle();
   all.pass(10_000);
   expect(all.connections).toBe(0);
-  all.logs.following.choose(['redis1']);
-  await expect.poll(() => all.logs.following.trouble).toBe('no engine here');
+  all.logs.follower.select(['redis1']);
+  await expect.poll(() => all.logs.follower.error).toBe('no engine here');
   expect(all.connections).toBe(1);
   all.logs.close();
 });

@@ -64,7 +64,7 @@ test('every line is emitted once and sorted, for any interleaving of streams and
             chosen.input.end();
             left.splice(left.indexOf(chosen), 1);
           }
-          merge.flow();
+          merge.emitReady();
         }
         expect(emitted).toEqual(sorted(given.flat()));
         expect(merge.size).toBe(0);
@@ -81,12 +81,12 @@ test('a source that is ahead is paused, and resumed when the others catch up', (
   const behind = merge.open(1, () => {});
   for (let n = 0; pauseCalls.length === 0; n++) {
     ahead.add(lineOf({ source: 0, ms: 1_000 + n, ns: 0, text: 'y'.repeat(1_000) }));
-    merge.flow();
+    merge.emitReady();
     expect(n).toBeLessThan(100);
   }
   expect({ pauseCalls, out }).toEqual({ pauseCalls: ['pause'], out: 0 });
   behind.end();
-  merge.flow();
+  merge.emitReady();
   expect(pauseCalls).toEqual(['pause', 'on']);
   expect(out).toBeGreaterThan(50);
 });
@@ -102,10 +102,10 @@ test('backpressure stops the output without losing lines', () => {
   const input = merge.open(0, () => {});
   for (const text of ['a', 'b', 'c']) input.add(lineOf({ source: 0, ms: 1, ns: 0, text }));
   input.end();
-  merge.flow();
+  merge.emitReady();
   expect(emitted).toEqual(['a']);
   wanted = true;
-  merge.flow();
+  merge.emitReady();
   expect(emitted).toEqual(['a', 'b', 'c']);
 });
 
@@ -114,12 +114,12 @@ test('slightly out-of-order lines from stdout and stderr of one container are so
   const merge = createLogMerge({ out: (line) => emitted.push(toGiven(line).text) > 0, windowMs: 250, clock: () => 0 });
   const input = merge.open(0, () => {});
   input.add(lineOf({ source: 0, ms: 11, ns: 0, text: 'second' }));
-  merge.flow();
+  merge.emitReady();
   input.add(lineOf({ source: 0, ms: 10, ns: 999_999, text: 'first' }));
-  merge.flow();
+  merge.emitReady();
   input.add(lineOf({ source: 0, ms: 12, ns: 0, text: 'of the first' }, { ms: 10, ns: 999_999 }));
   input.end();
-  merge.flow();
+  merge.emitReady();
   expect(emitted).toEqual(['first', 'of the first', 'second']);
 });
 
@@ -132,17 +132,17 @@ test('live lines are emitted sorted after the window, even if one arrives late',
   one.caughtUp();
   two.caughtUp();
   one.add(lineOf({ source: 0, ms: 5_000, ns: 2, text: 'one' }));
-  merge.flow();
+  merge.emitReady();
   now = 200;
   two.add(lineOf({ source: 1, ms: 5_000, ns: 1, text: 'two, earlier' }));
   two.add(lineOf({ source: 1, ms: 5_100, ns: 1, text: 'three' }));
-  merge.flow();
+  merge.emitReady();
   expect(emitted).toEqual([]);
   now = 250;
-  merge.flow();
+  merge.emitReady();
   expect(emitted).toEqual(['two, earlier', 'one']);
   now = 449;
-  merge.flow();
+  merge.emitReady();
   expect(emitted).toHaveLength(2);
   merge.flush();
   expect(emitted).toEqual(['two, earlier', 'one', 'three']);
@@ -159,11 +159,11 @@ test('live lines wait for a source that is still reading history, and their sour
   behind.add(lineOf({ source: 1, ms: 3_000, ns: 0, text: 'older' }));
   behind.add(lineOf({ source: 1, ms: 4_500, ns: 0, text: 'last of the old' }));
   for (let n = 0; n < 100; n++) live.add(lineOf({ source: 0, ms: 5_000 + n, ns: 0, text: 'z'.repeat(1_000) }));
-  merge.flow();
+  merge.emitReady();
   expect(emitted).toEqual(['older', 'old']);
   expect(pauseCalls).toEqual([true]);
   behind.caughtUp();
-  merge.flow();
+  merge.emitReady();
   expect(emitted).toHaveLength(103);
   expect(pauseCalls).toEqual([true, false]);
 });

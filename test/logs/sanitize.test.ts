@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sanitizeForTerminal, toSanitizedPieces } from '../../source/logs/sanitize.ts';
+import { sanitizeForTerminal, toSanitizedSpans } from '../../source/logs/sanitize.ts';
 import { widthOf } from '../../source/text/text.ts';
 
 test.each([
@@ -35,7 +35,7 @@ test.each([
 });
 
 test('tab stops count from the start of the line, not of the piece', () => {
-  expect(toSanitizedPieces('abc\x1b[31mdef\tg\x1b[0m\th', true)).toEqual([
+  expect(toSanitizedSpans('abc\x1b[31mdef\tg\x1b[0m\th', true)).toEqual([
     { text: 'abc', sgr: '' },
     { text: 'def  g', sgr: '31' },
     { text: '       h', sgr: '' },
@@ -43,9 +43,9 @@ test('tab stops count from the start of the line, not of the piece', () => {
 });
 
 test('the carriage return of a Windows line ending is not shown', () => {
-  expect(toSanitizedPieces('text\r', true)).toEqual([{ text: 'text', sgr: '' }]);
+  expect(toSanitizedSpans('text\r', true)).toEqual([{ text: 'text', sgr: '' }]);
 });
 
 test('only the start of a long line is processed', () => {
-  expect(toSanitizedPieces('x'.repeat(1_000_000), true, 100)).toEqual([{ text: 'x'.repeat(100), sgr: '' }]);
+  expect(toSanitizedSpans('x'.repeat(1_000_000), true, 100)).toEqual([{ text: 'x'.repeat(100), sgr: '' }]);
 });

@@ -1,6 +1,6 @@
 /** Generates the manual's reference tables from the code that they describe. */
 import * as z from 'zod';
-import { checks } from '../../source/doctor/checks.ts';
+import { doctorChecks } from '../../source/doctor/checks.ts';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { systemNames } from '../../source/systems/by-system.ts';
 
@@ -16,7 +16,7 @@ export const drillsMarkdown = (): string =>
   );
 
 export const checksMarkdown = (): string =>
-  [...Map.groupBy(checks, ({ area }) => area)]
+  [...Map.groupBy(doctorChecks, ({ area }) => area)]
     .map(([area, group]) => {
       const rows = group.map(({ id, what, why }) => [`\`${id}\``, what, why]);
       return `## ${area}\n\n${table(['check', 'expects', 'why it matters'], rows)}`;

@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { formatMetrics, type MetricFamily } from '../../source/metrics/exposition.ts';
 import { serveMetrics } from '../../source/metrics/server.ts';
-import { type Scene, sanitizedHostileName, withHostileName } from '../alerts/story.ts';
+import { type AlertScenarioStep, sanitizedHostileName, withHostileName } from '../alerts/story.ts';
 import { engineLost, healthySnapshot, noLeader, stopped } from '../helpers/snapshots.ts';
-import { familiesAfter } from './families.ts';
+import { metricFamiliesAfter } from './families.ts';
 
-const seriesAfter = (...scenes: readonly Scene[]): string[] =>
-  formatMetrics(familiesAfter(...scenes), 'prometheus').match(/(?<=^paws_top_).*/gm) ?? [];
-const killed: Scene = [22, stopped('patroni2'), noLeader];
+const seriesAfter = (...scenes: readonly AlertScenarioStep[]): string[] =>
+  formatMetrics(metricFamiliesAfter(...scenes), 'prometheus').match(/(?<=^paws_top_).*/gm) ?? [];
+const killed: AlertScenarioStep = [22, stopped('patroni2'), noLeader];
 
 test('metrics reflect a killed leader during and after the outage', () => {
   expect(seriesAfter(killed)).toEqual(
@@ -55,7 +55,7 @@ test('100 members and 500 drills produce fewer than 2,000 series', () => {
 
 test('the manual documents every metric', () => {
   const page = readFileSync(new URL('../../source/manual/prometheus.md', import.meta.url), 'utf8');
-  expect(familiesAfter().filter(({ name }) => !page.includes(`\`${name}`))).toEqual([]);
+  expect(metricFamiliesAfter().filter(({ name }) => !page.includes(`\`${name}`))).toEqual([]);
 });
 
 test('the server responds in the requested format, and rejects an invalid or occupied listen address', async () => {
@@ -63,7 +63,7 @@ test('the server responds in the requested format, and rejects an invalid or occ
   const { url, close } = await serveMetrics('0', () => families);
   onTestFinished(close);
   expect([(await fetch(url)).status, (await fetch(`${url}x`)).status]).toEqual([503, 404]);
-  families = familiesAfter();
+  families = metricFamiliesAfter();
   const text = async (accept: string) => (await fetch(url, { headers: { accept } })).text();
   expect(await text('*/*')).toContain('# TYPE paws_top_drills_total counter');
   expect(await text('application/openmetrics-text')).toMatch(/# TYPE paws_top_drills counter.*# EOF\n$/s);

@@ -24,7 +24,7 @@ export async function runMetrics(args: readonly string[], env: Readonly<Record<s
   );
   return {
     end,
-    said: (): string => stderr,
+    stderr: (): string => stderr,
     value: async (series: string): Promise<number> =>
       Number.parseFloat((await (await fetch(url)).text()).split(`\npaws_top_${series} `)[1] ?? ''),
   };

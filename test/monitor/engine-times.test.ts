@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { EngineEvent } from '../../source/engine/types.ts';
-import { createEngineTimes } from '../../source/monitor/engine-times.ts';
+import { createShutdownTracker } from '../../source/monitor/engine-times.ts';
 
 const event = (action: string, at: number, signal?: string): EngineEvent => ({
   containerId: 'c1',
@@ -12,40 +12,40 @@ const event = (action: string, at: number, signal?: string): EngineEvent => ({
 });
 
 test('an exit caused by a signal gets the time of that signal', () => {
-  const times = createEngineTimes();
-  times.note([event('kill', 1_000, '9'), event('die', 1_090)]);
-  expect(times.began(event('die', 1_090))).toBe(1_000);
+  const times = createShutdownTracker();
+  times.record([event('kill', 1_000, '9'), event('die', 1_090)]);
+  expect(times.shutdownStartOf(event('die', 1_090))).toBe(1_000);
 });
 
 test('a stop gets the time of its first signal, however many follow', () => {
-  const times = createEngineTimes();
-  times.note([event('kill', 1_000, '15'), event('kill', 11_000, '9'), event('die', 11_100)]);
-  expect(times.began(event('die', 11_100))).toBe(1_000);
+  const times = createShutdownTracker();
+  times.record([event('kill', 1_000, '15'), event('kill', 11_000, '9'), event('die', 11_100)]);
+  expect(times.shutdownStartOf(event('die', 11_100))).toBe(1_000);
 });
 
 test('a signal is ignored if it is not terminating, is an hour old, or precedes the last start', () => {
-  const times = createEngineTimes();
-  times.note([event('kill', 1_000, '1')]);
-  expect(times.began(event('die', 1_500))).toBe(1_500);
-  times.note([event('kill', 2_000, '15')]);
-  expect(times.began(event('die', 3_602_000))).toBe(3_602_000);
-  times.note([event('kill', 4_000_000, '9'), event('start', 4_000_500)]);
-  expect(times.began(event('die', 4_001_000))).toBe(4_001_000);
+  const times = createShutdownTracker();
+  times.record([event('kill', 1_000, '1')]);
+  expect(times.shutdownStartOf(event('die', 1_500))).toBe(1_500);
+  times.record([event('kill', 2_000, '15')]);
+  expect(times.shutdownStartOf(event('die', 3_602_000))).toBe(3_602_000);
+  times.record([event('kill', 4_000_000, '9'), event('start', 4_000_500)]);
+  expect(times.shutdownStartOf(event('die', 4_001_000))).toBe(4_001_000);
 });
 
 test('an event that is not part of a shutdown keeps its own time', () => {
-  const times = createEngineTimes();
-  times.note([event('kill', 1_000, '9')]);
-  expect(times.began(event('network-connect', 1_500))).toBe(1_500);
+  const times = createShutdownTracker();
+  times.record([event('kill', 1_000, '9')]);
+  expect(times.shutdownStartOf(event('network-connect', 1_500))).toBe(1_500);
 });
 
 test('a container counts as ended until it starts, or until it could have started unnoticed', () => {
-  const times = createEngineTimes();
+  const times = createShutdownTracker();
   expect(times.hasEnded(event('network-disconnect', 1_000))).toBe(false);
-  times.note([event('die', 1_000)]);
+  times.record([event('die', 1_000)]);
   expect(times.hasEnded(event('network-disconnect', 1_120))).toBe(true);
-  times.note([event('start', 2_000)]);
+  times.record([event('start', 2_000)]);
   expect(times.hasEnded(event('network-disconnect', 3_000))).toBe(false);
-  times.note([event('die', 4_000)]);
+  times.record([event('die', 4_000)]);
   expect(times.hasEnded(event('network-disconnect', 60_000))).toBe(false);
 });

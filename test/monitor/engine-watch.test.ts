@@ -10,7 +10,7 @@ function open(engine: FakeEngine): { changes: string[][] } {
   watch = watchEngine({
     connect: engine.connect,
     now: Date.now,
-    changed: (events) => changes.push(events.map(({ action }) => action)),
+    onChange: (events) => changes.push(events.map(({ action }) => action)),
   });
   return { changes };
 }
@@ -26,7 +26,7 @@ const healthOf = (health: 'starting' | 'unhealthy') => {
 test('containers are listed once, then inspected only when an event affects them', async () => {
   const engine = fakeEngine([details('a'), details('b')]);
   const { changes } = open(engine);
-  await watch.first;
+  await watch.firstListing;
   engine.put(details('b', 'exited'));
   engine.emit({ containerId: 'b', action: 'kill' });
   engine.emit({ containerId: 'b', action: 'die' });
@@ -41,7 +41,7 @@ test('a SIGKILL marks a container as exited immediately, and the heartbeat corre
   onTestFinished(() => void vi.useRealTimers());
   const engine = fakeEngine([details('a'), details('b')]);
   const { changes } = open(engine);
-  await watch.first;
+  await watch.firstListing;
   for (const signal of ['15', '9']) engine.emit({ containerId: 'a', action: 'kill', attributes: { signal } });
   engine.emit({ containerId: 'b', action: 'kill', attributes: { signal: '9' } });
   await vi.advanceTimersByTimeAsync(100);
@@ -60,7 +60,7 @@ test('a SIGKILL marks a container as exited immediately, and the heartbeat corre
 test('a removed container disappears after its destroy event', async () => {
   const engine = fakeEngine([details('a'), details('b')]);
   open(engine);
-  await watch.first;
+  await watch.firstListing;
   engine.remove('a');
   engine.emit({ containerId: 'a', action: 'destroy' });
   await expect.poll(() => states()).toEqual({ b: 'running' });
@@ -70,7 +70,7 @@ test('changes made during the initial listing are not overwritten by the stale l
   const engine = fakeEngine([details('a'), details('b'), details('c')]);
   const list = engine.holdList();
   open(engine);
-  await list.asked;
+  await list.requested;
   engine.put(details('a', 'exited'));
   engine.remove('b');
   engine.put(details('d'));
@@ -85,7 +85,7 @@ test('a container that could not be inspected for the listing is inspected again
   onTestFinished(() => void vi.useRealTimers());
   const engine = fakeEngine([{ ...details('a'), partial: true }, details('b')]);
   open(engine);
-  await watch.first;
+  await watch.firstListing;
   engine.put(details('a', 'paused'));
   await vi.advanceTimersByTimeAsync(11_000);
   expect(states()).toEqual({ a: 'paused', b: 'running' });
@@ -100,7 +100,7 @@ test.each([
   onTestFinished(() => void vi.useRealTimers());
   const engine = fakeEngine([before, details('b')]);
   open(engine);
-  await watch.first;
+  await watch.firstListing;
   engine.put(after);
   await vi.advanceTimersByTimeAsync(5_100);
   expect(watch.details).toContainEqual(after);
@@ -113,10 +113,10 @@ test('a network event gets the container name that the engine omits', async () =
   watch = watchEngine({
     connect: engine.connect,
     now: Date.now,
-    changed: () => {},
-    heard: ({ name }) => names.push(name),
+    onChange: () => {},
+    onEvent: ({ name }) => names.push(name),
   });
-  await watch.first;
+  await watch.firstListing;
   engine.emit({ containerId: 'a', action: 'network-disconnect', name: '' });
   await expect.poll(() => names).toEqual(['paws-a-1']);
 });
@@ -124,7 +124,7 @@ test('a network event gets the container name that the engine omits', async () =
 test('a lost engine is reported immediately, and changes are picked up after reconnecting', async () => {
   const engine = fakeEngine([details('a')]);
   open(engine);
-  await watch.first;
+  await watch.firstListing;
   expect(watch.view).toMatchObject({ state: 'connected', version: 'Docker 99', problem: null });
   engine.lose();
   await expect.poll(() => watch.view.state).toBe('reconnecting');
@@ -141,7 +141,7 @@ test('without an engine, the first update reports the connection error', async (
   const engine = fakeEngine([]);
   engine.lose();
   const { changes } = open(engine);
-  await watch.first;
+  await watch.firstListing;
   expect(changes).toEqual([[]]);
   expect(watch.view).toMatchObject({ state: 'reconnecting', problem: { message: 'connection refused' } });
 });
@@ -149,10 +149,10 @@ test('without an engine, the first update reports the connection error', async (
 test('an inspect response made stale by a newer event is ignored', async () => {
   const engine = fakeEngine([details('a')]);
   open(engine);
-  await watch.first;
+  await watch.firstListing;
   const slow = engine.holdInspect();
   engine.emit({ containerId: 'a', action: 'rename' });
-  await slow.asked;
+  await slow.requested;
   engine.put(details('a', 'exited'));
   engine.emit({ containerId: 'a', action: 'die', attributes: { exitCode: '137' } });
   await expect.poll(() => states()).toEqual({ a: 'exited' });
@@ -164,11 +164,11 @@ test('an inspect response made stale by a newer event is ignored', async () => {
 test('resync retries an inspection that failed', async () => {
   const engine = fakeEngine([details('a')]);
   open(engine);
-  await watch.first;
+  await watch.firstListing;
   const slow = engine.holdInspect();
   engine.put(details('a', 'restarting'));
   engine.emit({ containerId: 'a', action: 'rename' });
-  await slow.asked;
+  await slow.requested;
   slow.fail(new Error('busy'));
   await watch.resync();
   expect(states()).toEqual({ a: 'restarting' });

@@ -17,7 +17,7 @@ const eventAt = (at: number, text: string, rest: Partial<EventInput> = {}): Even
 test('historical events precede observed ones, sorted by time and with negative IDs', () => {
   const log = createEventLog();
   log.add([eventAt(10_000, 'watching')], 10_000);
-  log.recall([eventAt(9_000, 'redis2 started'), eventAt(8_000, 'redis2 killed')], 11_000);
+  log.addPastEvents([eventAt(9_000, 'redis2 started'), eventAt(8_000, 'redis2 killed')], 11_000);
   expect(log.events.map(({ id, at, seenAt, text }) => [id, at, seenAt, text])).toEqual([
     [-2, 8_000, 11_000, 'redis2 killed'],
     [-1, 9_000, 11_000, 'redis2 started'],
@@ -32,7 +32,9 @@ test('historical incidents come first and refer to the IDs of the historical eve
     eventOf({ at: 8_000, source: 'paws-top', fact: { topic: 'verdict.redis', value: 'down' } }),
   ]);
   if (incident === undefined) return expect.fail('the verdict must open an incident');
-  log.recall([eventAt(8_000, 'redis2 killed')], 11_000, (events) => events.map(({ id }) => ({ ...incident, id })));
+  log.addPastEvents([eventAt(8_000, 'redis2 killed')], 11_000, (events) =>
+    events.map(({ id }) => ({ ...incident, id })),
+  );
   expect(log.incidents.map(({ id }) => id)).toEqual([-1]);
 });
 
@@ -43,7 +45,7 @@ test('a historical event that duplicates an observed one by code or by fact is d
     [eventAt(10_000, 'watching'), eventAt(10_100, 'redis2 paused'), eventAt(12_000, 'patroni2 leads', leads)],
     10_100,
   );
-  log.recall(
+  log.addPastEvents(
     [
       eventAt(5_000, 'redis2 paused'),
       eventAt(10_099, 'redis2 paused (in other words)'),
@@ -68,7 +70,7 @@ test('a historical event that duplicates an observed one by code or by fact is d
 test('a historical fact does not suppress a later live event with the same fact', () => {
   const log = createEventLog();
   const fact = { topic: 'redis.master', value: 'redis2' };
-  log.recall([eventAt(1, 'redis2 is master', { fact })], 5);
+  log.addPastEvents([eventAt(1, 'redis2 is master', { fact })], 5);
   log.add([eventAt(100_000, 'redis2 is master', { fact })], 100_000);
   expect(log.events).toHaveLength(2);
 });
@@ -76,12 +78,12 @@ test('a historical fact does not suppress a later live event with the same fact'
 test('historical events are evicted first when the log is full', () => {
   const log = createEventLog(3);
   log.add([eventAt(10, 'a'), eventAt(11, 'b')], 11);
-  log.recall([eventAt(1, 'old'), eventAt(2, 'newer')], 11);
+  log.addPastEvents([eventAt(1, 'old'), eventAt(2, 'newer')], 11);
   expect(log.events.map(({ text }) => text)).toEqual(['newer', 'a', 'b']);
   log.add([eventAt(12, 'c')], 12);
   expect(log.events.map(({ text }) => text)).toEqual(['a', 'b', 'c']);
   const full = createEventLog(1);
   full.add([eventAt(10, 'a')], 10);
-  full.recall([eventAt(1, 'old')], 11);
+  full.addPastEvents([eventAt(1, 'old')], 11);
   expect(full.events.map(({ text }) => text)).toEqual(['a']);
 });

@@ -61,7 +61,7 @@ describe('deduplication across sources', () => {
 
   test('a repeatable event with the same value is logged unless it was just pushed', () => {
     const { push, poll, texts } = logging();
-    const again = leaderEvent('patroni2', { text: 'patroni2 leads again', again: true });
+    const again = leaderEvent('patroni2', { text: 'patroni2 leads again', isRepeatable: true });
     push(1_000, leaderEvent('patroni2'));
     poll(1_200, 950, again);
     poll(2_200, 2_150);

@@ -5,12 +5,12 @@ import { expect, test } from 'vitest';
 import { createHistory } from '../../source/monitor/history.ts';
 import { bucketMs } from '../../source/monitor/history-view.ts';
 import { forEachMetricRow, metricKinds, trackedMetrics } from '../../source/monitor/tracked-metrics.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Report } from '../../source/stack/report.ts';
-import { having, healthySnapshot, silent } from '../helpers/snapshots.ts';
+import { healthySnapshot, silent, withChanges } from '../helpers/snapshots.ts';
 import { expectWithinMs } from '../helpers/within.ts';
 
-const healthy = report(healthySnapshot());
+const healthy = assessSnapshot(healthySnapshot());
 const first = healthy.containers[0];
 if (first === undefined) throw new Error('the healthy stack must have containers');
 const key = `cpu:${first.name}`;
@@ -150,7 +150,7 @@ test('every metric of a report is recorded if its reading is current', () => {
   const keys = metricKinds.flatMap((kind) => trackedMetrics[kind].map((metric) => metric.key));
   expect(new Set(keys).size).toBe(keys.length);
   const history = createHistory();
-  const stack = report(having(healthySnapshot(), silent('etcd3', 9_000)));
+  const stack = assessSnapshot(withChanges(healthySnapshot(), silent('etcd3', 9_000)));
   for (let at = 0; at <= 5_000; at += second) history.record(stack, at);
   const shown: Record<string, unknown> = {};
   forEachMetricRow(stack, (kind, owner) => {

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import type { Access, Discovered } from '../../source/engine/types.ts';
+import type { DiscoveredStack, MemberAccess } from '../../source/engine/types.ts';
 import type { OpenMemberProbe } from '../../source/monitor/members/members.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
@@ -21,10 +21,10 @@ function watch(
 ): Monitor {
   return createMonitor({
     connect: engine.connect,
-    survey: async (_, found, stack): Promise<Discovered> => {
+    discover: async (_, found, stack): Promise<DiscoveredStack> => {
       await onDiscovery(stack);
       const access = found.map(
-        ({ container }): Access => ({
+        ({ container }): MemberAccess => ({
           member: { name: container.service ?? '', system: 'redis', container: container.name, aliases: [] },
           endpoint: { via: 'published', host: '127.0.0.1', port: 1 },
           credentials: { username: null, password: null },
@@ -38,12 +38,12 @@ function watch(
         access,
       };
     },
-    openProbe: (async (_system: string, access: Access) => ({
+    openProbe: (async (_system: string, access: MemberAccess) => ({
       ask: () => ask(access.member.name),
       close: () => {},
     })) as unknown as OpenMemberProbe,
     intervalMs,
-    deadlineMs: 200,
+    timeoutMs: 200,
     now: Date.now,
   });
 }
@@ -169,7 +169,7 @@ test('later discoveries stay on the stack that was found first', async () => {
 
 test("container events use the engine's timestamp, converted to the local clock", async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
-  engine.setAhead(90_000);
+  engine.setClockSkew(90_000);
   monitor = watch(engine, answer);
   await monitor.refresh();
   engine.put(details('redis3', 'exited'));

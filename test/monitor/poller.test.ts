@@ -7,7 +7,7 @@ test('a poll requested while one is in flight is dropped, not queued', async () 
   let requests = 0;
   const poller = createPoller(
     async () => ({
-      ask: () => {
+      query: () => {
         requests += 1;
         return answer.promise;
       },
@@ -26,13 +26,13 @@ test('a failure keeps the last successful response and records the error', async
   let clock = 1_000;
   const answers = [() => 'leader', () => Promise.reject(new StackError('timeout', 'did not answer within 1 s'))];
   const poller = createPoller<string>(
-    async () => ({ ask: async () => (await answers.shift()?.()) ?? '', close: () => {} }),
+    async () => ({ query: async () => (await answers.shift()?.()) ?? '', close: () => {} }),
     () => clock,
   );
   await poller.poll();
   clock = 2_000;
   await poller.poll();
-  expect(poller.attempts).toEqual({
+  expect(poller.history).toEqual({
     value: 'leader',
     at: 1_000,
     tookMs: 0,
@@ -46,14 +46,14 @@ test('a probe that failed to open is opened again on the next poll', async () =>
     async () => {
       tries += 1;
       if (tries === 1) throw new StackError('refused', 'connection refused');
-      return { ask: async () => 'back', close: () => {} };
+      return { query: async () => 'back', close: () => {} };
     },
     () => 0,
   );
   await poller.poll();
-  expect(poller.attempts.problem?.kind).toBe('refused');
+  expect(poller.history.problem?.kind).toBe('refused');
   await poller.poll();
-  expect(poller.attempts).toMatchObject({ value: 'back', problem: null });
+  expect(poller.history).toMatchObject({ value: 'back', problem: null });
 });
 
 test('a probe that opens after the poller was closed is closed immediately', async () => {
@@ -63,7 +63,7 @@ test('a probe that opens after the poller was closed is closed immediately', asy
     async () => {
       await opened.promise;
       return {
-        ask: async () => 'late',
+        query: async () => 'late',
         close: () => {
           closed = true;
         },
@@ -76,5 +76,5 @@ test('a probe that opens after the poller was closed is closed immediately', asy
   opened.resolve();
   await polled;
   expect(closed).toBe(true);
-  expect(poller.attempts.value).toBeNull();
+  expect(poller.history.value).toBeNull();
 });

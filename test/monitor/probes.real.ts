@@ -1,18 +1,18 @@
 import { beforeAll, expect, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
-import { discover } from '../../source/systems/find/discovery.ts';
+import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import type { ProbeResults } from '../../source/systems/systems.ts';
 import { ensureStack, eventually } from '../helpers/stack.ts';
 
 const timeoutMs = 1000;
-let memberAccess: readonly Access[];
+let memberAccess: readonly MemberAccess[];
 
 beforeAll(async () => {
   await ensureStack();
   const engine = await connectEngine({ host: null, env: process.env });
-  memberAccess = (await discover(engine, await engine.list(), { project: 'paws' })).access;
+  memberAccess = (await discoverTopology(engine, await engine.list(), { project: 'paws' })).access;
   engine.close();
 });
 
@@ -24,9 +24,9 @@ async function queryAllMembers<K extends keyof ProbeResults>(probed: K): Promise
   return Promise.all(
     members.map(async (access) => {
       const probe = await openProbe(probed, access, timeoutMs);
-      await probe.ask();
+      await probe.query();
       const startedAt = performance.now();
-      const status = await probe.ask();
+      const status = await probe.query();
       expect(performance.now() - startedAt).toBeLessThan(timeoutMs);
       probe.close();
       return status;
@@ -75,7 +75,7 @@ test('PostgreSQL reports a transaction rate once its statistics span a second', 
   const access = memberAccess.find(({ member }) => member.system === 'patroni');
   if (access === undefined) throw new Error('no Patroni member');
   const probe = await openProbe('postgres', access, timeoutMs);
-  expect(await eventually(async () => (await probe.ask()).tps, 5_000)).toBeGreaterThanOrEqual(0);
+  expect(await eventually(async () => (await probe.query()).tps, 5_000)).toBeGreaterThanOrEqual(0);
   probe.close();
 });
 

@@ -7,7 +7,7 @@ import { createHistory } from '../../source/monitor/history.ts';
 import { type RecorderOptions, type SessionRecorder, startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { type OpenedRecording, openRecording } from '../../source/monitor/recording/recording.ts';
 import { createStore } from '../../source/monitor/store.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
@@ -54,7 +54,7 @@ export function recorderAt(path: string, options: Partial<RecorderOptions> = {})
     recorder,
     publish(snapshot: Snapshot, ...more: readonly StackEvent[]): void {
       if (more.length > 0) events = [...events, ...more];
-      const assessed = report(snapshot);
+      const assessed = assessSnapshot(snapshot);
       history.record(assessed, snapshot.at);
       store.publish({ snapshot, report: assessed, events, incidents: [], history });
     },

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Discovered } from '../../source/engine/types.ts';
+import type { DiscoveredStack } from '../../source/engine/types.ts';
 import { mergeDiscovery } from '../../source/monitor/roster.ts';
 import { details } from '../helpers/fake-engine.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
 /** Builds a discovery result from Redis member names and their aliases. */
-function found(members: Readonly<Record<string, readonly string[]>>): Discovered {
+function found(members: Readonly<Record<string, readonly string[]>>): DiscoveredStack {
   const access = Object.entries(members).map(([name, aliases]) =>
     accessTo(1, 'redis', { member: { name, system: 'redis', container: name, aliases } }),
   );
@@ -18,7 +18,7 @@ function found(members: Readonly<Record<string, readonly string[]>>): Discovered
   return { topology, access };
 }
 
-const aliases = ({ access }: Discovered) =>
+const aliases = ({ access }: DiscoveredStack) =>
   Object.fromEntries(access.map(({ member }) => [member.name, member.aliases]));
 
 test('a member keeps its last address until another member takes it, even if its container is gone', () => {

@@ -1,7 +1,7 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Engine } from '../../source/engine/types.ts';
 import { createStrandedClientTracker } from '../../source/monitor/stranded.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { details } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 import { accessTo } from '../systems/fake-server.ts';
@@ -39,7 +39,7 @@ function watchBackend() {
     ({ code }) => codes.push(code),
   );
   onTestFinished(stranded.stop);
-  const before = report(snapshot);
+  const before = assessSnapshot(snapshot);
   stranded.follow(before, snapshot);
   stranded.follow({ ...before, patroni: before.patroni && { ...before.patroni, leader: 'patroni3' } }, snapshot);
   return {
@@ -50,7 +50,7 @@ function watchBackend() {
       for (const peer of samples) {
         peers = peer === null ? [] : [peer];
         vi.advanceTimersByTime(ms);
-        await stranded.looked();
+        await stranded.waitForSample();
       }
     },
     async connectedFor(seconds: number, ...to: readonly string[]): Promise<void> {
@@ -58,7 +58,7 @@ function watchBackend() {
       // Use few samples, far apart: each one also reads this machine's sockets, which is slow under load.
       for (let sample = 0; sample < 2; sample += 1) {
         vi.advanceTimersByTime(seconds * 500);
-        await stranded.looked();
+        await stranded.waitForSample();
       }
     },
   };

@@ -4,12 +4,12 @@ import { createHistory } from '../../source/monitor/history.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { createTimeTravel } from '../../source/monitor/travel.ts';
 import type { StackView } from '../../source/monitor/types.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Incident } from '../../source/stack/incidents.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
-import { pastOf } from '../helpers/past.ts';
-import { having, healthySnapshot, now as start, stopped } from '../helpers/snapshots.ts';
+import { snapshotHistoryOf } from '../helpers/past.ts';
+import { healthySnapshot, now as start, stopped, withChanges } from '../helpers/snapshots.ts';
 
 const second = 1_000;
 const taken = (at: number): Snapshot => healthySnapshot({ at: start + at * second });
@@ -21,7 +21,7 @@ const incident = (id: number, from: number, to: number | null): Incident => ({
   from: start + from * second,
   to: to === null ? null : start + to * second,
   cause: null,
-  sign: '',
+  symptom: '',
   affected: [],
   phases: { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null },
   outageMs: null,
@@ -37,10 +37,10 @@ function travelling(
 ) {
   const store = createStore();
   const publish = (snapshot: Snapshot): void => {
-    const view: StackView = { snapshot, report: report(snapshot), events, incidents, history: createHistory() };
+    const view: StackView = { snapshot, report: assessSnapshot(snapshot), events, incidents, history: createHistory() };
     store.publish(view);
   };
-  const travel = createTimeTravel({ store, past: pastOf(snapshots) });
+  const travel = createTimeTravel({ store, past: snapshotHistoryOf(snapshots) });
   let notifications = 0;
   const unsubscribe = travel.store.subscribe(() => {
     notifications += 1;
@@ -67,7 +67,7 @@ function travelling(
 
 test("the live view shows the monitor's current state and notifies on every update", () => {
   const { travel, take, notifications, at, store } = travelling(everySecond(3));
-  expect([at(), notifications(), travel.position().moves]).toEqual([null, 1, true]);
+  expect([at(), notifications(), travel.position().isAdvancing]).toEqual([null, 1, true]);
   take(taken(4));
   expect(travel.store.get()).toBe(store.get());
   expect(notifications()).toBe(2);
@@ -78,12 +78,12 @@ describe('by second', () => {
     const { travel, at, shown } = travelling(everySecond(5));
     travel.step('second', -1);
     travel.step('second', -1);
-    expect([at(), shown(), travel.position().moves]).toEqual([3, 3, false]);
+    expect([at(), shown(), travel.position().isAdvancing]).toEqual([3, 3, false]);
     travel.step('second', 1);
     travel.step('second', 1);
     expect(at()).toBe(5);
     travel.step('second', 1);
-    expect([at(), travel.position().moves]).toEqual([null, true]);
+    expect([at(), travel.position().isAdvancing]).toEqual([null, true]);
     travel.step('second', 1);
     expect(at()).toBeNull();
   });
@@ -145,7 +145,9 @@ test('stepping by event or incident lands on the first snapshot that shows its e
 });
 
 test("a past view has that moment's snapshot and report, the events up to then and the incidents as known then", () => {
-  const snapshots = everySecond(9).map((snapshot, at) => (at < 5 ? snapshot : having(snapshot, stopped('patroni1'))));
+  const snapshots = everySecond(9).map((snapshot, at) =>
+    at < 5 ? snapshot : withChanges(snapshot, stopped('patroni1')),
+  );
   const events = [eventOf({ id: 1, at: start + 1_000 }), eventOf({ id: 2, at: start + 5_000 })];
   const incidents = [incident(1, 1, 2), incident(2, 5, 8)];
   const { travel } = travelling(snapshots, { events, incidents });

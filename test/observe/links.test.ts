@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { DashboardServer } from '../../source/base/topology.ts';
 import { systemNames } from '../../source/systems/by-system.ts';
 import { paintLine, paintSelectedLine, span } from '../../source/text/spans.ts';
-import { themeFor } from '../../source/text/theme.ts';
+import { createTheme } from '../../source/text/theme.ts';
 import { withIncidentLink } from '../../source/ui/frame/links.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 import { dashboards } from './dashboards.ts';
@@ -18,7 +18,7 @@ const grafana = viewWith({ by: 'grafana', port: 3000 });
 test('an incident links to its dashboard with a one-minute margin, even when its text is truncated or selected', () => {
   const link = `http://127.0.0.1:3000/d/paws-patroni?from=${now - 60_000}&to=${now + 90_000}`;
   for (const paint of [paintLine, paintSelectedLine]) {
-    expect(paint(withIncidentLink(spans, grafana, incident), 8, themeFor({}))).toContain(
+    expect(paint(withIncidentLink(spans, grafana, incident), 8, createTheme({}))).toContain(
       `\x1b]8;;${link}\x07patroni…\x1b]8;;\x07`,
     );
   }
@@ -33,7 +33,7 @@ test('every system maps to a dashboard, and every dashboard is linked', () => {
 
 test('there is no link without the observe stack, or on the Linux console, which would print the URL', () => {
   expect(withIncidentLink(spans, viewWith(), incident)).toBe(spans);
-  expect(paintLine(withIncidentLink(spans, grafana, incident), 15, themeFor({ TERM: 'linux' }))).toBe(
+  expect(paintLine(withIncidentLink(spans, grafana, incident), 15, createTheme({ TERM: 'linux' }))).toBe(
     'patroni1 killed',
   );
 });

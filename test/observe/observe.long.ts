@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { ownerOf } from '../../source/drills/journal/owner.ts';
+import { processIdentityOf } from '../../source/drills/journal/owner.ts';
 import { formatMetrics } from '../../source/metrics/exposition.ts';
 import { withHostileName } from '../alerts/story.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -15,7 +15,7 @@ import {
   status,
   waitUntilHealthy,
 } from '../helpers/stack.ts';
-import { familiesAfter } from '../metrics/families.ts';
+import { metricFamiliesAfter } from '../metrics/families.ts';
 import { queries, queriesWithoutData } from './prometheus.ts';
 
 process.env.PAWS_PROMETHEUS_PORT ??= '22290';
@@ -49,7 +49,7 @@ test('promtool finds no problems in the configuration, rules and metrics', async
     ['check rules --lint-fatal rules.yml', ''],
     ['test rules /dev/stdin', readFileSync(new URL('rules.test.yml', import.meta.url), 'utf8')],
     ['check metrics', served],
-    ['check metrics', formatMetrics(familiesAfter([1, withHostileName('redis3')]), 'prometheus')],
+    ['check metrics', formatMetrics(metricFamiliesAfter([1, withHostileName('redis3')]), 'prometheus')],
   ]) {
     const argv = ['exec', '-i', `${project}-observe-prometheus-1`, 'sh', '-c', `cat | promtool ${args}`];
     const { status, stdout, stderr } = spawnSync('docker', argv, { input, encoding: 'utf8' });
@@ -77,10 +77,10 @@ test('a verdict reason on the screen links to its graph', async () => {
 
 test('down removes the observe containers and stops the metrics process', async () => {
   const pid = Number(/as process (\d+)/.exec(upOutput)?.[1]);
-  expect(await ownerOf(pid)).not.toBeNull();
+  expect(await processIdentityOf(pid)).not.toBeNull();
   expect(await runCli(['down', ...projectArgs], { timeoutMs: 110_000 })).toMatchObject({ code: 0 });
   expect(await docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } })).toEqual([]);
-  expect(await ownerOf(pid)).toBeNull();
+  expect(await processIdentityOf(pid)).toBeNull();
 });
 
 test('the Take down action in the UI also stops the observe stack, so that the network is removed', async () => {

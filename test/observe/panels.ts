@@ -49,7 +49,7 @@ const withValueLabels = (labels: ValueLabels): grafana.FieldConfig => ({
   ],
 });
 
-export const stat = (title: string, queries: Queries, as: ValueLabels | string = 'none'): grafana.Panel =>
+export const statPanel = (title: string, queries: Queries, as: ValueLabels | string = 'none'): grafana.Panel =>
   panel(
     'stat',
     title,
@@ -62,14 +62,14 @@ export const stat = (title: string, queries: Queries, as: ValueLabels | string =
     } satisfies Partial<StatOptions>,
   );
 
-export const states = (title: string, queries: Queries, labels: ValueLabels): grafana.Panel =>
+export const stateTimelinePanel = (title: string, queries: Queries, labels: ValueLabels): grafana.Panel =>
   panel('state-timeline', title, queries, withValueLabels(labels), {
     mergeValues: true,
     legend,
     tooltip,
   } satisfies Partial<StatesOptions>);
 
-export const graph = (title: string, queries: Queries, unit = 'short'): grafana.Panel =>
+export const graphPanel = (title: string, queries: Queries, unit = 'short'): grafana.Panel =>
   panel('timeseries', title, queries, { unit, min: 0 }, { legend, tooltip } satisfies GraphOptions);
 
 const drills = {

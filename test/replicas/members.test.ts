@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { recreateActions } from '../../source/actions/container-recreate.ts';
-import { targetsOf } from '../../source/drills/targets.ts';
-import { report } from '../../source/stack/assess.ts';
+import { resolveDrillTargets } from '../../source/drills/targets.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import { discover } from '../../source/systems/find/discovery.ts';
+import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { networkAddressesOf } from '../../source/systems/kit/connection-parts.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from '../actions/fake-means.ts';
 import { containerWith } from '../engine/containers.ts';
@@ -26,21 +26,21 @@ function scaled(): Snapshot {
 
 test('a drill finds a scaled member by its name and by its container', () => {
   for (const member of ['cache-2', 'paws-redis2-1']) {
-    expect(targetsOf({ member }, stateFromSnapshot(scaled()))).toMatchObject([
+    expect(resolveDrillTargets({ member }, stateFromSnapshot(scaled()))).toMatchObject([
       { name: 'paws-redis2-1', container: 'paws-redis2-1' },
     ]);
   }
 });
 
 test('renaming the master does not count as a failover', () => {
-  const { known } = eventsBetween(null, report(healthySnapshot()), 0);
-  expect(eventsBetween(known, report(scaled()), 1).events).toEqual([]);
+  const { known } = eventsBetween(null, assessSnapshot(healthySnapshot()), 0);
+  expect(eventsBetween(known, assessSnapshot(scaled()), 1).events).toEqual([]);
 });
 
 test('recreating one replica names the others that Compose recreates with it, and Enter cancels', async () => {
-  const { means, running } = fakeActionDependencies(scaled());
+  const { dependencies, runContext } = fakeActionDependencies(scaled());
   const target = { ...serviceTarget('redis2'), name: 'cache-2', member: 'paws-redis2-1' };
-  const preview = await recreateActions[0]?.preview({ ...running([target]), means });
+  const preview = await recreateActions[0]?.preview({ ...runContext([target]), dependencies });
   expect(preview?.effects.join()).toMatch(/cache-1 and cache-3 will be recreated/);
   expect(preview?.choices[0]?.id).toBe('leave');
 });
@@ -53,7 +53,7 @@ test('connection strings for the network name each replica of a scaled etcd', as
       container: { id: number, name: `p-etcd-${number}`, service: 'etcd', project: 'p' },
     }),
   );
-  const { access } = await discover(await fakeEngine(containers).connect(), containers, { project: 'p' });
+  const { access } = await discoverTopology(await fakeEngine(containers).connect(), containers, { project: 'p' });
   expect(networkAddressesOf(access, { access, containers }, 2_379)).toEqual([
     { name: 'p-etcd-1', host: 'p-etcd-1', port: 2_379 },
     { name: 'p-etcd-2', host: 'p-etcd-2', port: 2_379 },

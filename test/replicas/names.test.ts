@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { displayName, replicaNamer } from '../../source/base/replicas.ts';
-import { isSelected, nameReplicas, sourceName } from '../../source/logs/source-names.ts';
-import { gutterFor } from '../../source/ui/logs/log-line.ts';
+import { createReplicaNamer, displayName } from '../../source/base/replicas.ts';
+import { isLogSourceSelected, logSourceName, nameReplicas } from '../../source/logs/source-names.ts';
+import { createLogGutter } from '../../source/ui/logs/log-line.ts';
 
 function namesOf(containers: Readonly<Record<string, string | null>>): readonly string[] {
   const stack = Object.entries(containers).map(([name, service]) => ({ name, service }));
-  const replicaOf = replicaNamer(stack);
+  const replicaOf = createReplicaNamer(stack);
   return stack.map((container) => displayName({ ...container, ...replicaOf(container) }));
 }
 
@@ -29,12 +29,12 @@ const sources = nameReplicas([
 ]);
 
 test('a service selects the logs of all its replicas, and a replica only its own', () => {
-  const selected = (name: string) => sources.filter((source) => isSelected(source, [name])).map(sourceName);
+  const selected = (name: string) => sources.filter((source) => isLogSourceSelected(source, [name])).map(logSourceName);
   expect(selected('background-worker')).toEqual(['background-worker-1', 'background-worker-2']);
   expect(selected('background-worker-2')).toEqual(['background-worker-2']);
 });
 
 test('a narrow log gutter keeps the number of a replica', () => {
-  const gutter = gutterFor(sources, { columns: 0 } as Parameters<typeof gutterFor>[1], 80);
+  const gutter = createLogGutter(sources, { columns: 0 } as Parameters<typeof createLogGutter>[1], 80);
   expect(sources.map(({ index }) => gutter.nameOf(index))).toEqual(['backgrou…-1', 'backgrou…-2', 'db']);
 });

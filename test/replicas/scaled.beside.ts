@@ -64,7 +64,9 @@ test('on the screen, l on a replica shows only its lines', async () => {
 
 test('a killed replica is named in the verdict, the report and the events', async () => {
   execFileSync('docker', ['kill', `${project}-api-2`]);
-  const report = await stack.told(({ verdict }) => verdict.reasons.some(({ system }) => system === 'containers'));
+  const report = await stack.waitForReport(({ verdict }) =>
+    verdict.reasons.some(({ system }) => system === 'containers'),
+  );
   expect(report.verdict.reasons.map(({ member }) => member)).toEqual(['api-2']);
   expect(report.containers.map(({ service, replica }) => [service, replica])).toEqual([
     ...['api-1', 'api-2', 'api-3'].map((replica) => ['api', replica]),
@@ -94,7 +96,7 @@ test('scaling a monitored member renames it without reporting a leader change', 
   await expect.poll(logs, longPoll).toMatch(/\bcache .*Ready to accept/);
 
   await scale(2);
-  const report = await stack.told(({ containers }) => containers.length === 5);
+  const report = await stack.waitForReport(({ containers }) => containers.length === 5);
   expect(report.redis?.members.map(({ name }) => name)).toEqual([`${project}-cache-1`, `${project}-cache-2`]);
   await expect.poll(logs, longPoll).toMatch(/\bcache-2 .*Ready to accept/);
   await expect.poll(events, longPoll).toMatch(/cache-2 (appeared|started)/);

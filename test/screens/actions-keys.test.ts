@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { having, healthySnapshot, now, stopped } from '../helpers/snapshots.ts';
+import { healthySnapshot, now, stopped, withChanges } from '../helpers/snapshots.ts';
 import { done, fakeActions, leaderPreview, planPreview, preview, progress, settingPreview } from './fake-actions.ts';
 import { progress as drillProgress, fakeDrills, unhealedEntry } from './fake-drills.ts';
 import { openScreen, viewOf } from './screen.ts';
@@ -15,29 +15,29 @@ test('an action can be chosen from the menu, confirmed, followed, left running, 
   await screen.until(/Actions ── patroni1/);
   screen.type('restart\r');
   await screen.until(/› restart it/);
-  expect(actions.asked).toEqual(['preview container.restart patroni1']);
+  expect(actions.calls).toEqual(['preview container.restart patroni1']);
   screen.type('\r');
   await screen.until(/running for 0 s/);
-  expect(actions.asked).toContain('start container.restart patroni1: go');
+  expect(actions.calls).toContain('start container.restart patroni1: go');
 
-  actions.go(progress({ steps: [{ at: 0, text: 'patroni1 stops' }] }, 3_000));
+  actions.setProgress(progress({ steps: [{ at: 0, text: 'patroni1 stops' }] }, 3_000));
   await screen.until(/patroni1 stops/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('running for') && /minimal 3 s/.test(text));
-  expect(actions.asked).not.toContain('stop');
+  expect(actions.calls).not.toContain('stop');
   screen.type('x');
   await screen.until(/running for 3 s/);
   screen.type('x');
   await screen.until((text) => !text.includes('running for'));
 
-  actions.go(done());
+  actions.setProgress(done());
   await screen.until(/minimal ✔ done/);
   screen.type('P');
   await screen.until(/✔ Done after/);
-  expect(actions.asked).not.toContain('dismiss');
+  expect(actions.calls).not.toContain('dismiss');
   screen.type('\x1b');
   await screen.until((text) => !text.includes('minimal'));
-  expect(actions.asked).toContain('dismiss');
+  expect(actions.calls).toContain('dismiss');
   screen.type('x');
   await screen.until(/Actions ── patroni1/);
 });
@@ -54,7 +54,7 @@ test('r and S show a message instead of a dialog when nothing is selected', asyn
 
 test('r and S open a dialog for the selection directly; S stops a running container and starts a stopped one', async () => {
   const actions = fakeActions();
-  const screen = await openScreen({ actions, view: viewOf(having(healthySnapshot(), stopped('etcd2'))) });
+  const screen = await openScreen({ actions, view: viewOf(withChanges(healthySnapshot(), stopped('etcd2'))) });
   screen.type('2r');
   await screen.until(/Restart ── etcd1 \(paws-etcd1-1\)/);
   screen.type('\x1b');
@@ -70,12 +70,12 @@ test('r and S open a dialog for the selection directly; S stops a running contai
   screen.type('r');
   await screen.until(/cannot run now/);
   expect(screen.text()).toMatch(/✖ the container is not running/);
-  expect(started(actions.asked)).toEqual([]);
+  expect(started(actions.calls)).toEqual([]);
 });
 
 test('Enter or y confirms a choice, and n or Esc cancels it', async () => {
   const actions = fakeActions();
-  actions.foresee(leaderPreview);
+  actions.setPreview(leaderPreview);
   const screen = await openScreen({ actions });
   screen.type('3jr');
   await screen.until(/› switch over first/);
@@ -83,17 +83,17 @@ test('Enter or y confirms a choice, and n or Esc cancels it', async () => {
   await screen.until(/› restart now/);
   screen.type('n');
   await screen.until((text) => !text.includes('Restart ──'));
-  expect(started(actions.asked)).toEqual([]);
+  expect(started(actions.calls)).toEqual([]);
   screen.type('r');
   await screen.until(/› switch over first/);
   screen.type('y');
   await screen.until(/running for 0 s/);
-  expect(started(actions.asked)).toEqual(['start container.restart patroni2: switchover']);
+  expect(started(actions.calls)).toEqual(['start container.restart patroni2: switchover']);
 });
 
 test('choosing "cancel" starts nothing', async () => {
   const actions = fakeActions();
-  actions.foresee(leaderPreview);
+  actions.setPreview(leaderPreview);
   const screen = await openScreen({ actions });
   screen.type('3jr');
   await screen.until(/› switch over first/);
@@ -101,13 +101,13 @@ test('choosing "cancel" starts nothing', async () => {
   await screen.until(/› cancel/);
   screen.type('\r');
   await screen.until((text) => !text.includes('Restart ──'));
-  expect(started(actions.asked)).toEqual([]);
+  expect(started(actions.calls)).toEqual([]);
 });
 
 test("a destructive action requires the target's name, and printable keys are text input even while the preview loads", async () => {
   const actions = fakeActions();
   const pendingPreview = Promise.withResolvers<ReturnType<typeof preview>>();
-  actions.foresee(pendingPreview.promise);
+  actions.setPreview(pendingPreview.promise);
   const screen = await openScreen({ actions });
   screen.type('3xreini\r');
   await screen.until(/loading …/);
@@ -122,7 +122,7 @@ test("a destructive action requires the target's name, and printable keys are te
   await screen.until((text) => !text.includes('does not match'));
   screen.type('patroni1\r');
   await screen.until(/running for 0 s/);
-  expect(started(actions.asked)).toEqual(['start patroni.reinitialise patroni1: go']);
+  expect(started(actions.calls)).toEqual(['start patroni.reinitialise patroni1: go']);
 });
 
 test('a destructive action on several targets is confirmed by typing the action and their number', async () => {
@@ -135,12 +135,12 @@ test('a destructive action on several targets is confirmed by typing the action 
   await screen.until(/does not match "remove 2"/);
   screen.type('\x15remove 2\r');
   await screen.until(/running for 0 s/);
-  expect(started(actions.asked)).toEqual(['start container.remove redis2 redis3: go']);
+  expect(started(actions.calls)).toEqual(['start container.remove redis2 redis3: go']);
 });
 
 test('a setting is typed, shown as a diff and sent; Esc returns to the typed input', async () => {
   const actions = fakeActions();
-  actions.foresee(settingPreview);
+  actions.setPreview(settingPreview);
   const screen = await openScreen({ actions });
   screen.type('3xedit set\r');
   await screen.until(/Setting and value/);
@@ -154,7 +154,7 @@ test('a setting is typed, shown as a diff and sent; Esc returns to the typed inp
   await screen.until(/› send it/);
   screen.type('\r');
   await screen.until(/running for 0 s/);
-  expect(actions.asked).toEqual([
+  expect(actions.calls).toEqual([
     'preview patroni.setting patroni "work_mem=8MB"',
     'preview patroni.setting patroni "max_connections=100"',
     'start patroni.setting patroni "max_connections=100": go',
@@ -168,14 +168,16 @@ test('if the stack changed since the preview, nothing starts and the dialog reop
   await screen.until(/› restart it/);
   screen.type('\r');
   await screen.until(/running for 0 s/);
-  actions.go(progress({ stage: 'failed', endedAt: 0, result: 'the roles have changed', fresh: leaderPreview }));
+  actions.setProgress(
+    progress({ stage: 'failed', endedAt: 0, result: 'the roles have changed', changedPreview: leaderPreview }),
+  );
   const text = await screen.until(/▲ The stack has changed/);
   expect(text).toMatch(/Restart ── patroni1/);
   expect(text).toMatch(/patroni2 is the leader/);
-  expect(actions.asked).toContain('dismiss');
+  expect(actions.calls).toContain('dismiss');
   screen.type('\r');
   await screen.until(/running for 0 s/);
-  expect(started(actions.asked)).toEqual([
+  expect(started(actions.calls)).toEqual([
     'start container.restart patroni1: go',
     'start container.restart patroni1: switchover',
   ]);
@@ -183,7 +185,7 @@ test('if the stack changed since the preview, nothing starts and the dialog reop
 
 test('the dialog shows the error when an action fails to start or its preview fails to load', async () => {
   const actions = fakeActions();
-  actions.refuse(new StackError('precondition', 'restart is still running'));
+  actions.failStartWith(new StackError('precondition', 'restart is still running'));
   const screen = await openScreen({ actions });
   screen.type('3r');
   await screen.until(/› restart it/);
@@ -191,23 +193,23 @@ test('the dialog shows the error when an action fails to start or its preview fa
   await screen.until(/▲ restart is still running/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('Restart ──'));
-  actions.foresee(Promise.reject(new StackError('unreachable', 'patroni1 did not answer')));
+  actions.setPreview(Promise.reject(new StackError('unreachable', 'patroni1 did not answer')));
   screen.type('r');
   await screen.until(/✖ patroni1 did not answer/);
   screen.type('\r');
-  expect(started(actions.asked)).toEqual([]);
+  expect(started(actions.calls)).toEqual([]);
 });
 
 test('a preview that arrives after its dialog was closed is ignored', async () => {
   const actions = fakeActions();
   const pendingPreview = Promise.withResolvers<ReturnType<typeof preview>>();
-  actions.foresee(pendingPreview.promise);
+  actions.setPreview(pendingPreview.promise);
   const screen = await openScreen({ actions });
   screen.type('3r');
   await screen.until(/loading …/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('loading'));
-  actions.foresee(leaderPreview);
+  actions.setPreview(leaderPreview);
   screen.type('jr');
   await screen.until(/› switch over first/);
   pendingPreview.resolve(preview());
@@ -218,11 +220,11 @@ test('a preview that arrives after its dialog was closed is ignored', async () =
 
 test('P reloads the profiles, and a long plan scrolls while the choices stay visible', async () => {
   const actions = fakeActions();
-  actions.foresee(planPreview);
+  actions.setPreview(planPreview);
   const screen = await openScreen({ size: [60, 15], actions });
   screen.type('P');
   await screen.until(/profile +minimal/);
-  expect(actions.asked).toEqual(['refresh']);
+  expect(actions.calls).toEqual(['refresh']);
   screen.type('mini\r');
   await screen.until(/› change to minimal/);
   expect(screen.text()).toMatch(/more lines: PgDn/);
@@ -233,7 +235,7 @@ test('P reloads the profiles, and a long plan scrolls while the choices stay vis
   await screen.until(/▲ patroni1 takes over from patroni2/);
   screen.type('\r');
   await screen.until(/running for 0 s/);
-  expect(started(actions.asked)).toEqual(['start profile.minimal paws: go']);
+  expect(started(actions.calls)).toEqual(['start profile.minimal paws: go']);
 });
 
 test('the profile menu shows a loading message, and an error if the profiles cannot be read', async () => {
@@ -249,7 +251,7 @@ test('the profile menu shows a loading message, and an error if the profiles can
 
 test('the steps can be scrolled, and scrolling to the end follows new steps again', async () => {
   const actions = fakeActions();
-  actions.go(progress());
+  actions.setProgress(progress());
   const screen = await openScreen({ size: [60, 15], actions });
   screen.type('x');
   await screen.until(/\+11\.6 s/);
@@ -258,20 +260,22 @@ test('the steps can be scrolled, and scrolling to the end follows new steps agai
   expect(screen.text()).not.toMatch(/\+11\.6 s/);
   screen.type('G');
   await screen.until(/\+11\.6 s/);
-  actions.go(progress({ steps: [...progress().steps, { at: progress().startedAt + 12_000, text: 'nearly there' }] }));
+  actions.setProgress(
+    progress({ steps: [...progress().steps, { at: progress().startedAt + 12_000, text: 'nearly there' }] }),
+  );
   await screen.until(/nearly there/);
 });
 
 test('S stops the running action at its next safe point', async () => {
   const actions = fakeActions();
-  actions.go(progress());
+  actions.setProgress(progress());
   const screen = await openScreen({ actions });
   screen.type('x');
   await screen.until(/S stop action/);
   screen.type('S');
   await screen.until(/stopping at/);
-  expect(actions.asked).toEqual(['stop']);
-  actions.go(done({ stage: 'failed', result: 'stopped; nothing was changed' }));
+  expect(actions.calls).toEqual(['stop']);
+  actions.setProgress(done({ stage: 'failed', result: 'stopped; nothing was changed' }));
   await screen.until(/✖ Failed after 12 s: stopped/);
   expect(screen.text()).not.toMatch(/S stop action/);
 });
@@ -325,7 +329,7 @@ test('marks are cleared when the action starts', async () => {
   await screen.until(/› restart it/);
   screen.type('\r');
   await screen.until((text) => /running for 0 s/.test(text) && !text.includes('marked'));
-  expect(started(actions.asked)).toEqual(['start container.restart etcd1 etcd2: go']);
+  expect(started(actions.calls)).toEqual(['start container.restart etcd1 etcd2: go']);
 });
 
 test('an action and a drill cannot run at the same time, and each shows the reason', async () => {
@@ -334,24 +338,24 @@ test('an action and a drill cannot run at the same time, and each shows the reas
   const screen = await openScreen({ actions, drills });
   screen.type('3r');
   await screen.until(/› restart it/);
-  drills.go(drillProgress());
+  drills.setProgress(drillProgress());
   screen.type('\r');
   await screen.until(/▲ the drill patroni-leader-kill/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('Restart ──'));
   screen.type('r');
   await screen.until(/✖ the drill patroni-leader-kill/);
-  expect(started(actions.asked)).toEqual([]);
+  expect(started(actions.calls)).toEqual([]);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('Restart ──'));
 
-  drills.go(null);
-  actions.go(progress());
+  drills.setProgress(null);
+  actions.setProgress(progress());
   screen.type('!\rpatroni2');
   await screen.until(/> patroni2▏/);
   screen.type('\r');
   await screen.until(/✖ the action "profile minimal"/);
-  expect(started(drills.asked)).toEqual([]);
+  expect(started(drills.calls)).toEqual([]);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('> patroni2'));
   screen.type('\x1b');
@@ -360,25 +364,25 @@ test('an action and a drill cannot run at the same time, and each shows the reas
   await screen.until(/Enter/);
   screen.type('\r');
   await screen.until(/the action "profile minimal"/);
-  expect(drills.asked.filter((asked) => asked.startsWith('heal'))).toEqual([]);
+  expect(drills.calls.filter((asked) => asked.startsWith('heal'))).toEqual([]);
 });
 
 test('leftovers of an interrupted change are reported, except while an action is running', async () => {
   const actions = fakeActions();
-  const drills = fakeDrills({ heals: ['the settings of Patroni are as before'] });
-  drills.leave([{ ...unhealedEntry, drill: 'action', what: 'change of profile to minimal' }]);
+  const drills = fakeDrills({ healMessages: ['the settings of Patroni are as before'] });
+  drills.setJournal([{ ...unhealedEntry, drill: 'action', what: 'change of profile to minimal' }]);
   const screen = await openScreen({ actions, drills });
   expect(screen.text()).toMatch(/▲ 1 unfinished change: .*H/);
-  actions.go(progress());
+  actions.setProgress(progress());
   await screen.until((text) => !text.includes('unfinished change'));
-  actions.go(null);
+  actions.setProgress(null);
   screen.type('H');
   await screen.until(/▲ change of profile to minimal \(action, 5m ago\)/);
 });
 
 test('q asks for confirmation while an action runs; Esc cancels, and a second q quits at the next safe point', async () => {
   const actions = fakeActions();
-  actions.go(progress());
+  actions.setProgress(progress());
   const screen = await openScreen({ actions });
   screen.type('q');
   await screen.until(/q again to stop the action/);
@@ -386,11 +390,11 @@ test('q asks for confirmation while an action runs; Esc cancels, and a second q 
   await screen.until((text) => !text.includes('q again'));
   screen.type('qq');
   await screen.until(/▲ stopping the action .*15 s/);
-  expect(actions.asked).toEqual(['stop']);
-  actions.go(
+  expect(actions.calls).toEqual(['stop']);
+  actions.setProgress(
     progress({ stage: 'failed', endedAt: progress().startedAt + 13_000, result: 'stopped: redis2 and redis3 left' }),
   );
-  actions.stopped();
+  actions.resolveStop();
   expect(await screen.ended).toBe(0);
   // The result is printed to the shell, because the UI is gone.
   expect(screen.errors()).toBe('paws-top: profile minimal: stopped: redis2 and redis3 left\n');
@@ -398,11 +402,11 @@ test('q asks for confirmation while an action runs; Esc cancels, and a second q 
 
 test('Ctrl+C waits up to 15 s for a safe point, and a second Ctrl+C quits immediately', async () => {
   const actions = fakeActions();
-  actions.go(progress());
+  actions.setProgress(progress());
   const screen = await openScreen({ actions });
   screen.type('\x03');
   await screen.until(/stopping the action safely/);
-  expect(actions.asked).toEqual(['stop']);
+  expect(actions.calls).toEqual(['stop']);
   screen.type('\x03');
   expect(await screen.ended).toBe(0);
   expect(screen.errors()).toMatch(/^paws-top: profile minimal .*interrupted.*`paws-top status`.*\n$/);
@@ -410,21 +414,21 @@ test('Ctrl+C waits up to 15 s for a safe point, and a second Ctrl+C quits immedi
 
 test('SIGTERM also waits for a safe point', async () => {
   const actions = fakeActions();
-  actions.go(progress());
+  actions.setProgress(progress());
   const screen = await openScreen({ actions });
   process.emit('SIGTERM', 'SIGTERM');
   await screen.until(/stopping the action safely/);
-  actions.stopped();
+  actions.resolveStop();
   expect(await screen.ended).toBe(143);
 });
 
 test('q quits immediately when the action has finished', async () => {
   const actions = fakeActions();
-  actions.go(done());
+  actions.setProgress(done());
   const screen = await openScreen({ actions });
   screen.type('q');
   expect(await screen.ended).toBe(0);
-  expect(actions.asked).not.toContain('stop');
+  expect(actions.calls).not.toContain('stop');
 });
 
 test('in read-only mode, the action keys do nothing and are not shown anywhere', async () => {
@@ -454,7 +458,7 @@ test('actions are not queried and add no timer while no action layer is open', a
   screen.show(viewOf({ ...healthySnapshot(), at: healthySnapshot().at + 1_000 }));
   await screen.until(/21:04:12/);
   expect(asked).toBe(0);
-  actions.go(progress());
+  actions.setProgress(progress());
   await screen.until(/minimal 13 s/);
   expect(screen.timers()).toBe(idle);
 });
@@ -474,5 +478,5 @@ test('no action can start while the engine is unreachable, even from a dialog th
   await screen.until((text) => !text.includes('› restart it'));
   screen.type('x');
   await screen.until(/Restart +unavailable: the container engine/);
-  expect(started(actions.asked)).toEqual([]);
+  expect(started(actions.calls)).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ActionProgress } from '../../source/systems/kit/types.ts';
-import { having, healthySnapshot, stopped } from '../helpers/snapshots.ts';
+import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
 import {
   done,
   type FakeActions,
@@ -63,7 +63,7 @@ const situations: readonly Situation[] = [
   },
   {
     name: 'a dialog with choices',
-    prepare: (actions) => actions.foresee(leaderPreview),
+    prepare: (actions) => actions.setPreview(leaderPreview),
     keys: '3jr',
     next: [/› switch over first/, (screen) => screen.type('\x1b[B')],
     until: /› restart now/,
@@ -79,7 +79,7 @@ const situations: readonly Situation[] = [
   },
   {
     name: 'a dialog with a diff',
-    prepare: (actions) => actions.foresee(settingPreview),
+    prepare: (actions) => actions.setPreview(settingPreview),
     keys: '3xedit set\rmax_connections=100\r',
     until: /› send it/,
     facts: [/- +max_connections: 50/, /\+ +max_connections: 100/, /request +PATCH http/],
@@ -88,12 +88,12 @@ const situations: readonly Situation[] = [
   {
     name: 'a dialog that requires the target name',
     prepare: (actions) =>
-      actions.foresee(
+      actions.setPreview(
         preview({
           effects: [
             'patroni1 deletes its data and copies 30M from patroni2; until then only patroni3 confirms commits.',
           ],
-          literal: ['POST http://172.28.2.1:8008/reinitialize {"force":true}'],
+          commands: ['POST http://172.28.2.1:8008/reinitialize {"force":true}'],
           choices: [{ id: 'go', label: 'reinitialise it' }],
         }),
       ),
@@ -112,21 +112,21 @@ const situations: readonly Situation[] = [
   },
   {
     name: 'a dialog whose preview is loading',
-    prepare: (actions) => actions.foresee(Promise.withResolvers<never>().promise),
+    prepare: (actions) => actions.setPreview(Promise.withResolvers<never>().promise),
     keys: '3r',
     until: /loading …/,
     facts: [/Restart ── patroni1/],
   },
   {
     name: 'an action that its preview refuses',
-    prepare: (actions) => actions.foresee(preview({ refused: 'no failover candidate: patroni1 and patroni3 lag' })),
+    prepare: (actions) => actions.setPreview(preview({ refused: 'no failover candidate: patroni1 and patroni3 lag' })),
     keys: '3r',
     until: /cannot run now/,
     facts: [/✖ no failover candidate/],
   },
   {
     name: 'the plan of a profile',
-    prepare: (actions) => actions.foresee(planPreview),
+    prepare: (actions) => actions.setPreview(planPreview),
     keys: 'P',
     next: [/minimal/, (screen) => screen.type('mini\r')],
     until: /› change to minimal/,
@@ -183,7 +183,7 @@ for (const [columns, rows] of sizes) {
     test(`${name}, at ${columns}×${rows}`, async () => {
       const actions = fakeActions();
       prepare?.(actions);
-      actions.go(running ?? null);
+      actions.setProgress(running ?? null);
       const screen = await openScreen({ size: [columns, rows], actions });
       screen.type(keys);
       if (next !== undefined) {
@@ -200,19 +200,19 @@ for (const [columns, rows] of sizes) {
 
 test('selected targets for which the action is unavailable are listed and skipped', async () => {
   const actions = fakeActions();
-  const screen = await openScreen({ actions, view: viewOf(having(healthySnapshot(), stopped('etcd2'))) });
+  const screen = await openScreen({ actions, view: viewOf(withChanges(healthySnapshot(), stopped('etcd2'))) });
   screen.type('2  xrestart');
   await screen.until(/Actions ── 2 marked: etcd1 and etcd2/);
   expect(screen.text()).toMatch(/Skips etcd2: .*not running/);
   screen.type('\r');
   await screen.until(/Restart ── etcd1 \(paws-etcd1-1\)/);
   expect(await screen.until(/› restart it/)).toMatch(/▲ Skips etcd2: .*not running/);
-  expect(actions.asked).toContain('preview container.restart etcd1');
+  expect(actions.calls).toContain('preview container.restart etcd1');
 });
 
 test('without UTF-8, actions render in ASCII and marks and results are still visible', async () => {
   const actions = fakeActions();
-  actions.go(done());
+  actions.setProgress(done());
   const screen = await openScreen({ env: { LANG: 'C' }, actions });
   screen.type('1 x');
   const text = await screen.until(/Done after/);
@@ -224,7 +224,7 @@ test('without UTF-8, actions render in ASCII and marks and results are still vis
 test('with NO_COLOR, a dialog has no colours and the same text', async () => {
   const frame = async (env: Record<string, string>) => {
     const actions = fakeActions();
-    actions.foresee(settingPreview);
+    actions.setPreview(settingPreview);
     const screen = await openScreen({ env, actions });
     screen.type('3xedit set\rmax_connections=100\r');
     return { text: await screen.until(/› send it/), raw: screen.raw() };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import type { ConnectionString, Connections } from '../../source/systems/kit/console-types.ts';
+import type { ConnectionString, ConnectionStringSource } from '../../source/systems/kit/console-types.ts';
 import { openScreen } from './screen.ts';
 
 const uri = (password: string) =>
@@ -16,28 +16,28 @@ const known: readonly ConnectionString[] = [
   {
     title: 'psql, libpq: writes',
     clients: ['psql', 'psycopg', 'pgx'],
-    shown: uri('…'),
-    secret: uri('s3cret'),
+    redacted: uri('…'),
+    withPassword: uri('s3cret'),
     note: 'New connections go to the current leader; existing connections break on a failover.',
   },
   {
     title: 'Spring with Sentinel',
     clients: ['Spring Boot 3'],
-    shown: spring('…'),
-    secret: spring('s3cret'),
+    redacted: spring('…'),
+    withPassword: spring('s3cret'),
     note: 'The Sentinels report the master’s address on the internal network.',
   },
   {
     title: 'etcd',
     clients: ['etcdctl'],
-    shown: 'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379',
-    secret: 'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379',
+    redacted: 'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379',
+    withPassword: 'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379',
     note: null,
   },
 ];
 
 /** A fake whose connection strings become available after `refresh`. */
-function fake(fails = false): Connections {
+function fake(fails = false): ConnectionStringSource {
   let list: readonly ConnectionString[] = [];
   return {
     list: () => list,

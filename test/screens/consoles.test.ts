@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import type { ConsoleEnd, ConsoleKind, Consoles } from '../../source/systems/kit/console-types.ts';
+import type { ConsoleExit, ConsoleKind, Consoles } from '../../source/systems/kit/console-types.ts';
 import { fakeActions } from './fake-actions.ts';
 import { openScreen } from './screen.ts';
 
 /** Fake consoles that run until the test calls `end`. */
 function fakeConsoles(refused: string | null = null) {
-  const asked: string[] = [];
-  let end = Promise.withResolvers<ConsoleEnd>();
+  const requests: string[] = [];
+  let end = Promise.withResolvers<ConsoleExit>();
   let begun = Promise.withResolvers<void>();
   const consoles: Consoles = {
     async find(kind: ConsoleKind, { name }) {
-      asked.push(`${kind} of ${name}`);
+      requests.push(`${kind} of ${name}`);
       if (refused !== null) throw new StackError('not-running', refused);
       return {
         title: `${kind} on ${name}`,
-        leave: 'exit',
+        exitHint: 'exit',
         async run() {
           begun.resolve();
           const ended = await end.promise;
@@ -28,9 +28,9 @@ function fakeConsoles(refused: string | null = null) {
   };
   return {
     consoles,
-    asked,
+    requests,
     begun: () => begun.promise,
-    end: (how: Partial<ConsoleEnd> = {}) => end.resolve({ said: null, unread: false, ...how }),
+    end: (how: Partial<ConsoleExit> = {}) => end.resolve({ message: null, hasUnreadOutput: false, ...how }),
   };
 }
 
@@ -43,15 +43,15 @@ test('the screen and the terminal modes are restored after each of ten consoles'
     screen.type('e');
     await begun();
     await screen.until(/shell on etcd1; use exit/);
-    await expect.poll(screen.leftovers).toEqual([]);
+    await expect.poll(screen.activeModes).toEqual([]);
     end();
     await screen.until((text) => text === before);
-    await expect.poll(screen.leftovers).toEqual(modes);
+    await expect.poll(screen.activeModes).toEqual(modes);
   }
 });
 
 test('E opens a client on the cluster leader from the containers pane, and on the selected member from a system pane', async () => {
-  const { consoles, asked, begun, end } = fakeConsoles();
+  const { consoles, requests, begun, end } = fakeConsoles();
   const screen = await openScreen({ actions: fakeActions(), consoles });
   // Marks are ignored here; they apply only to actions on several targets.
   for (const keys of [' E', '3E', '4jE']) {
@@ -60,7 +60,7 @@ test('E opens a client on the cluster leader from the containers pane, and on th
     end();
     await screen.until(/q quit/);
   }
-  expect(asked).toEqual(['cluster of etcd2', 'client of patroni1', 'client of redis2']);
+  expect(requests).toEqual(['cluster of etcd2', 'client of patroni1', 'client of redis2']);
 });
 
 test("a console's exit message is shown until the next key press", async () => {
@@ -68,7 +68,7 @@ test("a console's exit message is shown until the next key press", async () => {
   const screen = await openScreen({ actions: fakeActions(), consoles });
   screen.type('e');
   await begun();
-  end({ said: 'bash on etcd1 ended: the container stopped' });
+  end({ message: 'bash on etcd1 ended: the container stopped' });
   await screen.until(/› bash on etcd1 ended: the container stopped/);
   screen.type('j');
   await screen.until((text) => !text.includes('the container stopped'));
@@ -79,11 +79,11 @@ test('if no console can be opened, the UI stays and shows the reason', async () 
   const screen = await openScreen({ actions: fakeActions(), consoles });
   screen.type('e');
   await screen.until(/no console: etcd1 is stopped; S starts it/);
-  expect(screen.leftovers()).toContain('alternate screen');
+  expect(screen.activeModes()).toContain('alternate screen');
 });
 
 test('a console does not open if the user has moved on before it was ready', async () => {
-  const { consoles, asked } = fakeConsoles();
+  const { consoles, requests } = fakeConsoles();
   const finding = Promise.withResolvers<void>();
   const slow: Consoles = { find: (...args) => finding.promise.then(() => consoles.find(...args)) };
   const screen = await openScreen({ actions: fakeActions(), consoles: slow });
@@ -91,10 +91,10 @@ test('a console does not open if the user has moved on before it was ready', asy
   screen.type('?');
   const help = await screen.until(/Keys/);
   finding.resolve();
-  await expect.poll(() => asked).toHaveLength(1);
+  await expect.poll(() => requests).toHaveLength(1);
   await new Promise(setImmediate);
   expect(screen.text()).toBe(help);
-  expect(screen.leftovers()).toContain('alternate screen');
+  expect(screen.activeModes()).toContain('alternate screen');
 });
 
 test('after a resize during a console, the screen is drawn at the new size', async () => {
@@ -118,5 +118,5 @@ test('quitting by signal ends the console first and restores the terminal', asyn
   process.emit('SIGTERM');
   end();
   expect(await screen.ended).toBe(143);
-  await expect.poll(screen.leftovers).toEqual([]);
+  await expect.poll(screen.activeModes).toEqual([]);
 });

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { createHistory } from '../../source/monitor/history.ts';
 import type { StackView } from '../../source/monitor/types.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import { having, healthySnapshot, now, silent } from '../helpers/snapshots.ts';
+import { healthySnapshot, now, silent, withChanges } from '../helpers/snapshots.ts';
 import { openScreen, viewOf } from './screen.ts';
 
 const minute = 60_000;
@@ -39,21 +39,21 @@ function at(ms: number): Snapshot {
       },
     })),
   };
-  return isSilent ? having(snapshot, silent('patroni2', 9_000)) : snapshot;
+  return isSilent ? withChanges(snapshot, silent('patroni2', 9_000)) : snapshot;
 }
 
 /** A view with `ms` of history, sampled every second for the last ten minutes and every 30 seconds before that. */
 function viewWithHistory(ms: number): StackView & { readonly history: ReturnType<typeof createHistory> } {
   const history = createHistory(30_000);
   for (let age = ms; age > 0; age -= age > 10 * minute ? 30_000 : 1_000)
-    history.record(report(at(now - age)), now - age);
+    history.record(assessSnapshot(at(now - age)), now - age);
   const snapshot = at(now);
-  history.record(report(snapshot), now);
-  return { snapshot, report: report(snapshot), events: [], incidents: [], history };
+  history.record(assessSnapshot(snapshot), now);
+  return { snapshot, report: assessSnapshot(snapshot), events: [], incidents: [], history };
 }
 
 const tenMinutes = viewWithHistory(11 * minute);
-const record = (history: typeof tenMinutes.history, ms: number): void => history.record(report(at(ms)), ms);
+const record = (history: typeof tenMinutes.history, ms: number): void => history.record(assessSnapshot(at(ms)), ms);
 const sizes = [
   [120, 40],
   [80, 24],
@@ -124,7 +124,7 @@ test('graphs can be filtered by name, and a metric without samples has no graph'
 test('a metric has the same value in its graph, the detail list and its pane', async () => {
   // The graph ends at the last complete five-second interval.
   const snapshot = at(now + 3_000);
-  const screen = await openScreen({ view: { ...tenMinutes, snapshot, report: report(snapshot) } });
+  const screen = await openScreen({ view: { ...tenMinutes, snapshot, report: assessSnapshot(snapshot) } });
   const cpu = / ([\d.]+) *│/.exec(
     screen
       .text()
@@ -148,7 +148,7 @@ test('a graph is redrawn every five seconds rather than on every poll, and never
   for (const ms of [1_000, 2_000, 3_000]) {
     const snapshot = at(now + ms);
     record(history, now + ms);
-    screen.show({ ...tenMinutes, snapshot, report: report(snapshot) });
+    screen.show({ ...tenMinutes, snapshot, report: assessSnapshot(snapshot) });
     const clock = new Date(now + ms).toISOString().slice(11, 19);
     expect(graphs(await screen.until((text) => text.includes(clock)))).toBe(before);
   }
@@ -156,7 +156,7 @@ test('a graph is redrawn every five seconds rather than on every poll, and never
   await screen.until(/PAUSED/);
   record(history, now + 4_000);
   const snapshot = at(now + 4_000);
-  screen.show({ ...tenMinutes, snapshot, report: report(snapshot) });
+  screen.show({ ...tenMinutes, snapshot, report: assessSnapshot(snapshot) });
   expect(graphs(await screen.until(/21:04:15/))).toBe(before);
   screen.type('p');
   expect(graphs(await screen.until((text) => !text.includes('PAUSED')))).not.toBe(before);

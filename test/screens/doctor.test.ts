@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { checks } from '../../source/doctor/checks.ts';
-import { createDoctor, diagnose } from '../../source/doctor/doctor.ts';
+import { doctorChecks } from '../../source/doctor/checks.ts';
+import { createDoctor, evaluateChecks } from '../../source/doctor/doctor.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
 import type { Diagnosis, Doctor } from '../../source/systems/kit/check.ts';
 import { healthyMachine, machineProblemCases } from '../doctor/machine-ailments.ts';
-import { having, healthySnapshot, now, stopped, withContainerFields } from '../helpers/snapshots.ts';
+import { healthySnapshot, now, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { fakeDrills, progress } from './fake-drills.ts';
 import { openScreen, viewOf } from './screen.ts';
 
@@ -15,7 +15,7 @@ const sizes = [
   [60, 15],
 ] as const;
 
-const examined = (facts: DoctorFacts): Diagnosis => diagnose(facts, checks, { at: now, tookMs: 1_420 });
+const examined = (facts: DoctorFacts): Diagnosis => evaluateChecks(facts, doctorChecks, { at: now, tookMs: 1_420 });
 const factsFailing = (check: string): DoctorFacts => {
   const found = machineProblemCases.find((each) => each.check === check);
   if (found === undefined) throw new Error(`no problem case for ${check}`);
@@ -28,13 +28,13 @@ const unhealthyFacts: DoctorFacts = {
   containers: factsFailing('containers.paused').containers.map((each) =>
     /^(redis1|redis2)$/.test(each.container.service ?? '') ? { ...each, env: { REDIS_PASSWORD: 'redis' } } : each,
   ),
-  unread: ['configuration drift: the containers were created by Compose 2.20.2, but this is 2.26.1'],
+  readFailures: ['configuration drift: the containers were created by Compose 2.20.2, but this is 2.26.1'],
 };
 
 /** A doctor that returns the given results one after another and then repeats the last one. */
 function doctorOf(...answers: readonly (Diagnosis | Error | Promise<Diagnosis>)[]): {
   doctor: Doctor;
-  asked: () => number;
+  requests: () => number;
 } {
   let asked = 0;
   const doctor = createDoctor(async () => {
@@ -44,7 +44,7 @@ function doctorOf(...answers: readonly (Diagnosis | Error | Promise<Diagnosis>)[
     if (answer === undefined) throw new Error('the doctor was given no answer');
     return answer;
   });
-  return { doctor, asked: () => asked };
+  return { doctor, requests: () => asked };
 }
 
 const never = new Promise<Diagnosis>(() => {});
@@ -104,15 +104,15 @@ test('findings of one check share their explanation, can be filtered, and are fo
 });
 
 test('Ctrl+R reruns the doctor while the previous findings stay visible', async () => {
-  const { doctor, asked } = doctorOf(examined(unhealthyFacts), never);
+  const { doctor, requests } = doctorOf(examined(unhealthyFacts), never);
   const screen = await openScreen({ doctor });
   screen.type('D');
   await screen.until(/4 findings/);
-  expect(asked()).toBe(1);
+  expect(requests()).toBe(1);
   screen.type('\x12');
   const text = await screen.until(/4 findings, in 1\.4 s ── checking …/);
   expect(text).toMatch(/✖ paws-etcd1-1/);
-  expect(asked()).toBe(2);
+  expect(requests()).toBe(2);
 });
 
 test('a failed doctor run shows the error and keeps the UI open', async () => {
@@ -129,10 +129,10 @@ test('the doctor is available with --read-only', async () => {
   expect(await screen.until(/no finding/)).toMatch(/read-only/);
 });
 
-const stoppedView = (at: number) => viewOf(having(healthySnapshot({ at }), stopped('redis2')));
+const stoppedView = (at: number) => viewOf(withChanges(healthySnapshot({ at }), stopped('redis2')));
 
 test('the doctor runs automatically once the verdict has been bad for 4 s, once per episode and at most every 30 s', async () => {
-  const { doctor, asked } = doctorOf(examined(healthyMachine));
+  const { doctor, requests } = doctorOf(examined(healthyMachine));
   const screen = await openScreen({ doctor });
   const showAt = async (seconds: number, ok = false) => {
     screen.show(ok ? viewOf(healthySnapshot({ at: now + 1_000 * seconds })) : stoppedView(now + 1_000 * seconds));
@@ -141,47 +141,51 @@ test('the doctor runs automatically once the verdict has been bad for 4 s, once 
   };
   await showAt(1);
   await showAt(4);
-  expect(asked()).toBe(0);
+  expect(requests()).toBe(0);
   await showAt(5);
-  expect(asked()).toBe(1);
+  expect(requests()).toBe(1);
   for (const seconds of [6, 40, 80]) await showAt(seconds);
-  expect(asked()).toBe(1);
+  expect(requests()).toBe(1);
   await showAt(81, true);
   await showAt(82);
   await showAt(87);
-  expect(asked()).toBe(2);
+  expect(requests()).toBe(2);
   await showAt(88, true);
   await showAt(89);
   await showAt(100);
-  expect(asked()).toBe(2);
+  expect(requests()).toBe(2);
   await showAt(117);
-  expect(asked()).toBe(3);
+  expect(requests()).toBe(3);
 });
 
 test('the doctor does not run automatically during a drill', async () => {
-  const { doctor, asked } = doctorOf(examined(healthyMachine));
+  const { doctor, requests } = doctorOf(examined(healthyMachine));
   const drills = fakeDrills();
-  drills.go(progress());
+  drills.setProgress(progress());
   const screen = await openScreen({ doctor, drills });
   screen.show(stoppedView(now + 1_000));
   screen.show(stoppedView(now + 20_000));
-  drills.go(null);
-  expect(asked()).toBe(0);
+  drills.setProgress(null);
+  expect(requests()).toBe(0);
   screen.show(stoppedView(now + 21_000));
-  expect(asked()).toBe(1);
+  expect(requests()).toBe(1);
 });
 
 test("each verdict reason shows a fix: the doctor's if it has one, otherwise a generic one", async () => {
   const { doctor } = doctorOf(examined(unhealthyFacts));
   const screen = await openScreen({
     doctor,
-    view: viewOf(having(healthySnapshot(), stopped('redis2'), withContainerFields('etcd1', { health: 'unhealthy' }))),
+    view: viewOf(
+      withChanges(healthySnapshot(), stopped('redis2'), withContainerFields('etcd1', { health: 'unhealthy' })),
+    ),
   });
   screen.type('v');
   expect(await screen.until(/Now/)).toMatch(/redis2.*\n.*→ docker start paws-redis2-1/);
   screen.type('vD');
   await screen.until(/4 findings/);
-  screen.show(viewOf(having(healthySnapshot({ at: now + 1_000 }), withContainerFields('etcd1', { state: 'paused' }))));
+  screen.show(
+    viewOf(withChanges(healthySnapshot({ at: now + 1_000 }), withContainerFields('etcd1', { state: 'paused' }))),
+  );
   screen.type('Dv');
   expect(await screen.until(/Now/)).toMatch(/etcd1.*\n.*→ docker unpause paws-etcd1-1 \(D\)/);
 });

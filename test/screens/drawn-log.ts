@@ -1,15 +1,15 @@
 import type { LogPipeline } from '../../source/logs/types.ts';
-import { themeFor } from '../../source/text/theme.ts';
-import { draw } from '../../source/ui/frame/draw.ts';
+import { createTheme } from '../../source/text/theme.ts';
+import { drawScreen } from '../../source/ui/frame/draw.ts';
 import { drawLayers } from '../../source/ui/frame/layered.ts';
 import { initialState } from '../../source/ui/layers.ts';
-import { logsModel } from '../../source/ui/logs/log.ts';
+import { createLogsModel } from '../../source/ui/logs/log.ts';
 import type { LogDisplayOptions, LogLayer } from '../../source/ui/logs/log-types.ts';
-import { logOf, openLogLayer } from '../../source/ui/logs/state-logs.ts';
+import { findLogLayer, openLogLayer } from '../../source/ui/logs/state-logs.ts';
 import { now } from '../helpers/snapshots.ts';
 import { viewOf } from './screen.ts';
 
-const layer = logOf(openLogLayer(initialState, null, null)) as LogLayer;
+const layer = findLogLayer(openLogLayer(initialState, null, null)) as LogLayer;
 
 /** Renders one frame of the log view without a terminal. */
 export function renderLogFrame(
@@ -20,12 +20,12 @@ export function renderLogFrame(
 ) {
   const [columns, rows] = size;
   if (changes.filter !== undefined) logs.finder.search(changes.filter);
-  return draw({
+  return drawScreen({
     view: viewOf(),
     state: {
       ...initialState,
       logs: true,
-      logLook: { ...initialState.logLook, ...displayOptions },
+      logDisplay: { ...initialState.logDisplay, ...displayOptions },
       layers: [{ ...layer, ...changes }],
     },
     columns,
@@ -33,14 +33,14 @@ export function renderLogFrame(
     now,
     refreshing: false,
     readOnly: false,
-    theme: themeFor({ LANG: 'C.UTF-8', NO_COLOR: '1' }),
+    theme: createTheme({ LANG: 'C.UTF-8', NO_COLOR: '1' }),
     drills: null,
-    layered: drawLayers,
-    logs: logsModel(logs),
+    drawLayers: drawLayers,
+    logs: createLogsModel(logs),
     actions: null,
     connections: null,
     doctor: null,
-    leaving: false,
+    isExitPending: false,
   });
 }
 export const renderLogText = (...options: Parameters<typeof renderLogFrame>): string =>

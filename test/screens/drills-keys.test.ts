@@ -8,27 +8,27 @@ test('a drill can be chosen, confirmed, followed, left running, reopened and dis
   const screen = await openScreen({ drills });
   screen.type('!\rpatroni2\r');
   await screen.until(/starting test writes/);
-  expect(drills.asked).toContain('start patroni-leader-kill on patroni2');
+  expect(drills.calls).toContain('start patroni-leader-kill on patroni2');
 
-  drills.go(progress());
+  drills.setProgress(progress());
   await screen.until(/12\.3 s since the fault/);
   screen.type('\x1b');
   await screen.until(/1 Containers/);
   expect(screen.text()).toMatch(/drill patroni-leader-kill 12 s/);
-  expect(drills.asked).not.toContain('stop');
+  expect(drills.calls).not.toContain('stop');
 
   screen.type('!');
   await screen.until(/12\.3 s since the fault/);
   screen.type('q');
   await screen.until(/1 Containers/);
-  drills.go(done());
+  drills.setProgress(done());
   await screen.until(/drill patroni-leader-kill ● passed/);
   screen.type('!');
   await screen.until(/● PASSED/);
-  expect(drills.asked).not.toContain('dismiss');
+  expect(drills.calls).not.toContain('dismiss');
   screen.type('\x1b');
   await screen.until(/Failure drills/);
-  expect(drills.asked).toContain('dismiss');
+  expect(drills.calls).toContain('dismiss');
   await screen.until((text) => !/drill patroni-leader-kill/.test(text.split('\n')[0] ?? ''));
   screen.type('\x1b');
   await screen.until(/1 Containers/);
@@ -46,7 +46,7 @@ test("in the dialog, printable keys are text input and only the target's name st
   expect(screen.text()).not.toMatch(/does not match "patroni2"/);
   screen.type('patroni23\x7f');
   await screen.until(/> patroni2▏/);
-  expect(drills.asked.filter((what) => what.startsWith('start'))).toEqual([]);
+  expect(drills.calls.filter((what) => what.startsWith('start'))).toEqual([]);
   screen.type('\r');
   await screen.until(/starting test writes/);
 });
@@ -56,10 +56,10 @@ test('unmet preconditions are shown until they are met, and then the dialog asks
   const screen = await openScreen({ drills });
   screen.type('!\r');
   await screen.until(/cannot run now/);
-  drills.offer([plan({ missing: ['Sentinel is in TILT'] })]);
+  drills.setPlans([plan({ missing: ['Sentinel is in TILT'] })]);
   screen.show(viewOf());
   await screen.until((text) => /in TILT/.test(text) && !/degraded, not ok/.test(text));
-  drills.offer([plan()]);
+  drills.setPlans([plan()]);
   screen.show(viewOf());
   await screen.until(/Type patroni2 and press Enter/);
 });
@@ -73,7 +73,7 @@ test('a pasted name with a trailing newline is accepted', async () => {
   await screen.until(/> patroni2 ?▏/);
   screen.type('\r');
   await screen.until(/starting test writes/);
-  expect(drills.asked).toContain('start patroni-leader-kill on patroni2');
+  expect(drills.calls).toContain('start patroni-leader-kill on patroni2');
 });
 
 test('if the role moved to another member, the drill starts only after the new name is typed', async () => {
@@ -81,15 +81,15 @@ test('if the role moved to another member, the drill starts only after the new n
   const screen = await openScreen({ drills });
   screen.type('!\rpatroni2');
   await screen.until(/> patroni2▏/);
-  drills.offer([plan({ on: 'patroni3' })]);
+  drills.setPlans([plan({ on: 'patroni3' })]);
   screen.type('\r');
   await screen.until(/from patroni2 to patroni3/);
   screen.type('patroni2\r');
   await screen.until(/does not match "patroni3"/);
-  expect(drills.asked.filter((what) => what.startsWith('start'))).toEqual([]);
+  expect(drills.calls.filter((what) => what.startsWith('start'))).toEqual([]);
   screen.type('\x15patroni3\r');
   await screen.until(/starting test writes/);
-  expect(drills.asked).toContain('start patroni-leader-kill on patroni3');
+  expect(drills.calls).toContain('start patroni-leader-kill on patroni3');
 });
 
 test('a precondition that fails just before Enter is shown, and the drill does not start', async () => {
@@ -97,13 +97,13 @@ test('a precondition that fails just before Enter is shown, and the drill does n
   const screen = await openScreen({ drills });
   screen.type('!\rpatroni2');
   await screen.until(/> patroni2▏/);
-  drills.offer([plan({ missing: ['Sentinel is in TILT'] })]);
+  drills.setPlans([plan({ missing: ['Sentinel is in TILT'] })]);
   screen.type('\r');
   const text = await screen.until(/cannot run now/);
   expect(text).toMatch(/✖ Sentinel is in TILT/);
   screen.type('\r\x1b');
   await screen.until((shown) => !shown.includes('cannot run now'));
-  expect(drills.asked.filter((what) => what.startsWith('start'))).toEqual([]);
+  expect(drills.calls.filter((what) => what.startsWith('start'))).toEqual([]);
 });
 
 test('the dialog shows the error when a drill fails to start', async () => {
@@ -122,10 +122,10 @@ test('the dialog shows the error when a drill fails to start', async () => {
 test('the drill menu refreshes when opened, and can be navigated and filtered', async () => {
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
-  const before = drills.asked.length;
+  const before = drills.calls.length;
   screen.type('!');
   await screen.until(/Failure drills/);
-  expect(drills.asked.slice(before)).toEqual(['refresh']);
+  expect(drills.calls.slice(before)).toEqual(['refresh']);
   screen.type('G');
   await screen.until(/all at once ── cascade/);
   screen.type('k');
@@ -140,7 +140,7 @@ test('the drill menu refreshes when opened, and can be navigated and filtered', 
 
 test('a drill view that does not fit scrolls to the end and back to the top', async () => {
   const drills = fakeDrills();
-  drills.go(done());
+  drills.setProgress(done());
   const screen = await openScreen({ size: [60, 15], drills });
   screen.type('!');
   await screen.until(/PASSED/);
@@ -152,13 +152,13 @@ test('a drill view that does not fit scrolls to the end and back to the top', as
 });
 
 test('H asks for confirmation, heals leftover faults and reports what it did', async () => {
-  const drills = fakeDrills({ heals: ['patroni2 runs again (unpaused)'] });
-  drills.leave([unhealedEntry]);
+  const drills = fakeDrills({ healMessages: ['patroni2 runs again (unpaused)'] });
+  drills.setJournal([unhealedEntry]);
   const screen = await openScreen({ drills });
   expect(screen.text()).toMatch(/▲ 1 unhealed fault from an earlier run/);
   screen.type('H');
   await screen.until(/pause of patroni2 \(patroni-leader-pause, 5m ago\)/);
-  expect(drills.asked).not.toContain('heal');
+  expect(drills.calls).not.toContain('heal');
   screen.type('\r');
   await screen.until(/· patroni2 runs again \(unpaused\)/);
   expect(screen.text()).not.toMatch(/unhealed fault/);
@@ -168,16 +168,16 @@ test('H asks for confirmation, heals leftover faults and reports what it did', a
 
 test('H stops a running drill before healing', async () => {
   const drills = fakeDrills();
-  drills.go(progress());
+  drills.setProgress(progress());
   const screen = await openScreen({ drills });
   screen.type('H');
   await screen.until(/▲ the running drill patroni-leader-kill/);
   screen.type('\r');
   await screen.until(/healing …/);
-  expect(drills.asked.slice(-1)).toEqual(['stop']);
-  drills.stopped();
+  expect(drills.calls.slice(-1)).toEqual(['stop']);
+  drills.resolveStop();
   await screen.until(/Stopped .*patroni-leader-kill/);
-  expect(drills.asked.indexOf('heal')).toBeGreaterThan(drills.asked.indexOf('stop'));
+  expect(drills.calls.indexOf('heal')).toBeGreaterThan(drills.calls.indexOf('stop'));
 });
 
 test('in read-only mode, the drill keys do nothing and are not shown anywhere', async () => {
@@ -201,7 +201,7 @@ test('with drills enabled, their keys appear in the footer, the help and the com
 
 test('q asks for confirmation while a drill runs; Esc cancels, and a second q heals and then quits', async () => {
   const drills = fakeDrills();
-  drills.go(progress());
+  drills.setProgress(progress());
   const screen = await openScreen({ drills });
   screen.type('q');
   await screen.until(/q again to heal/);
@@ -211,26 +211,26 @@ test('q asks for confirmation while a drill runs; Esc cancels, and a second q he
   await screen.until(/▲ healing .*15 s.*watchdog/);
   // Pressing q yet again must not quit early and leave a fault in place.
   screen.type('q');
-  drills.go(progress({ stage: 'healing', waitsFor: 'patroni2 to stream again' }));
+  drills.setProgress(progress({ stage: 'healing', waitsFor: 'patroni2 to stream again' }));
   await screen.until(/drill patroni-leader-kill/);
-  expect(screen.leftovers()).toContain('alternate screen');
-  drills.stopped();
+  expect(screen.activeModes()).toContain('alternate screen');
+  drills.resolveStop();
   expect(await screen.ended).toBe(0);
-  expect(drills.asked.filter((what) => what === 'stop')).toHaveLength(1);
+  expect(drills.calls.filter((what) => what === 'stop')).toHaveLength(1);
 });
 
 test('q quits immediately when the drill has finished', async () => {
   const drills = fakeDrills();
-  drills.go(done());
+  drills.setProgress(done());
   const screen = await openScreen({ drills });
   screen.type('q');
   expect(await screen.ended).toBe(0);
-  expect(drills.asked).not.toContain('stop');
+  expect(drills.calls).not.toContain('stop');
 });
 
 test('Ctrl+C heals for up to 15 s before quitting', async () => {
   const drills = fakeDrills();
-  drills.go(progress());
+  drills.setProgress(progress());
   const screen = await openScreen({ drills });
   let ended = false;
   void screen.ended.then(() => {
@@ -238,16 +238,16 @@ test('Ctrl+C heals for up to 15 s before quitting', async () => {
   });
   screen.type('\x03');
   await screen.until(/▲ healing .*15 s/);
-  screen.pass(14_900);
+  screen.advanceTime(14_900);
   await screen.until(/drill patroni-leader-kill 27 s/);
   expect(ended).toBe(false);
-  screen.pass(200);
+  screen.advanceTime(200);
   expect(await screen.ended).toBe(0);
 });
 
 test('a second Ctrl+C quits immediately', async () => {
   const drills = fakeDrills();
-  drills.go(progress());
+  drills.setProgress(progress());
   const screen = await openScreen({ drills });
   screen.type('\x03');
   await screen.until(/▲ healing .*15 s/);
@@ -261,18 +261,18 @@ for (const [signal, code] of [
 ] as const) {
   test(`${signal} heals the drill, then exits with the usual status`, async () => {
     const drills = fakeDrills();
-    drills.go(progress());
+    drills.setProgress(progress());
     const screen = await openScreen({ drills });
     process.emit(signal, signal);
     await screen.until(/▲ healing .*15 s/);
-    drills.stopped();
+    drills.resolveStop();
     expect(await screen.ended).toBe(code);
   });
 }
 
 test('the drill is still healed when the terminal disappears (SIGHUP, end of stdin and EIO)', async () => {
   const drills = fakeDrills();
-  drills.go(progress());
+  drills.setProgress(progress());
   const screen = await openScreen({ drills });
   process.emit('SIGHUP', 'SIGHUP');
   screen.stdin.end();
@@ -281,9 +281,9 @@ test('the drill is still healed when the terminal disappears (SIGHUP, end of std
   void screen.ended.then(() => {
     ended = true;
   });
-  await expect.poll(() => drills.asked.filter((what) => what === 'stop')).toHaveLength(1);
+  await expect.poll(() => drills.calls.filter((what) => what === 'stop')).toHaveLength(1);
   expect(ended).toBe(false);
-  drills.stopped();
+  drills.resolveStop();
   expect(await screen.ended).toBe(129);
 });
 
@@ -297,20 +297,20 @@ test('the drill timer exists only while a drill runs, and redraws at most four t
   screen.type('q');
   await screen.until(/1 Containers/);
 
-  drills.go(progress());
+  drills.setProgress(progress());
   screen.type('!');
   await screen.until(/12\.3 s since the fault/);
   expect(screen.timers()).toBe(idle + 1);
   const drawn = screen.raw().length;
-  for (let round = 0; round < 20; round += 1) drills.go(progress({ waitsFor: `round ${round}` }));
-  screen.pass(240);
+  for (let round = 0; round < 20; round += 1) drills.setProgress(progress({ waitsFor: `round ${round}` }));
+  screen.advanceTime(240);
   await Promise.resolve();
   expect(screen.raw().length).toBe(drawn);
-  screen.pass(10);
+  screen.advanceTime(10);
   await screen.until(/12\.6 s since the fault/);
   expect(screen.text()).toMatch(/waiting for round 19/);
 
-  drills.go(done());
+  drills.setProgress(done());
   await screen.until(/PASSED/);
   expect(screen.timers()).toBe(idle);
 });

@@ -98,7 +98,7 @@ const situations: readonly Situation[] = [
     next: [
       /> patroni2▏/,
       (screen, drills) => {
-        drills.offer([plan({ on: 'patroni3' })]);
+        drills.setPlans([plan({ on: 'patroni3' })]);
         screen.type('\r');
       },
     ],
@@ -229,7 +229,7 @@ const situations: readonly Situation[] = [
   },
   {
     name: 'the heal dialog with faults from an earlier run',
-    prepare: (drills) => drills.leave([unhealedEntry]),
+    prepare: (drills) => drills.setJournal([unhealedEntry]),
     keys: 'H',
     until: /Heal now ── press Enter/,
     facts: [/▲ 1 unhealed fault from an earlier run/, /▲ pause of patroni2 \(patroni-leader-pause, 5m ago\)/],
@@ -248,7 +248,7 @@ for (const [columns, rows] of sizes) {
     test(`${name}, at ${columns}×${rows}`, async () => {
       const drills = fakeDrills();
       prepare?.(drills);
-      drills.go(running ?? null);
+      drills.setProgress(running ?? null);
       const screen = await openScreen({ size: [columns, rows], drills });
       screen.type(keys);
       if (next !== undefined) {
@@ -265,7 +265,7 @@ for (const [columns, rows] of sizes) {
 
 test('without UTF-8, a drill renders in ASCII and write outcomes are still distinguishable', async () => {
   const drills = fakeDrills();
-  drills.go(progress());
+  drills.setProgress(progress());
   const screen = await openScreen({ env: { LANG: 'C' }, drills });
   screen.type('!');
   const text = await screen.until(/recovering/);
@@ -279,7 +279,7 @@ test('without UTF-8, a drill renders in ASCII and write outcomes are still disti
 test('with NO_COLOR, a drill has no colours and its result has the same text', async () => {
   const frame = async (env: Record<string, string>) => {
     const drills = fakeDrills();
-    drills.go(done());
+    drills.setProgress(done());
     const screen = await openScreen({ env, drills });
     screen.type('!');
     return { text: await screen.until(/PASSED/), raw: screen.raw() };
@@ -292,7 +292,7 @@ test('with NO_COLOR, a drill has no colours and its result has the same text', a
 
 test('report text is never coloured, because yellow and green are unreadable on some backgrounds', async () => {
   const drills = fakeDrills();
-  drills.go(done({ verdict: 'failed', why: 'lost.', systems: [lost] }));
+  drills.setProgress(done({ verdict: 'failed', why: 'lost.', systems: [lost] }));
   const screen = await openScreen({ drills });
   screen.type('!');
   await screen.until(/FAILED/);

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { eventOf } from '../helpers/events.ts';
 import {
   container,
-  having,
   healthySnapshot,
   missing,
   now,
   paused,
   silent,
   stopped,
+  withChanges,
   withContainerFields,
 } from '../helpers/snapshots.ts';
 import { fakeActions } from './fake-actions.ts';
@@ -68,27 +68,27 @@ test('below 60×15, the required size is shown, and the UI returns after a resiz
 });
 
 test('a stale reading shows its age instead of its metrics', async () => {
-  const screen = await openScreen({ view: viewOf(having(healthySnapshot(), silent('etcd1', 2000))) });
+  const screen = await openScreen({ view: viewOf(withChanges(healthySnapshot(), silent('etcd1', 2000))) });
   expect(screen.text()).toMatch(/etcd1 +follower +stale 2 s/);
 });
 
 test('an unresponsive member shows how long it has not answered, and other members are unaffected', async () => {
-  const screen = await openScreen({ view: viewOf(having(healthySnapshot(), paused('patroni3', 4000))) });
+  const screen = await openScreen({ view: viewOf(withChanges(healthySnapshot(), paused('patroni3', 4000))) });
   expect(screen.text()).toMatch(/patroni3 +\S+ +✖ no answer for 4 s/);
   expect(screen.text()).toMatch(/patroni2 ★ +leader +running +7/);
   expect(screen.text()).toMatch(/patroni3 +paused/);
 });
 
 test('a missing member stays on the list', async () => {
-  const screen = await openScreen({ view: viewOf(having(healthySnapshot(), missing('sentinel2'))) });
+  const screen = await openScreen({ view: viewOf(withChanges(healthySnapshot(), missing('sentinel2'))) });
   expect(screen.text()).toMatch(/sentinel2 +missing/);
   expect(screen.text()).toMatch(/▲ DEGRADED/);
 });
 
 test('ages keep counting while the store publishes no updates', async () => {
-  const screen = await openScreen({ view: viewOf(having(healthySnapshot(), silent('etcd1', 4000))) });
+  const screen = await openScreen({ view: viewOf(withChanges(healthySnapshot(), silent('etcd1', 4000))) });
   expect(screen.text()).toMatch(/no answer for 4 s/);
-  screen.pass(3000);
+  screen.advanceTime(3000);
   await screen.until(/no answer for 7 s/);
 });
 
@@ -142,7 +142,7 @@ test('non-member containers that exited cleanly are hidden until a is pressed, b
   const old = { ...container('x', null), name: 'old-job', service: null, state: 'exited' as const, exitCode: 0 };
   const crashed = { ...old, id: 'crashed', name: 'shop', exitCode: 1 };
   const screen = await openScreen({
-    view: viewOf(having({ ...base, containers: [...base.containers, old, crashed] }, stopped('redis3'))),
+    view: viewOf(withChanges({ ...base, containers: [...base.containers, old, crashed] }, stopped('redis3'))),
   });
   expect(screen.text()).toMatch(/shop +exited 1/);
   expect(screen.text()).not.toMatch(/old-job/);
@@ -192,7 +192,7 @@ const order = (text: string) =>
 
 test('when not all containers fit, unhealthy ones come first unless the user has chosen a sort order', async () => {
   const view = viewOf(
-    having(healthySnapshot(), stopped('redis3'), withContainerFields('sentinel1', { health: 'unhealthy' })),
+    withChanges(healthySnapshot(), stopped('redis3'), withContainerFields('sentinel1', { health: 'unhealthy' })),
   );
   const small = await openScreen({ size: [80, 24], view });
   expect(order(small.text()).slice(0, 3)).toEqual(['redis3', 'sentinel1', 'etcd1']);
@@ -216,7 +216,7 @@ test('throughput has its own history in each pane', async () => {
 });
 
 test("a paused container's last metrics are never shown as current", async () => {
-  const snapshot = having(healthySnapshot(), paused('patroni3', 4000));
+  const snapshot = withChanges(healthySnapshot(), paused('patroni3', 4000));
   // The monitor marks the last reading of a container that is not running as absent.
   const containers = snapshot.containers.map((row) =>
     row.state === 'paused' ? { ...row, usage: { ...row.usage, status: 'absent' as const } } : row,
@@ -234,7 +234,7 @@ test("a paused container's last metrics are never shown as current", async () =>
 });
 
 test('with NO_COLOR, no colour codes are written and every state is still readable', async () => {
-  const view = viewOf(having(healthySnapshot(), stopped('etcd1')));
+  const view = viewOf(withChanges(healthySnapshot(), stopped('etcd1')));
   const plain = await openScreen({ env: { NO_COLOR: '1' }, view });
   expect(plain.text()).toMatch(/▲ DEGRADED/);
   expect(plain.raw()).not.toMatch(/\u001b\[(?:[\d;]*;)?3\d/);
@@ -301,8 +301,8 @@ test('the screen is fully redrawn when the terminal shrinks', async () => {
 
 test('the clock keeps ticking when the store stops publishing', async () => {
   const screen = await openScreen();
-  screen.pass(1400);
+  screen.advanceTime(1400);
   await screen.until(/21:04:12/);
-  screen.pass(1000);
+  screen.advanceTime(1000);
   await screen.until(/21:04:13/);
 });

@@ -3,11 +3,11 @@ import type {
   ActionController,
   ActionPreview,
   ActionProgress,
-  Target,
+  ActionTarget,
 } from '../../source/systems/kit/types.ts';
 import { now } from '../helpers/snapshots.ts';
 
-export const target = (name: string): Target => ({
+export const target = (name: string): ActionTarget => ({
   name,
   system: (['etcd', 'patroni', 'redis', 'sentinel'] as const).find((system) => name.startsWith(system)) ?? null,
   member: name,
@@ -18,54 +18,54 @@ const unused = async (): Promise<never> => {
   throw new Error('fake actions cannot be previewed or run directly');
 };
 
-export const action = (change: Partial<Action> & Pick<Action, 'id' | 'label' | 'does'>): Action => ({
+export const action = (change: Partial<Action> & Pick<Action, 'id' | 'label' | 'description'>): Action => ({
   scope: 'container',
   system: null,
   danger: 'disrupts',
-  many: false,
-  ask: null,
+  acceptsMultiple: false,
+  prompt: null,
   unavailable: () => null,
   preview: unused,
   run: unused,
   ...change,
 });
 
-const stateOf = (target: Target, stackState: Parameters<Action['unavailable']>[1]) =>
+const stateOf = (target: ActionTarget, stackState: Parameters<Action['unavailable']>[1]) =>
   stackState.report.containers.find(({ name }) => name === target.container)?.state ?? 'missing';
 
 export const restart = action({
   id: 'container.restart',
   label: 'Restart',
-  does: 'Stops the container gracefully and starts it again.',
-  many: true,
+  description: 'Stops the container gracefully and starts it again.',
+  acceptsMultiple: true,
   unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'the container is not running'),
 });
 const stop = action({
   id: 'container.stop',
   label: 'Stop',
-  does: 'Stops the container gracefully and leaves it stopped.',
-  many: true,
+  description: 'Stops the container gracefully and leaves it stopped.',
+  acceptsMultiple: true,
   unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'the container is not running'),
 });
 const start = action({
   id: 'container.start',
   label: 'Start',
-  does: 'Starts the container.',
+  description: 'Starts the container.',
   danger: 'safe',
-  many: true,
+  acceptsMultiple: true,
   unavailable: (one, stackState) => (stateOf(one, stackState) === 'exited' ? null : 'the container is not stopped'),
 });
 export const remove = action({
   id: 'container.remove',
   label: 'Remove',
-  does: 'Stops the container and removes it; volumes are kept.',
+  description: 'Stops the container and removes it; volumes are kept.',
   danger: 'destroys',
-  many: true,
+  acceptsMultiple: true,
 });
 export const reinitialise = action({
   id: 'patroni.reinitialise',
   label: 'Reinitialise',
-  does: 'Deletes the data of a replica and copies it again from the leader.',
+  description: 'Deletes the data of a replica and copies it again from the leader.',
   scope: 'member',
   system: 'patroni',
   danger: 'destroys',
@@ -75,35 +75,35 @@ export const reinitialise = action({
 export const setting = action({
   id: 'patroni.setting',
   label: 'Edit a setting',
-  does: 'Changes one setting of PostgreSQL or Patroni on all members.',
+  description: 'Changes one setting of PostgreSQL or Patroni on all members.',
   scope: 'cluster',
   system: 'patroni',
-  ask: { what: 'Setting and value', hint: 'max_connections=100', initial: '' },
+  prompt: { label: 'Setting and value', hint: 'max_connections=100', initial: '' },
 });
 export const rolling = action({
   id: 'patroni.rolling',
   label: 'Rolling restart',
-  does: 'Restarts the members one by one, the leader last, waiting for each to be healthy.',
+  description: 'Restarts the members one by one, the leader last, waiting for each to be healthy.',
   scope: 'cluster',
   system: 'patroni',
 });
 const sentinelReset = action({
   id: 'sentinel.reset',
   label: 'Reset',
-  does: 'Removes unreachable members from the state of the Sentinels.',
+  description: 'Removes unreachable members from the state of the Sentinels.',
   scope: 'cluster',
   system: 'sentinel',
 });
 const pauseStack = action({
   id: 'stack.pause',
   label: 'Pause everything',
-  does: 'Freezes every container of the stack.',
+  description: 'Freezes every container of the stack.',
   scope: 'stack',
 });
 const down = action({
   id: 'stack.down',
   label: 'Down',
-  does: 'Stops and removes every container; volumes are kept.',
+  description: 'Stops and removes every container; volumes are kept.',
   scope: 'stack',
   danger: 'destroys',
 });
@@ -113,7 +113,7 @@ const profile = (name: string, services: readonly string[]): Action =>
   action({
     id: `profile.${name}`,
     label: `profile ${name}`,
-    does: `Switches to ${services.length} services without data loss: moves the leaders, then starts and stops containers.`,
+    description: `Switches to ${services.length} services without data loss: moves the leaders, then starts and stops containers.`,
     scope: 'profile',
     services,
     unavailable: (_, stackState) => (stackState.report.profile === name ? 'this profile is already active' : null),
@@ -128,7 +128,7 @@ const table = [restart, stop, start, remove, reinitialise, setting, rolling, sen
 
 export const preview = (change: Partial<ActionPreview> = {}): ActionPreview => ({
   effects: ['patroni1 is a replica: clients are not affected, and patroni3 confirms commits.'],
-  literal: ['POST /containers/paws-patroni1-1/restart?t=10'],
+  commands: ['POST /containers/paws-patroni1-1/restart?t=10'],
   diff: [],
   choices: [{ id: 'go', label: 'restart it' }],
   refused: null,
@@ -140,7 +140,7 @@ export const leaderPreview = preview({
     'patroni2 is the leader: expect about 3 s of downtime, or less than 2 s with a switchover.',
     'patroni1 is the failover candidate.',
   ],
-  literal: [
+  commands: [
     'POST http://172.28.2.2:8008/switchover {"leader":"patroni2","candidate":"patroni1"}',
     'POST /containers/paws-patroni2-1/restart?t=10',
   ],
@@ -153,7 +153,7 @@ export const leaderPreview = preview({
 
 export const settingPreview = preview({
   effects: ['Applies to all three members and takes effect after their next restart.'],
-  literal: ['PATCH http://172.28.2.2:8008/config {"postgresql":{"parameters":{"max_connections":100}}}'],
+  commands: ['PATCH http://172.28.2.2:8008/config {"postgresql":{"parameters":{"max_connections":100}}}'],
   diff: [
     { sign: ' ', text: 'postgresql.parameters:' },
     { sign: '-', text: '  max_connections: 50' },
@@ -169,7 +169,7 @@ export const planPreview = preview({
     'Afterwards there is one database and one Redis: neither has a replica.',
     'Frees about 380M of memory; this host has 18G.',
   ],
-  literal: [
+  commands: [
     '1. patroni1 is made sync standby: PATCH /config {"synchronous_node_count":2}',
     '2. patroni1 takes over from patroni2: POST /switchover {"leader":"patroni2","candidate":"patroni1"}',
     '3. redis1 takes over from redis3: CONFIG SET replica-priority 1; SENTINEL FAILOVER paws-redis-master',
@@ -188,7 +188,7 @@ export const progress = (change: Partial<ActionProgress> = {}, sinceMs = 12_300)
   return {
     action: { id: 'profile.minimal', label: 'profile minimal', danger: 'disrupts' },
     targets: [{ name: 'paws', system: null, member: null, container: null }],
-    literal: [],
+    commands: [],
     startedAt,
     steps: [
       { at: startedAt + 20, text: 'patroni1 is made sync standby' },
@@ -218,39 +218,39 @@ export const done = (change: Partial<ActionProgress> = {}): ActionProgress =>
 
 export type FakeActions = ActionController & {
   /** The calls received so far: `refresh`, `preview container.restart patroni2`, `start container.restart patroni2: go`. */
-  readonly asked: readonly string[];
-  go(progress: ActionProgress | null): void;
+  readonly calls: readonly string[];
+  setProgress(progress: ActionProgress | null): void;
   /** Sets the result of later previews. A promise is awaited. */
-  foresee(next: ActionPreview | Promise<ActionPreview>): void;
+  setPreview(next: ActionPreview | Promise<ActionPreview>): void;
   /** Makes later calls to `start` throw this error. */
-  refuse(error: Error): void;
+  failStartWith(error: Error): void;
   /** Lets a pending `stop` call resolve. */
-  stopped(): void;
+  resolveStop(): void;
 };
 
 /** Creates a fake actions service that the test controls. */
 export function fakeActions(): FakeActions {
-  const asked: string[] = [];
+  const calls: string[] = [];
   const listeners = new Set<() => void>();
   let all: readonly Action[] = table;
   let current: ActionProgress | null = null;
   let nextPreview: ActionPreview | Promise<ActionPreview> = preview();
   let startError: Error | null = null;
   const stopping = Promise.withResolvers<void>();
-  const go = (next: ActionProgress | null): void => {
+  const setProgress = (next: ActionProgress | null): void => {
     current = next;
     for (const listener of listeners) listener();
   };
-  const describeCall = ({ id }: Action, targets: readonly Target[], input: string) =>
+  const describeCall = ({ id }: Action, targets: readonly ActionTarget[], input: string) =>
     [id, ...targets.map(({ name }) => name), ...(input === '' ? [] : [`"${input}"`])].join(' ');
   return {
     list: () => all,
     async refresh() {
-      asked.push('refresh');
+      calls.push('refresh');
       all = [...table, ...profiles];
     },
     async preview(chosen, targets, input) {
-      asked.push(`preview ${describeCall(chosen, targets, input)}`);
+      calls.push(`preview ${describeCall(chosen, targets, input)}`);
       return nextPreview;
     },
     progress: {
@@ -260,29 +260,29 @@ export function fakeActions(): FakeActions {
         return () => listeners.delete(listener);
       },
     },
-    start(chosen, { targets, input, choice, preview: { literal } }) {
+    start(chosen, { targets, input, choice, preview: { commands } }) {
       if (startError !== null) throw startError;
-      asked.push(`start ${describeCall(chosen, targets, input)}: ${choice}`);
+      calls.push(`start ${describeCall(chosen, targets, input)}: ${choice}`);
       const { id, label, danger } = chosen;
-      go(progress({ action: { id, label, danger }, targets, literal, steps: [] }, 0));
+      setProgress(progress({ action: { id, label, danger }, targets, commands, steps: [] }, 0));
     },
     async stop() {
-      asked.push('stop');
-      if (current !== null) go({ ...current, stage: 'stopping' });
+      calls.push('stop');
+      if (current !== null) setProgress({ ...current, stage: 'stopping' });
       await stopping.promise;
     },
     dismiss() {
-      asked.push('dismiss');
-      go(null);
+      calls.push('dismiss');
+      setProgress(null);
     },
-    asked,
-    go,
-    foresee(next) {
+    calls,
+    setProgress,
+    setPreview(next) {
       nextPreview = next;
     },
-    refuse(error) {
+    failStartWith(error) {
       startError = error;
     },
-    stopped: () => stopping.resolve(),
+    resolveStop: () => stopping.resolve(),
   };
 }

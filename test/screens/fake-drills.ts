@@ -1,15 +1,15 @@
 import type { SystemName } from '../../source/base/topology.ts';
 import type {
   Drill,
+  DrillController,
   DrillPlan,
   DrillProgress,
   DrillReport,
-  Drills,
   DrillTarget,
   Fault,
   JournalEntry,
-  SystemResult,
-  WriteLane,
+  SystemDrillResult,
+  WriteHistogram,
 } from '../../source/systems/kit/drills/types.ts';
 import { now } from '../helpers/snapshots.ts';
 
@@ -124,7 +124,7 @@ const others: readonly DrillPlan[] = ['stop', 'pause', 'restart', 'crash', 'isol
 );
 
 /** Builds a lane from one letter per time slice: a acked, f failed, i indeterminate, b acked and failed, space none. */
-export function lane(letters: string, beforeInjection = 8): WriteLane {
+export function lane(letters: string, beforeInjection = 8): WriteHistogram {
   const of = (wanted: string) => [...letters].map((letter) => (wanted.includes(letter) ? 5 : 0));
   return { sliceMs: 250, fromMs: -250 * beforeInjection, acked: of('ab'), failed: of('fb'), indeterminate: of('i') };
 }
@@ -156,7 +156,7 @@ export function progress(change: Partial<DrillProgress> = {}, sinceMs: number | 
   };
 }
 
-export function result(change: Partial<SystemResult> = {}): SystemResult {
+export function result(change: Partial<SystemDrillResult> = {}): SystemDrillResult {
   return {
     system: 'patroni',
     targetMs: 60_000,
@@ -237,34 +237,36 @@ export const unhealedEntry: JournalEntry = {
   owner: { pid: 1, startedAt: '1' },
 };
 
-export type FakeDrills = Drills & {
+export type FakeDrills = DrillController & {
   /** The calls received so far: `refresh`, `start patroni-leader-kill on patroni2`, `stop`, `heal`, `dismiss`. */
-  readonly asked: readonly string[];
+  readonly calls: readonly string[];
   /** Sets the plans that are returned from now on. */
-  offer(plans: readonly DrillPlan[]): void;
-  go(progress: DrillProgress | null): void;
-  leave(journal: readonly JournalEntry[]): void;
+  setPlans(plans: readonly DrillPlan[]): void;
+  setProgress(progress: DrillProgress | null): void;
+  setJournal(journal: readonly JournalEntry[]): void;
   /** Lets a pending `stop` call resolve. */
-  stopped(): void;
+  resolveStop(): void;
   readonly listeners: () => number;
 };
 
 /** Creates a fake drills service that the test controls. */
-export function fakeDrills(options: { plans?: readonly DrillPlan[]; heals?: readonly string[] } = {}): FakeDrills {
+export function fakeDrills(
+  options: { plans?: readonly DrillPlan[]; healMessages?: readonly string[] } = {},
+): FakeDrills {
   let plans = options.plans ?? [plan(), ...others, notReady, redisKill, quorumLoss, cascade];
   let journal: readonly JournalEntry[] = [];
   let current: DrillProgress | null = null;
   const listeners = new Set<() => void>();
-  const asked: string[] = [];
+  const calls: string[] = [];
   let stopping = Promise.withResolvers<void>();
-  const go = (next: DrillProgress | null): void => {
+  const setProgress = (next: DrillProgress | null): void => {
     current = next;
     for (const listener of listeners) listener();
   };
   return {
     plans: () => plans,
     async refresh() {
-      asked.push('refresh');
+      calls.push('refresh');
     },
     progress: {
       get: () => current,
@@ -275,33 +277,33 @@ export function fakeDrills(options: { plans?: readonly DrillPlan[]; heals?: read
     },
     start(chosen) {
       const names = chosen.breaks.flatMap(({ targets }) => targets.map(({ name }) => name));
-      asked.push(`start ${chosen.drill.id} on ${names.join(' ')}`);
-      go(progress({ plan: chosen }, null));
+      calls.push(`start ${chosen.drill.id} on ${names.join(' ')}`);
+      setProgress(progress({ plan: chosen }, null));
     },
     async stop() {
-      asked.push('stop');
+      calls.push('stop');
       await stopping.promise;
       stopping = Promise.withResolvers<void>();
     },
     dismiss() {
-      asked.push('dismiss');
-      go(null);
+      calls.push('dismiss');
+      setProgress(null);
     },
     journal: () => journal,
     async heal() {
-      asked.push('heal');
+      calls.push('heal');
       journal = [];
-      return options.heals ?? [];
+      return options.healMessages ?? [];
     },
-    asked,
-    offer(next) {
+    calls,
+    setPlans(next) {
       plans = next;
     },
-    go,
-    leave(next) {
+    setProgress,
+    setJournal(next) {
       journal = next;
     },
-    stopped: () => stopping.resolve(),
+    resolveStop: () => stopping.resolve(),
     listeners: () => listeners.size,
   };
 }

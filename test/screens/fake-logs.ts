@@ -26,15 +26,15 @@ export type FakeLine = {
 };
 
 export type FakeLogs = LogPipeline & {
-  put(lines: readonly FakeLine[]): void;
-  /** The service selections passed to `choose`, newest last. */
+  addLines(lines: readonly FakeLine[]): void;
+  /** The service selections passed to `select`, newest last. */
   readonly chosen: (readonly string[] | null)[];
 };
 
 export type FakeLogsOptions = {
   readonly services?: readonly string[];
   readonly states?: Readonly<Record<string, LogSourceState['state']>>;
-  readonly trouble?: string | null;
+  readonly error?: string | null;
   readonly bounds?: LogBufferBounds;
   /** Simulates a slow search, whose match positions are not known yet. */
   readonly slow?: boolean;
@@ -55,27 +55,27 @@ export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptio
     const source = service === null ? -1 : services.indexOf(service);
     buffer.add({ source, kind, at, entry, text: typeof text === 'string' ? Buffer.from(text) : text, cut });
   };
-  const put = (more: readonly FakeLine[]) => {
+  const addLines = (more: readonly FakeLine[]) => {
     for (const line of more) add(line);
     buffer.settle();
     isNew = true;
     for (const listener of listeners) listener();
   };
-  put(lines);
+  addLines(lines);
   return {
     buffer,
     finder,
-    following: {
-      choose: (names) => chosen.push(names),
+    follower: {
+      select: (names) => chosen.push(names),
       sources: services.map((service, index) => ({
         source: { index, container: `paws-${service}-1`, service },
         state: options.states?.[service] ?? 'following',
       })),
-      trouble: options.trouble ?? null,
+      error: options.error ?? null,
       subscribe: () => () => {},
       stop: () => {},
     },
-    mark: (text) => put([{ ago: 0, service: null, kind: 'note', text }]),
+    mark: (text) => addLines([{ ago: 0, service: null, kind: 'note', text }]),
     findLevels: () => {},
     settle() {
       const was = isNew;
@@ -87,7 +87,7 @@ export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptio
       return () => listeners.delete(listener);
     },
     close: () => {},
-    put,
+    addLines,
     chosen,
   };
 }
@@ -95,18 +95,18 @@ export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptio
 function fakeFinder(buffer: LogBuffer, slow: boolean): LogFinder {
   let pattern: string | null = null;
   let expression: RegExp | null = null;
-  let trouble: string | null = null;
+  let error: string | null = null;
   const all = () => Array.from({ length: buffer.size }, (_, position) => buffer.slotAt(position));
   const matches = (slot: number) => expression?.test(buffer.text(slot)) === true;
   return {
     search(wanted) {
       pattern = wanted === '' ? null : wanted;
       expression = null;
-      trouble = null;
+      error = null;
       try {
         if (pattern !== null) expression = new RegExp(pattern, pattern === pattern.toLowerCase() ? 'i' : '');
       } catch {
-        trouble = 'invalid regex (Unterminated group)';
+        error = 'invalid regex (Unterminated group)';
       }
     },
     get state(): LogSearchState | null {
@@ -117,12 +117,12 @@ function fakeFinder(buffer: LogBuffer, slow: boolean): LogFinder {
         tested: buffer.size,
         total: buffer.size,
         caughtUp: true,
-        trouble,
+        error,
       };
     },
     matches,
     test: () => {},
-    marks(text) {
+    matchRanges(text) {
       if (slow) return null;
       if (expression === null) return [];
       const found = text.matchAll(new RegExp(expression.source, `${expression.flags}g`));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { eventOf } from '../helpers/events.ts';
-import { engineLost, having, healthySnapshot, missing, now, silent, stopped } from '../helpers/snapshots.ts';
+import { engineLost, healthySnapshot, missing, now, silent, stopped, withChanges } from '../helpers/snapshots.ts';
 import { openScreen, viewOf } from './screen.ts';
 
 const sizes = [
@@ -30,7 +30,7 @@ const events: readonly StackEvent[] = [
     text: 'patroni2 is the leader · TL 6 → 7',
   }),
 ];
-const unhealthy = having(
+const unhealthy = withChanges(
   healthySnapshot(),
   stopped('redis3'),
   silent('etcd1', 2000),
@@ -53,7 +53,7 @@ for (const [columns, rows] of sizes) {
 }
 
 test('shows that the engine connection is lost and how old the data is', async () => {
-  const lost = having(healthySnapshot(), engineLost(8000), silent('redis2', 6000));
+  const lost = withChanges(healthySnapshot(), engineLost(8000), silent('redis2', 6000));
   const screen = await openScreen({ view: viewOf(lost) });
   expect(screen.text()).toMatch(/engine connection 8 s ago/);
   expect(screen.text()).toMatch(/backend +running +as of 8 s ago +│/);

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { RowReading } from '../../source/stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../source/stack/snapshot.ts';
-import { memberColumn, memberTable } from '../../source/systems/kit/pane.ts';
+import { memberNameColumn, memberTable } from '../../source/systems/kit/pane.ts';
 import type { System } from '../../source/systems/system.ts';
 import { cell } from '../../source/text/plain-table.ts';
-import { having, healthySnapshot, silent } from '../helpers/snapshots.ts';
+import { healthySnapshot, silent, withChanges } from '../helpers/snapshots.ts';
 import { undiscoverable } from '../systems/find/unseen.ts';
 
 /**
@@ -14,7 +14,7 @@ import { undiscoverable } from '../systems/find/unseen.ts';
 const list = '../../source/systems/systems.ts';
 let openScreen: typeof import('./screen.ts').openScreen;
 let viewOf: typeof import('./screen.ts').viewOf;
-let keysText: typeof import('../../source/keys/markdown.ts').keysText;
+let formatKeysAsText: typeof import('../../source/keys/markdown.ts').formatKeysAsText;
 beforeAll(async () => {
   vi.resetModules();
   vi.doMock(list, async (original) => {
@@ -26,7 +26,7 @@ beforeAll(async () => {
     return listed;
   });
   ({ openScreen, viewOf } = await import('./screen.ts'));
-  ({ keysText } = await import('../../source/keys/markdown.ts'));
+  ({ formatKeysAsText } = await import('../../source/keys/markdown.ts'));
 }, 60_000);
 afterAll(() => {
   vi.doUnmock(list);
@@ -37,12 +37,12 @@ type Members = readonly ProbedMember<object>[];
 type Part = { readonly verdict: 'ok' | 'down'; readonly members: readonly RowReading[] };
 const membersOf = (snapshot: Snapshot, name: string) => (snapshot as unknown as Record<string, Members>)[name];
 
-function extraSystem(name: string, title: string, usualLines: number): System {
+function extraSystem(name: string, title: string, typicalLines: number): System {
   const partOf = (report: object) => (report as Record<string, Part | null | undefined>)[name] ?? null;
   return {
     title,
-    find: undiscoverable,
-    judge(snapshot) {
+    discovery: undiscoverable,
+    assess(snapshot) {
       const members = membersOf(snapshot, name)?.map(
         (member): RowReading => ({ ...member, reading: member.reading.status, ageMs: 0 }),
       );
@@ -51,20 +51,20 @@ function extraSystem(name: string, title: string, usualLines: number): System {
     },
     changes: () => [],
     status: async () => ({ facts: () => [], columns: ['MEMBER'], cells: ({ name }) => [cell(name)] }),
-    figures: [],
-    hearsay: (_, self) => [['patroni1', `was polled by ${self}`]],
+    metrics: [],
+    peerReports: (_, self) => [['patroni1', `was polled by ${self}`]],
     probes: {},
     operations: () => Promise.reject(new Error('this system has no operations')),
     pane: {
       title,
       key: { label: name, help: `Go to the ${title} pane` },
-      usualLines,
+      typicalLines,
       present: (report) => partOf(report) !== null,
       content(view, options) {
         const { verdict, members } = partOf(view.report) ?? { verdict: 'ok', members: [] };
-        const columns = [memberColumn<RowReading>(() => false)];
+        const columns = [memberNameColumn<RowReading>(() => false)];
         const table = memberTable(name as never, { columns, rows: members }, view, options);
-        return { level: verdict, facts: [], sections: [table], empty: 'no members' };
+        return { level: verdict, facts: [], sections: [table], emptyMessage: 'no members' };
       },
     },
   };
@@ -111,7 +111,7 @@ test('an extra system has a key and a pane only if the stack contains it', async
   expect(await screen.until(/the containers pane/)).not.toMatch(/Go to the Gate pane/);
   screen.show(viewWithExtraSystems({ gate: 1 }));
   expect(await screen.until(/6 +Go to the Gate pane/)).not.toMatch(/Go to the Pool pane/);
-  expect(keysText()).not.toMatch(/Gate/);
+  expect(formatKeysAsText()).not.toMatch(/Gate/);
 });
 
 test('a member of an extra system shows peer reports in its details, and the header shows when the system is down', async () => {
@@ -119,6 +119,6 @@ test('a member of an extra system shows peer reports in its details, and the hea
   expect(screen.text().split('\n')[0]).not.toMatch(/pool/);
   screen.type('7j\r');
   expect(await screen.until(/pool2 ── Pool/)).toMatch(/patroni1 +was polled by pool2/);
-  screen.show(viewWithExtraSystems({ pool: 2 }, having(healthySnapshot(), silent('etcd1', 20_000))));
+  screen.show(viewWithExtraSystems({ pool: 2 }, withChanges(healthySnapshot(), silent('etcd1', 20_000))));
   await screen.until(/pool ✖/);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
-import { having, healthySnapshot, stopped } from '../helpers/snapshots.ts';
+import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
 import { fakeLogs } from './fake-logs.ts';
 import { openScreen, viewOf } from './screen.ts';
 
@@ -54,7 +54,7 @@ test('a paused screen shows its age and catches up when resumed', async () => {
   const screen = await openScreen();
   screen.type('p');
   await screen.until(/PAUSED/);
-  screen.show(viewOf(at(having(healthySnapshot(), stopped('redis3')), 5000)));
+  screen.show(viewOf(at(withChanges(healthySnapshot(), stopped('redis3')), 5000)));
   const held = await screen.until(/PAUSED {2}5 s/);
   expect(held).toMatch(/● OK/);
   expect(held).toMatch(/redis3 +running/);
@@ -144,7 +144,9 @@ test('^R polls all members', async () => {
 });
 
 test('the events screen lists all verdict reasons', async () => {
-  const screen = await openScreen({ view: viewOf(having(healthySnapshot(), stopped('redis3'), stopped('etcd1'))) });
+  const screen = await openScreen({
+    view: viewOf(withChanges(healthySnapshot(), stopped('redis3'), stopped('etcd1'))),
+  });
   expect(screen.text()).toMatch(/\+\d more \(v\)/);
   screen.type('v');
   const text = await screen.until(/Now/);
@@ -166,7 +168,7 @@ test('the events screen expands the selected event and keeps it visible', async 
 
 test('a store update is drawn without waiting for a timer', async () => {
   const screen = await openScreen();
-  screen.show(viewOf(at(having(healthySnapshot(), stopped('redis3', 137, 0)), 10)));
+  screen.show(viewOf(at(withChanges(healthySnapshot(), stopped('redis3', 137, 0)), 10)));
   await screen.until(/redis3 +exited 137/);
 });
 

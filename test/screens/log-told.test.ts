@@ -15,14 +15,14 @@ test.each<readonly [string, FakeLogs, Partial<LogLayer>]>([
   ['a stopped container', fakeLogs([], { states: { redis3: 'waiting' } }), { services: ['redis3'] }],
   [
     'an unreadable log, without also reporting a lost stream',
-    fakeLogs(failover.slice(0, 9), { states: { redis3: 'lost' }, trouble: unreadable }),
+    fakeLogs(failover.slice(0, 9), { states: { redis3: 'lost' }, error: unreadable }),
     { services: ['redis3'] },
   ],
-  ['an unreachable engine', fakeLogs([], { trouble: 'the engine did not answer' }), {}],
+  ['an unreachable engine', fakeLogs([], { error: 'the engine did not answer' }), {}],
   ['evicted lines', fakeLogs(serviceLines, { bounds: { lines: 5, bytes: 9_999 } }), { services: ['etcd1'] }],
   ['an empty service selection', fakeLogs(serviceLines), { services: [] }],
   ['a service without lines of a level', fakeLogs(serviceLines), { services: ['backend'], levels: ['fatal'] }],
-  ['a search without matches', fakeLogs(failover), { filter: 'nowhere', only: true }],
+  ['a search without matches', fakeLogs(failover), { filter: 'nowhere', onlyMatches: true }],
   ['a level without lines', fakeLogs(failover.slice(0, 3)), { levels: ['fatal'] }],
   ['a service without lines', fakeLogs(failover.slice(0, 9)), { services: ['redis3'] }],
 ])('an empty page explains %s', (_, logs, changes) => {
@@ -33,9 +33,14 @@ test.each<readonly [string, FakeLogs, Partial<LogLayer>]>([
 test.each<readonly [string, FakeLogs, Partial<LogLayer>, RegExp]>([
   ['a lost stream', fakeLogs(failover, { states: { redis3: 'lost' } }), {}, /▲ lost .*redis3/],
   ['a few hidden services', fakeLogs(failover), { services: stackServices.slice(2) }, /all but etcd1 and etcd2 ·/],
-  ['an invalid pattern', fakeLogs(failover), { filter: '(a', only: true }, /no action(.|\n)*\/\(a ▲ invalid regex/],
+  [
+    'an invalid pattern',
+    fakeLogs(failover),
+    { filter: '(a', onlyMatches: true },
+    /no action(.|\n)*\/\(a ▲ invalid regex/,
+  ],
   ['a level filter', fakeLogs(failover), { levels: ['warning', 'error', 'fatal'] }, /warning and above/],
-  ['the result of a key', fakeLogs(failover), { said: 'saved to /tmp/x' }, /\n saved to \/tmp\/x/],
+  ['the result of a key', fakeLogs(failover), { message: 'saved to /tmp/x' }, /\n saved to \/tmp\/x/],
 ])('the title or status line shows %s', (_, logs, changes, expected) => {
   expect(renderLogText(logs, changes)).toMatch(expected);
 });
@@ -48,17 +53,17 @@ test('shows "waiting for" only if all selected services are stopped', () => {
 });
 
 test('does not wait for a service that has one running container', () => {
-  const { following, ...logs } = fakeLogs(failover);
+  const { follower, ...logs } = fakeLogs(failover);
   const source = { index: 99, container: 'paws-redis3-2', service: 'redis3' };
-  const sources = [...following.sources, { source, state: 'waiting' as const }];
-  const scaled = { ...logs, following: { ...following, sources } };
+  const sources = [...follower.sources, { source, state: 'waiting' as const }];
+  const scaled = { ...logs, follower: { ...follower, sources } };
   expect(renderLogText(scaled, { services: ['redis3'] })).not.toMatch(/waiting|not run/);
 });
 
 test('the match count is marked "so far" until the search has covered the whole buffer', () => {
   const { finder, ...logs } = fakeLogs(failover);
   const searching = (caughtUp: boolean) => {
-    const state = { pattern: 'lock', hits: 3, tested: 20, total: 58, caughtUp, trouble: null };
+    const state = { pattern: 'lock', hits: 3, tested: 20, total: 58, caughtUp, error: null };
     return renderLogText({ ...logs, finder: { ...finder, search: () => {}, state } }, { filter: 'lock' });
   };
   expect(searching(false)).toMatch(/\/lock 3 matches so far /);
@@ -97,7 +102,7 @@ test('the status line explains where a hidden match is', () => {
   expect(matchHint(long, 'needle')).toMatch(/right.*→ or w/);
   expect(matchHint(`${'a lot of words '.repeat(200)}needle`, 'needle')).toMatch(/right.*→ or w/);
   expect(matchHint(long, 'needle', {}, { wrap: true })).toBeNull();
-  expect(matchHint(`needle ${long.slice(0, -6)}`, 'needle', { shift: 32 })).toMatch(/left.*←/);
+  expect(matchHint(`needle ${long.slice(0, -6)}`, 'needle', { scrollX: 32 })).toMatch(/left.*←/);
 });
 
 test('a note shows its service and a marker shows none', () => {

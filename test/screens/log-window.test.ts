@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createLogBuffer } from '../../source/logs/buffer.ts';
 import { type LogBuffer, type LogLevel, type LogLineId, logLevels } from '../../source/logs/types.ts';
 import { logPageOf } from '../../source/ui/logs/log-page.ts';
-import { type LogFilter, logWindow } from '../../source/ui/logs/log-window.ts';
+import { createFilteredLogView, type LogFilter } from '../../source/ui/logs/log-window.ts';
 
 type LineSpec = {
   readonly source: number;
@@ -86,7 +86,7 @@ const idAt = (buffer: LogBuffer, position: number | undefined): LogLineId | null
 test('a walk from any position in either direction agrees with the reference implementation', () => {
   run((buffer, wanted, start) => {
     const all = naive(buffer, wanted);
-    const { walk } = logWindow(buffer, filterOf(buffer, wanted));
+    const { walk } = createFilteredLogView(buffer, filterOf(buffer, wanted));
     const from = Math.min(start, buffer.size);
     const visited = (direction: 1 | -1) => {
       const next = walk(from, direction);
@@ -102,13 +102,13 @@ test('a walk from any position in either direction agrees with the reference imp
 test('stepping, first, last, search hits and time lookups use only the lines that pass the filter', () => {
   run((buffer, wanted, start) => {
     const all = naive(buffer, wanted);
-    const { shown } = logWindow(buffer, filterOf(buffer, wanted));
+    const { layout } = createFilteredLogView(buffer, filterOf(buffer, wanted));
     const at = (index: number) => idAt(buffer, all[Math.max(0, Math.min(all.length - 1, index))]);
-    expect(shown.first()).toEqual(at(0));
-    expect(shown.last()).toEqual(at(all.length - 1));
+    expect(layout.first()).toEqual(at(0));
+    expect(layout.last()).toEqual(at(all.length - 1));
     for (const by of [-40, -3, -1, 0, 1, 3, Infinity, -Infinity])
-      expect(shown.step(null, by)).toEqual(at(all.length - 1 + by));
-    expect(shown.at(start * 10 + 5)).toEqual(
+      expect(layout.step(null, by)).toEqual(at(all.length - 1 + by));
+    expect(layout.at(start * 10 + 5)).toEqual(
       idAt(
         buffer,
         all.find((position) => buffer.ms(buffer.slotAt(position)) >= start * 10 + 5),
@@ -119,25 +119,25 @@ test('stepping, first, last, search hits and time lookups use only the lines tha
     // A line that is filtered out is replaced by the next shown line.
     const nextShown = all.findIndex((position) => position >= start);
     const index = nextShown < 0 ? all.length - 1 : nextShown;
-    for (const by of [-2, -1, 0, 1, 2]) expect(shown.step(here, by)).toEqual(at(index + by));
+    for (const by of [-2, -1, 0, 1, 2]) expect(layout.step(here, by)).toEqual(at(index + by));
     const hits = naive(buffer, { ...wanted, search: false }).filter(
       (position) => wanted.search && isHit(buffer, buffer.slotAt(position)),
     );
-    expect(shown.hit(here, 1)).toEqual(
+    expect(layout.nextMatch(here, 1)).toEqual(
       idAt(
         buffer,
         hits.find((position) => position > start),
       ),
     );
-    expect(shown.hit(here, -1)).toEqual(
+    expect(layout.nextMatch(here, -1)).toEqual(
       idAt(
         buffer,
         hits.findLast((position) => position < start),
       ),
     );
-    expect(shown.hit(null, -1)).toEqual(idAt(buffer, hits.at(-1)));
-    expect(shown.hit(null, 1)).toBeNull();
-    expect(shown.ms(here)).toBe(buffer.ms(here.slot));
+    expect(layout.nextMatch(null, -1)).toEqual(idAt(buffer, hits.at(-1)));
+    expect(layout.nextMatch(null, 1)).toBeNull();
+    expect(layout.ms(here)).toBe(buffer.ms(here.slot));
   });
 });
 
@@ -150,13 +150,13 @@ test('an evicted line is replaced by the oldest buffered line', () => {
     buffer.add({ source: 0, kind: 'out', at, entry: at, text: Buffer.from('yes'), cut: 0 });
   }
   buffer.settle();
-  const window = logWindow(buffer, { sources: null, levels: null, matches: () => true, context: null });
-  expect(buffer.holds(evicted)).toBe(false);
-  expect(window.shown.step(evicted, 0)).toEqual(idAt(buffer, 0));
-  expect(window.shown.step(evicted, 1)).toEqual(idAt(buffer, 1));
-  expect(window.shown.hit(evicted, 1)).toEqual(idAt(buffer, 0));
-  expect(window.shown.hit(evicted, -1)).toBeNull();
-  expect(window.shown.ms(evicted)).toBeNull();
+  const window = createFilteredLogView(buffer, { sources: null, levels: null, matches: () => true, context: null });
+  expect(buffer.contains(evicted)).toBe(false);
+  expect(window.layout.step(evicted, 0)).toEqual(idAt(buffer, 0));
+  expect(window.layout.step(evicted, 1)).toEqual(idAt(buffer, 1));
+  expect(window.layout.nextMatch(evicted, 1)).toEqual(idAt(buffer, 0));
+  expect(window.layout.nextMatch(evicted, -1)).toBeNull();
+  expect(window.layout.ms(evicted)).toBeNull();
 });
 
 test('a page is filled with consecutive lines and contains the cursor, or ends with the newest line', () => {
@@ -174,7 +174,7 @@ test('a page is filled with consecutive lines and contains the cursor, or ends w
           position === null || position >= buffer.size ? null : idAt(buffer, position);
         const layer = { cursor: line(cursor), top: line(top) };
         const heightOf = (slot: number) => Number(buffer.text(slot).split(' ').at(-1));
-        const page = logPageOf(layer, buffer, logWindow(buffer, filterOf(buffer, wanted)), rows, heightOf);
+        const page = logPageOf(layer, buffer, createFilteredLogView(buffer, filterOf(buffer, wanted)), rows, heightOf);
 
         const positions = page.slots.map((slot) => buffer.positionOf(buffer.idOf(slot)) ?? -1);
         const start = all.indexOf(positions[0] ?? -1);
@@ -207,7 +207,7 @@ test('the page does not scroll while the cursor moves within it', () => {
   const buffer = bufferOf(
     Array.from({ length: 20 }, () => ({ source: 0, level: null, hit: false, note: false, height: 1 })),
   );
-  const window = logWindow(buffer, { sources: null, levels: null, matches: null, context: null });
+  const window = createFilteredLogView(buffer, { sources: null, levels: null, matches: null, context: null });
   const firstOf = (top: number, cursor: number) => {
     const page = logPageOf({ cursor: idAt(buffer, cursor), top: idAt(buffer, top) }, buffer, window, 5, () => 1);
     return buffer.positionOf(buffer.idOf(page.slots[0] ?? -1));

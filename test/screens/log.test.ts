@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
-import { hueOf } from '../../source/text/service-hues.ts';
-import { themeFor } from '../../source/text/theme.ts';
+import { serviceColourOf } from '../../source/text/service-hues.ts';
+import { createTheme } from '../../source/text/theme.ts';
 import { renderLogFrame, renderLogText } from './drawn-log.ts';
 import { type FakeLine, type FakeLogs, failover, fakeLogs, hostileLines, stackServices } from './fake-logs.ts';
 import { openScreen, type TestScreen } from './screen.ts';
@@ -43,8 +43,10 @@ for (const [columns, rows] of sizes) {
     await screen.until(/paused/);
     screen.type(' ');
     const before = await screen.until(/1 marked/);
-    logs.put(Array.from({ length: 1204 }, (_, index) => ({ ago: 0, service: 'backend', text: `request ${index}` })));
-    screen.pass(1_000);
+    logs.addLines(
+      Array.from({ length: 1204 }, (_, index) => ({ ago: 0, service: 'backend', text: `request ${index}` })),
+    );
+    screen.advanceTime(1_000);
     const text = await screen.until(/paused · 1 204 new/);
     const lines = (shown: string) => shown.split('\n').slice(2, -3);
     expect(lines(text)).toEqual(lines(before));
@@ -143,9 +145,9 @@ test('the service column is hidden for a single service on a narrow screen', () 
 
 test('matches are inverted, except on the cursor line, which is itself inverted', () => {
   const logs = fakeLogs(failover);
-  const { shown } = renderLogFrame(logs, { filter: 'lock' });
-  const last = shown.log?.last() ?? null;
-  const cursor = shown.log?.hit(last, -1) ?? null;
+  const { layout } = renderLogFrame(logs, { filter: 'lock' });
+  const last = layout.log?.last() ?? null;
+  const cursor = layout.log?.nextMatch(last, -1) ?? null;
   const lines = renderLogFrame(logs, { filter: 'lock', cursor, top: cursor }).lines.filter((line) =>
     line.includes('lock'),
   );
@@ -156,11 +158,11 @@ test('matches are inverted, except on the cursor line, which is itself inverted'
 test('matches are highlighted as soon as their positions are known', () => {
   const slow = fakeLogs(failover, { slow: true });
   expect(renderLogFrame(slow, { filter: 'lock' }).lines.join('\n')).not.toMatch(/\x1b\[7mlock/);
-  const { marks } = fakeLogs(failover).finder;
+  const { matchRanges } = fakeLogs(failover).finder;
   const known = fakeLogs();
   known.finder.search('lock');
-  expect(marks('a lock')).toEqual([]);
-  Object.assign(slow.finder, { marks: known.finder.marks });
+  expect(matchRanges('a lock')).toEqual([]);
+  Object.assign(slow.finder, { marks: known.finder.matchRanges });
   expect(renderLogFrame(slow, { filter: 'lock' }).lines.join('\n')).toMatch(/\x1b\[7mlock/);
 });
 
@@ -184,13 +186,13 @@ test('for any log content, every row is exactly the terminal width and contains 
     cut: fc.constantFrom(0, 3, 5_000_000),
   });
   const changes = fc.record({
-    shift: fc.constantFrom(0, 1, 2, 17, 5_000),
+    scrollX: fc.constantFrom(0, 1, 2, 17, 5_000),
     services: fc.constantFrom(null, ['backend']),
     filter: fc.constantFrom('', 'a', '.'),
-    said: fc.option(anyText),
+    message: fc.option(anyText),
   });
   const looks = fc.record({
-    stamps: fc.constantFrom('none', 'time', 'full', 'relative'),
+    timestamps: fc.constantFrom('none', 'time', 'full', 'relative'),
     wrap: fc.boolean(),
     raw: fc.boolean(),
     ansi: fc.boolean(),
@@ -216,9 +218,9 @@ test('for any log content, every row is exactly the terminal width and contains 
 });
 
 test('a service always gets the same colour, and members of one system get different colours', () => {
-  const hues = (name: string) => [1, 2, 3].map((number) => hueOf(`${name}${number}`));
+  const hues = (name: string) => [1, 2, 3].map((number) => serviceColourOf(`${name}${number}`));
   for (const name of ['etcd', 'patroni', 'redis', 'sentinel']) expect(new Set(hues(name)).size).toBe(3);
   expect(hues('redis')).toEqual(hues('redis'));
-  const { paint } = themeFor({ LANG: 'C.UTF-8', NO_COLOR: '1' });
-  expect(stackServices.map((name) => paint[hueOf(name)](name))).toEqual(stackServices);
+  const { paint } = createTheme({ LANG: 'C.UTF-8', NO_COLOR: '1' });
+  expect(stackServices.map((name) => paint[serviceColourOf(name)](name))).toEqual(stackServices);
 });

@@ -12,8 +12,8 @@ import type {
 import { incidentsOf } from '../../source/stack/incidents.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
-import { pastOf } from '../helpers/past.ts';
-import { having, healthySnapshot, now, stopped } from '../helpers/snapshots.ts';
+import { snapshotHistoryOf } from '../helpers/past.ts';
+import { healthySnapshot, now, stopped, withChanges } from '../helpers/snapshots.ts';
 import { fakeActions } from './fake-actions.ts';
 import { fakeDrills, report } from './fake-drills.ts';
 import { fakeLogs } from './fake-logs.ts';
@@ -25,7 +25,7 @@ const broken = (ago: number): boolean => (ago <= 20 && ago > 12) || ago <= 5;
 const snapshots: readonly Snapshot[] = Array.from({ length: 61 }, (_, index) => {
   const ago = 60 - index;
   const snapshot = healthySnapshot({ at: now - ago * second });
-  return broken(ago) ? having(snapshot, stopped('redis3')) : snapshot;
+  return broken(ago) ? withChanges(snapshot, stopped('redis3')) : snapshot;
 });
 const at = (ago: number): number => now - ago * second;
 const verdict = (id: number, ago: number, level: 'ok' | 'degraded', text: string): StackEvent =>
@@ -62,7 +62,7 @@ const latest: StackView = { ...viewOf(snapshots.at(-1)), events, incidents };
 const open = (options: ScreenTestOptions = {}) =>
   openScreen({
     view: latest,
-    travel: (store) => createTimeTravel({ store, past: pastOf(snapshots) }),
+    timeTravel: (store) => createTimeTravel({ store, past: snapshotHistoryOf(snapshots) }),
     ...options,
   });
 const isPresent = (shown: string) => !shown.includes('PAST');
@@ -116,8 +116,8 @@ test('live updates change only the age shown in the history view, and Esc shows 
   screen.type('<,');
   const before = await screen.until(/PAST 21:04:05 +6 s ago/);
   expect(before).toMatch(/redis3 +running/);
-  screen.show({ ...latest, ...viewOf(having(healthySnapshot({ at: now + second }), stopped('etcd1'))) });
-  screen.pass(2_000);
+  screen.show({ ...latest, ...viewOf(withChanges(healthySnapshot({ at: now + second }), stopped('etcd1'))) });
+  screen.advanceTime(2_000);
   const after = await screen.until(/PAST 21:04:05 +9 s ago/);
   expect(after.replace('9 s ago', '6 s ago')).toBe(before);
   screen.type('\x1b');
@@ -143,7 +143,7 @@ test('jumps by event and by incident, and shows a message when there is none', a
 
 test('shows a message when the start of the retained history is reached', async () => {
   const screen = await open({
-    travel: (store) => createTimeTravel({ store, past: pastOf(snapshots.slice(-2)) }),
+    timeTravel: (store) => createTimeTravel({ store, past: snapshotHistoryOf(snapshots.slice(-2)) }),
   });
   screen.type(',,');
   await screen.until(/PAST 21:04:10/);
@@ -277,7 +277,7 @@ describe('R', () => {
     const screen = await open({ recording: fakeRecording().recording });
     screen.type('R');
     await screen.until(/recording to \/home\/me\/2026\.paws; press R/);
-    screen.pass(120_000);
+    screen.advanceTime(120_000);
     await screen.until(/● REC 2m 1\.1M/);
     screen.type('R');
     const text = await screen.until(/saved to \/home\/me\/2026\.paws/);
@@ -300,20 +300,20 @@ describe('R', () => {
 describe('a recording', () => {
   const recorded = (
     options: ScreenTestOptions = {},
-    playState: { trouble: PlaybackControls['trouble'] } = { trouble: null },
+    playState: { error: PlaybackControls['warning'] } = { error: null },
   ) => {
-    let position = { at: at(20), moves: true };
+    let position = { at: at(20), isAdvancing: true };
     let speed = 1;
     const play = {
       name: 'friday.paws',
       get speed() {
         return speed;
       },
-      get trouble() {
-        return playState.trouble;
+      get warning() {
+        return playState.error;
       },
-      toggle: () => move({ ...position, moves: !position.moves }),
-      faster: (by: 1 | -1) => {
+      toggle: () => move({ ...position, isAdvancing: !position.isAdvancing }),
+      changeSpeed: (by: 1 | -1) => {
         speed = by === 1 ? speed * 2 : speed / 2;
         move(position);
       },
@@ -322,7 +322,7 @@ describe('a recording', () => {
     let move = (to: typeof position): void => {
       position = to;
     };
-    const travel = (store: MonitorStore): TimeTravel => {
+    const timeTravel = (store: MonitorStore): TimeTravel => {
       let view = store.get();
       move = (to) => {
         position = to;
@@ -339,13 +339,13 @@ describe('a recording', () => {
           },
         },
         position: () => ({ ...position, range: { from: at(60), to: at(0) } }),
-        step: (_, by) => move({ at: position.at + by * second, moves: false }),
-        goTo: (to) => move({ at: to, moves: false }),
-        toNow: () => move({ ...position, moves: true }),
+        step: (_, by) => move({ at: position.at + by * second, isAdvancing: false }),
+        goTo: (to) => move({ at: to, isAdvancing: false }),
+        toNow: () => move({ ...position, isAdvancing: true }),
         play,
       };
     };
-    return open({ travel, frozen: 'cannot change the stack in a replay', ...options });
+    return open({ timeTravel, readOnlyReason: 'cannot change the stack in a replay', ...options });
   };
 
   for (const [columns, rows] of [
@@ -413,13 +413,13 @@ describe('a recording', () => {
   }
 
   test('shows a problem with the recording when it opens, and a playback error each time it occurs', async () => {
-    const playState = { trouble: { text: 'its last 12 bytes were ignored' } };
+    const playState = { error: { text: 'its last 12 bytes were ignored' } };
     const screen = await recorded({}, playState);
     await screen.until(/its last 12 bytes were ignored/);
     for (const _ of [1, 2]) {
       screen.type('j');
       await screen.until((shown) => !/its last 12 bytes|it was shortened/.test(shown));
-      playState.trouble = { text: 'it was shortened' };
+      playState.error = { text: 'it was shortened' };
       screen.type('}');
       await screen.until(/it was shortened/);
     }

@@ -5,11 +5,11 @@ import type { StackEvent } from '../../source/base/events.ts';
 import type { LogPipeline } from '../../source/logs/types.ts';
 import { createHistory } from '../../source/monitor/history.ts';
 import type { MonitorStore, RecordingControls, StackView, TimeTravel } from '../../source/monitor/types.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { Doctor } from '../../source/systems/kit/check.ts';
-import type { Connections, Consoles } from '../../source/systems/kit/console-types.ts';
-import type { DrillReport, Drills } from '../../source/systems/kit/drills/types.ts';
+import type { ConnectionStringSource, Consoles } from '../../source/systems/kit/console-types.ts';
+import type { DrillController, DrillReport } from '../../source/systems/kit/drills/types.ts';
 import type { SessionMonitor } from '../../source/systems/kit/sessions.ts';
 import type { ActionController } from '../../source/systems/kit/types.ts';
 import type { Clock } from '../../source/ui/frame/use-view.ts';
@@ -29,16 +29,16 @@ export type ScreenTestOptions = {
   readonly view?: StackView | null;
   readonly env?: Readonly<Record<string, string>>;
   readonly readOnly?: boolean;
-  readonly drills?: Drills;
+  readonly drills?: DrillController;
   readonly logs?: LogPipeline | (() => Promise<LogPipeline>);
   readonly actions?: ActionController;
   readonly doctor?: Doctor;
   readonly sessions?: SessionMonitor;
   readonly consoles?: Consoles;
-  readonly connections?: Connections;
+  readonly connections?: ConnectionStringSource;
   /** Builds the history navigation on top of the store through which the test publishes views. */
-  readonly travel?: (store: MonitorStore) => TimeTravel;
-  readonly frozen?: string;
+  readonly timeTravel?: (store: MonitorStore) => TimeTravel;
+  readonly readOnlyReason?: string;
   readonly reportAt?: (at: number) => DrillReport | null;
   readonly recording?: RecordingControls;
   readonly notify?: NotificationMethod;
@@ -55,7 +55,7 @@ export type TestScreen = {
   show(view: StackView): void;
   resize(columns: number, rows: number): Promise<void>;
   /** Advances the clock and runs the timers that are due. */
-  pass(ms: number): void;
+  advanceTime(ms: number): void;
   /** Returns the number of pending timers. */
   timers(): number;
   /** Returns all output, including escape codes. */
@@ -67,16 +67,16 @@ export type TestScreen = {
   readonly stdin: PassThrough;
   readonly stdout: Writable;
   readonly calls: { refresh: number; firstFrame: number; sampled: (ReadonlySet<string> | null)[] };
-  leftovers(): readonly string[];
+  activeModes(): readonly string[];
   errors(): string;
 };
 
 /** Builds the view that the monitor would produce for a snapshot. */
 export function viewOf(snapshot: Snapshot = healthySnapshot(), events: readonly StackEvent[] = []): StackView {
   const history = createHistory();
-  for (let point = 60; point > 0; point -= 1) history.record(report(snapshot), snapshot.at - point * 5_000);
-  history.record(report(snapshot), snapshot.at);
-  return { snapshot, report: report(snapshot), events, incidents: [], history };
+  for (let point = 60; point > 0; point -= 1) history.record(assessSnapshot(snapshot), snapshot.at - point * 5_000);
+  history.record(assessSnapshot(snapshot), snapshot.at);
+  return { snapshot, report: assessSnapshot(snapshot), events, incidents: [], history };
 }
 
 export async function openScreen(options: ScreenTestOptions = {}): Promise<TestScreen> {
@@ -138,10 +138,10 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
       sampleOnly: (names) => calls.sampled.push(names),
     },
     readOnly: options.readOnly ?? false,
-    means: {
+    dependencies: {
       ...options,
       logs: typeof logs === 'object' ? async () => logs : (logs ?? null),
-      travel: options.travel?.(store) ?? null,
+      timeTravel: options.timeTravel?.(store) ?? null,
     },
     notify: options.notify ?? null,
     color: true,
@@ -204,7 +204,7 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
       stdout.emit('resize');
       await until((shown) => shown.split('\n').length <= nextRows);
     },
-    pass: time.pass,
+    advanceTime: time.advanceTime,
     timers: time.timers,
     raw: () => written,
     replies: () => replies,
@@ -212,13 +212,18 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
     stdin,
     stdout,
     calls,
-    leftovers: terminal.leftovers,
+    activeModes: terminal.leftovers,
     errors: () => stderrText,
   };
 }
 
 /** A fake clock that only advances when the test moves it. */
-function testClock(start: number): { clock: Clock; set(at: number): void; pass(ms: number): void; timers(): number } {
+function testClock(start: number): {
+  clock: Clock;
+  set(at: number): void;
+  advanceTime(ms: number): void;
+  timers(): number;
+} {
   let at = start;
   const waiting = new Map<() => void, number>();
   return {
@@ -234,7 +239,7 @@ function testClock(start: number): { clock: Clock; set(at: number): void; pass(m
     set(next) {
       at = next;
     },
-    pass(ms) {
+    advanceTime(ms) {
       at += ms;
       for (const [callback, due] of waiting) {
         if (due > at) continue;

@@ -36,7 +36,7 @@ function fakeSessions(state: SessionsState | null) {
   return {
     sessions: {
       latest,
-      whole: async ({ query }: SessionRow) => `${query} -- and the rest`,
+      fullQuery: async ({ query }: SessionRow) => `${query} -- and the rest`,
       explain: () => Promise.reject(new Error('the session has ended')),
       watch() {
         watching += 1;
@@ -56,7 +56,7 @@ for (const [columns, rows] of [
   [60, 15],
 ] as const) {
   test(`the blocking tree of sessions, at ${columns}×${rows}`, async () => {
-    const { sessions } = fakeSessions({ rows: queue, unread: [] });
+    const { sessions } = fakeSessions({ rows: queue, readFailures: [] });
     const screen = await openScreen({ size: [columns, rows], sessions });
     screen.type('Q');
     const text = await screen.until(/3 blocked/);
@@ -67,7 +67,7 @@ for (const [columns, rows] of [
 }
 
 test('sessions are polled only while visible, and the selection follows its session', async () => {
-  const { sessions, watching } = fakeSessions({ rows: queue, unread: [] });
+  const { sessions, watching } = fakeSessions({ rows: queue, readFailures: [] });
   const screen = await openScreen({ sessions });
   expect(watching()).toBe(0);
   screen.type('Q');
@@ -77,7 +77,7 @@ test('sessions are polled only while visible, and the selection follows its sess
   await screen.until(/session 830/);
   sessions.latest.publish({
     rows: queue.filter(({ id }) => id !== '812').toReversed(),
-    unread: ['patroni3 did not answer'],
+    readFailures: ['patroni3 did not answer'],
   });
   expect(await screen.until(/patroni3 did not answer/)).toMatch(/session 830/);
   screen.type('/192.0');
@@ -92,14 +92,14 @@ test('sessions are polled only while visible, and the selection follows its sess
 const endSession = action({
   id: 'patroni.end-session',
   label: 'End a session',
-  does: 'Ends it.',
+  description: 'Ends it.',
   scope: 'member',
   system: 'patroni',
-  ask: { what: 'Process', hint: 'its pid', initial: '' },
+  prompt: { label: 'Process', hint: 'its pid', initial: '' },
 });
 
 test('x previews ending the selected session and asks for confirmation', async () => {
-  const { sessions, watching } = fakeSessions({ rows: queue, unread: [] });
+  const { sessions, watching } = fakeSessions({ rows: queue, readFailures: [] });
   const actions = fakeActions();
   const screen = await openScreen({ sessions, actions: { ...actions, list: () => [endSession] } });
   screen.type('Q');
@@ -107,12 +107,12 @@ test('x previews ending the selected session and asks for confirmation', async (
   screen.type('jx');
   const text = await screen.until(/› restart it/);
   expect(text).toMatch(/End a session ── patroni2/);
-  expect(actions.asked).toEqual(['preview patroni.end-session patroni2 "830"']);
+  expect(actions.calls).toEqual(['preview patroni.end-session patroni2 "830"']);
   expect(watching()).toBe(1);
 });
 
 test('sorting flattens the tree, a filter shows only blockers, and a session can be opened and explained', async () => {
-  const screen = await openScreen({ sessions: fakeSessions({ rows: queue, unread: [] }).sessions });
+  const screen = await openScreen({ sessions: fakeSessions({ rows: queue, readFailures: [] }).sessions });
   screen.type('Q');
   await screen.until(/3 blocked/);
   screen.type('s');

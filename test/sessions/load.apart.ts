@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
 import { findSessionBlockers } from '../../source/systems/patroni/ask/postgres-blockers.ts';
-import { statusQuery } from '../../source/systems/patroni/ask/postgres-query.ts';
+import { postgresStatusQuery } from '../../source/systems/patroni/ask/postgres-query.ts';
 import { cpuMeter } from '../bench/processes.ts';
 import { quantile } from '../bench/quantile.ts';
 import { etcdService, foreignStackForFile, patroniFile } from '../helpers/foreign-stack.ts';
@@ -37,7 +37,7 @@ const portOf = async (service: string, port: number): Promise<number> =>
   Number((await stack.compose('port', service, String(port))).split(':').at(-1));
 
 async function databaseUrl(): Promise<string> {
-  await stack.told(({ verdict }) => verdict.level === 'ok', 100_000);
+  await stack.waitForReport(({ verdict }) => verdict.level === 'ok', 100_000);
   return `postgres://postgres:hidden1@127.0.0.1:${await portOf('db', 5432)}/postgres`;
 }
 
@@ -118,7 +118,7 @@ test('finds the oldest open transaction that blocks vacuum', async () => {
   await (await connect(url, 'forgetful')).query('begin isolation level repeatable read; select pg_sleep(0.2)');
   const monitorClient = await connect(url, 'paws-top');
   const client = { query: async (text: string | pg.QueryConfig) => (await monitorClient.query(text)).rows };
-  const [row] = await client.query(statusQuery);
+  const [row] = await client.query(postgresStatusQuery);
   expect(row.oldest_ms).toBeGreaterThan(200);
   expect(await findSessionBlockers(client, row, 5_000)).toEqual({});
   const later = await findSessionBlockers(client, { ...row, oldest_ms: 900_000 }, 5_000);
@@ -138,7 +138,7 @@ test('with 500 sessions, reports the client that uses them, stays under 5 % of a
       `select relname, relkind from pg_class where oid = ${number} order by relname`,
     );
   }
-  await stack.told(({ verdict }) =>
+  await stack.waitForReport(({ verdict }) =>
     verdict.reasons.some(
       ({ code, text }) => code === 'patroni.connections-high' && /50\d of 527 .*shop has 500$/.test(text),
     ),

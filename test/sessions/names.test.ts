@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { programsBySession } from '../../source/monitor/clients/names.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { healthySnapshot, postgres } from '../helpers/snapshots.ts';
 import { session } from './session.ts';
 
@@ -46,7 +46,7 @@ test('reasons name a client by the container at its address, or else by its appl
     },
   };
   const snapshot = postgres('patroni2', { held, connections: 45 })(healthySnapshot());
-  expect(report({ ...snapshot, clients: { [shop.address]: 'shop' } }).verdict.reasons).toMatchObject([
+  expect(assessSnapshot({ ...snapshot, clients: { [shop.address]: 'shop' } }).verdict.reasons).toMatchObject([
     {
       code: 'patroni.connections-high',
       member: 'patroni2',

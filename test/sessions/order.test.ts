@@ -5,7 +5,7 @@ import { session } from './session.ts';
 
 const drawn = (rows: readonly SessionRow[]) =>
   toBlockingTree(rows).map(
-    ({ id, depth, holdsUp }) => `${'  '.repeat(depth)}${id}${holdsUp === 0 ? '' : ` (${holdsUp})`}`,
+    ({ id, depth, blockedCount }) => `${'  '.repeat(depth)}${id}${blockedCount === 0 ? '' : ` (${blockedCount})`}`,
   );
 
 test('lock waiters are nested under the holder in queue order, followed by active, idle-in-transaction and idle sessions', () => {

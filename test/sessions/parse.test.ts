@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseClients } from '../../source/systems/redis/clients/sessions.ts';
+import { parseRedisClientList } from '../../source/systems/redis/clients/sessions.ts';
 import { parseSlowLog } from '../../source/systems/redis/clients/slow.ts';
 
 const line = (parts: string): string => `${parts} fd=8 sub=0 psub=0 multi=-1 tot-mem=22426 events=r`;
@@ -13,7 +13,7 @@ test('parses Redis clients and omits replicas, Sentinels and paws-top itself', (
     line('id=11 addr=/tmp/redis.sock:0 name=paws-top age=9 idle=0 flags=U db=0 cmd=client|list user=default'),
     '',
   ].join('\n');
-  expect(parseClients(text)).toMatchObject([
+  expect(parseRedisClientList(text)).toMatchObject([
     {
       id: '7',
       address: '172.20.0.9',

@@ -1,7 +1,7 @@
 import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { toProblem } from '../../source/base/errors.ts';
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import type { Session } from '../../source/systems/kit/sessions.ts';
 import { explainSessionQuery, fetchFullQuery } from '../../source/systems/patroni/clients/explain.ts';
 import { openSessionsProbe } from '../../source/systems/patroni/clients/sessions.ts';
@@ -9,7 +9,7 @@ import { type PostgresServer, postgresPassword, startPostgres } from '../helpers
 
 let server: PostgresServer;
 let client: pg.Client;
-let access: Access;
+let access: MemberAccess;
 
 beforeAll(async () => {
   server = await startPostgres();
@@ -20,7 +20,7 @@ beforeAll(async () => {
   await client.connect();
   const credentials = { username: 'postgres', password: postgresPassword };
   const postgres = { endpoint: { via: 'address', host, port }, credentials, database: 'postgres' };
-  access = { member: { name: 'db' }, postgres } as Access;
+  access = { member: { name: 'db' }, postgres } as MemberAccess;
 });
 afterAll(async () => {
   await client?.end();
@@ -39,7 +39,7 @@ test.each([
   // Statements that fail stay in pg_stat_activity too.
   await client.query(sql).catch((error: unknown) => expect(error).toMatchObject({ code: '22P02' }));
   const probe = openSessionsProbe(access, 10_000);
-  const sessions = await probe.ask().finally(() => probe.close());
+  const sessions = await probe.query().finally(() => probe.close());
   const session = sessions.find(({ application }) => application === 'shop') as Session;
   const planned = await explainSessionQuery(access, session).catch((error: unknown) =>
     Object.values(toProblem(error)).join(),

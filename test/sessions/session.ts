@@ -5,7 +5,7 @@ export function session(id: string, parts: Partial<SessionRow> = {}): SessionRow
   const member = { system: 'patroni', member: 'patroni2' } as const;
   return {
     ...member,
-    leads: true,
+    isLeader: true,
     role: 'leader',
     port: 50_000,
     ageMs: 3_600_000,

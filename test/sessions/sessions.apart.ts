@@ -36,7 +36,7 @@ const watchSessions = async (): Promise<PtyTerminal> => {
 };
 
 test('a lock queue shows the right blocker, order and clients, and ending the blocker releases all waiters', async () => {
-  await stack.told(({ patroni }) => patroni?.writable === true, 100_000);
+  await stack.waitForReport(({ patroni }) => patroni?.writable === true, 100_000);
   const terminal = await watchSessions();
   await terminal.waitFor(/6 blocked/, 60_000);
   const rows = terminal
@@ -55,7 +55,7 @@ test('a lock queue shows the right blocker, order and clients, and ending the bl
     expect.stringMatching(/^│ └ PID db ★ migration Lock relation alter table/),
     ...Array.from({ length: 5 }, () => expect.stringMatching(/^│ └ PID db ★ readers Lock relation select count/)),
   ]);
-  await stack.told(({ verdict }) =>
+  await stack.waitForReport(({ verdict }) =>
     verdict.reasons.some(({ code, text }) => code === 'patroni.lock-wait' && /6 sessions .* forgetful /.test(text)),
   );
   terminal.press('x');
@@ -68,7 +68,7 @@ test('a lock queue shows the right blocker, order and clients, and ending the bl
 });
 
 test('a blocked Redis client can be killed, and reconnects with a new id', async () => {
-  await stack.told(({ redis }) => redis?.master != null);
+  await stack.waitForReport(({ redis }) => redis?.master != null);
   const terminal = await watchSessions();
   terminal.press('/blpop');
   await terminal.waitFor(/session \d+[\s\S]*client +worker: user default, database db0/);

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import type { Access } from '../../source/engine/types.ts';
-import { createSessions } from '../../source/sessions/sessions.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
+import { createSessionMonitor } from '../../source/sessions/sessions.ts';
 import type { SessionMonitor, SessionsState } from '../../source/systems/kit/sessions.ts';
 import { startRedis } from '../systems/fake-redis.ts';
 import { accessTo, startServer } from '../systems/fake-server.ts';
@@ -16,7 +16,7 @@ const redisWith = (clients: number) =>
     return name === 'client' && what === 'list' ? client : 'OK';
   });
 
-const named = (name: string, { port }: { readonly port: number }): Access => {
+const named = (name: string, { port }: { readonly port: number }): MemberAccess => {
   const access = accessTo(port, 'redis');
   return { ...access, member: { ...access.member, name } };
 };
@@ -37,11 +37,14 @@ test('a hung member and one with too many clients are reported, and the sessions
   const crowded = await redisWith(5_000);
   const healthy = await redisWith(1);
   const access = [named('hung', hung), named('crowded', crowded), named('healthy', healthy)];
-  const sessions = createSessions({ survey: async () => ({ access, containers: [], engine }), report: () => null });
+  const sessions = createSessionMonitor({
+    discover: async () => ({ access, containers: [], engine }),
+    report: () => null,
+  });
   onTestFinished(sessions.watch());
-  const { rows, unread } = await until(sessions, () => true);
-  expect(rows).toMatchObject([{ member: 'healthy', id: '7', client: 'healthy', query: 'get', leads: false }]);
-  expect(unread).toEqual([
+  const { rows, readFailures } = await until(sessions, () => true);
+  expect(rows).toMatchObject([{ member: 'healthy', id: '7', client: 'healthy', query: 'get', isLeader: false }]);
+  expect(readFailures).toEqual([
     expect.stringMatching(/^hung .*(did not answer|no answer)/),
     expect.stringMatching(/^crowded .* 5000 clients.* 1000$/),
   ]);
@@ -49,8 +52,8 @@ test('a hung member and one with too many clients are reported, and the sessions
 
 test('when the last watcher leaves, no connection stays open', async () => {
   const redis = await redisWith(1);
-  const survey = async () => ({ access: [named('redis1', redis)], containers: [], engine });
-  const sessions = createSessions({ survey, report: () => null });
+  const discover = async () => ({ access: [named('redis1', redis)], containers: [], engine });
+  const sessions = createSessionMonitor({ discover, report: () => null });
   const stopWatching = sessions.watch();
   await until(sessions, ({ rows }) => rows.length === 1);
   expect(redis.open()).toBe(1);
@@ -59,8 +62,11 @@ test('when the last watcher leaves, no connection stays open', async () => {
 });
 
 test('when the engine is unreachable, the error is reported instead of sessions', async () => {
-  const survey = () => Promise.reject(new StackError('unreachable', 'the container engine does not answer'));
-  const sessions = createSessions({ survey, report: () => null });
+  const discover = () => Promise.reject(new StackError('unreachable', 'the container engine does not answer'));
+  const sessions = createSessionMonitor({ discover, report: () => null });
   onTestFinished(sessions.watch());
-  expect(await until(sessions, () => true)).toEqual({ rows: [], unread: ['the container engine does not answer'] });
+  expect(await until(sessions, () => true)).toEqual({
+    rows: [],
+    readFailures: ['the container engine does not answer'],
+  });
 });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Report } from '../../source/stack/report.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import * as h from '../helpers/snapshots.ts';
 
-const assess = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot(), ...modifiers));
+const assess = (...modifiers: h.Modifier[]) => assessSnapshot(h.withChanges(h.healthySnapshot(), ...modifiers));
 /** Lists the code and the member of each reason. */
 const reasonsOf = ({ verdict }: Report) => verdict.reasons.map(({ code, member }) => [code, member]);
 const adding =
@@ -19,7 +19,7 @@ describe('the overall verdict', () => {
     ['backend', 6],
     ['minimal', 5],
   ])('a healthy %s profile is ok and has no reasons', (profile, containers) => {
-    const result = report(h.healthySnapshot({ profile }));
+    const result = assessSnapshot(h.healthySnapshot({ profile }));
     expect(result.verdict).toEqual({ level: 'ok', reasons: [] });
     expect(result.containers).toHaveLength(containers);
     expect([result.etcd, result.patroni, result.redis].map((system) => system?.verdict)).toEqual(['ok', 'ok', 'ok']);
@@ -75,8 +75,8 @@ describe('the overall verdict', () => {
   });
 
   test('a starting stack is unknown, with one reason for each system', () => {
-    const { verdict } = report(
-      h.having(h.healthySnapshot({ profile: 'minimal' }), ...forAllMembers((member) => h.starting(member))),
+    const { verdict } = assessSnapshot(
+      h.withChanges(h.healthySnapshot({ profile: 'minimal' }), ...forAllMembers((member) => h.starting(member))),
     );
     expect(verdict.level).toBe('unknown');
     expect(verdict.reasons).toMatchObject([
@@ -131,8 +131,8 @@ describe('the overall verdict', () => {
       redis: [],
       sentinel: null,
     });
-    expect(report(empty)).toMatchObject({ verdict: { level: 'unknown' }, etcd: null, redis: null });
-    expect(report(empty).verdict.reasons[0]?.code).toBe('engine.nothing-to-watch');
+    expect(assessSnapshot(empty)).toMatchObject({ verdict: { level: 'unknown' }, etcd: null, redis: null });
+    expect(assessSnapshot(empty).verdict.reasons[0]?.code).toBe('engine.nothing-to-watch');
   });
 
   test('timestamps in the future give an age of zero, never a negative one', () => {
@@ -177,7 +177,7 @@ describe('the engine', () => {
       reasons: [reason],
     });
     const nothing = { containers: [], etcd: null, patroni: null, redis: null, sentinel: null };
-    expect(report(h.having(h.healthySnapshot(nothing), failing)).verdict.reasons).toEqual([reason]);
+    expect(assessSnapshot(h.withChanges(h.healthySnapshot(nothing), failing)).verdict.reasons).toEqual([reason]);
   });
 
   test('when it was never reachable, the connection error is the reason', () => {
@@ -194,7 +194,7 @@ describe('the engine', () => {
         problem: { kind: 'no-engine', message: 'is Docker running?', cause: null, tookMs: 3 },
       },
     });
-    expect(report(none).verdict).toMatchObject({
+    expect(assessSnapshot(none).verdict).toMatchObject({
       level: 'unknown',
       reasons: [{ code: 'engine.unavailable', text: 'is Docker running?' }],
     });
@@ -303,11 +303,11 @@ test('every error in a report has a code beside it', () => {
     cause: null,
     tookMs: 1,
   } as const;
-  const snapshot = h.having(h.healthySnapshot(), h.stopped('patroni3'), h.silent('redis2'), h.refusing('etcd1'));
+  const snapshot = h.withChanges(h.healthySnapshot(), h.stopped('patroni3'), h.silent('redis2'), h.refusing('etcd1'));
   const hosts = [null, problem].map((problem, index) => ({ name: `host${index}`, since: h.now, problem }));
   const unhealed = [{ what: 'pause: redis1', since: null, error: 'the undo failed' }];
   const codes: unknown[] = [];
-  JSON.stringify(report({ ...snapshot, engine: { ...snapshot.engine, hosts }, unhealed }), (_, value) => {
+  JSON.stringify(assessSnapshot({ ...snapshot, engine: { ...snapshot.engine, hosts }, unhealed }), (_, value) => {
     if (value?.error !== undefined) codes.push(value.code);
     return value;
   });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { validateXML } from 'xmllint-wasm';
 import type { Incident } from '../../source/stack/incidents.ts';
-import type { DrillReport, Phases } from '../../source/systems/kit/drills/types.ts';
+import type { DrillReport, RecoveryPhases } from '../../source/systems/kit/drills/types.ts';
 import { longestGap, startIndependentClient } from '../drills/outsider.ts';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { openVerifiedRecording, readRecordingSoFar, startRecording } from '../helpers/recorded.ts';
@@ -42,7 +42,7 @@ test('killing all leaders at once is measured, recorded, reported as incidents, 
   );
   expectWithinMs(Math.abs(outsiderGapMs - (patroni.outageMs ?? 0)), toleranceMs);
 
-  await eventually(() => recorder.served().at(-1)?.report.verdict.level === 'ok' || null, 10_000);
+  await eventually(() => recorder.publishedViews().at(-1)?.report.verdict.level === 'ok' || null, 10_000);
   await eventually(() => {
     const { drills, events } = readRecordingSoFar(recorder.file);
     return (
@@ -105,7 +105,11 @@ function expectIncidents(incidents: readonly Incident[], report: DrillReport): v
 }
 
 /** Returns how much later each incident phase is than the drill's, both measured from the injection, in ms. */
-function phaseDifferences({ phases }: Incident, drill: Phases, offset: number): Readonly<Record<string, number>> {
+function phaseDifferences(
+  { phases }: Incident,
+  drill: RecoveryPhases,
+  offset: number,
+): Readonly<Record<string, number>> {
   const keys = ['detectedMs', 'electedMs', 'writableMs', 'redundantMs'] as const;
   return Object.fromEntries(keys.map((key) => [key, Math.round(Number(phases[key]) + offset - Number(drill[key]))]));
 }

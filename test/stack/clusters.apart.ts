@@ -54,7 +54,7 @@ const brief = ({ system, name, verdict }: { system: string; name: string; verdic
   `${system} ${name} ${verdict}`;
 
 test('each cluster has its own verdict and tolerance, and the first one also fills the top-level keys of the report', async () => {
-  const report = await stack.told(
+  const report = await stack.waitForReport(
     ({ verdict, clusters = [] }) =>
       verdict.level === 'ok' && clusters.every((one) => !('canLose' in one) || one.canLose === 1),
     150_000,
@@ -67,7 +67,7 @@ test('each cluster has its own verdict and tolerance, and the first one also fil
   expect(report.patroni).toMatchObject({ scope: 'shop', canLose: 1 });
   expect(report.redis).toMatchObject({ masterName: 'cart', master: 'cart1', canLose: 1 });
 
-  const alone = await stack.told(({ verdict }) => verdict.level === 'ok', 30_000, ['--cluster', 'users']);
+  const alone = await stack.waitForReport(({ verdict }) => verdict.level === 'ok', 30_000, ['--cluster', 'users']);
   expect(alone.clusters).toBeUndefined();
   expect(alone.patroni).toMatchObject({ scope: 'users' });
   expect(alone.redis).toBeNull();

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { connectionStrings } from '../../source/actions/connections.ts';
-import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
-import { report } from '../../source/stack/assess.ts';
+import { buildConnectionStrings } from '../../source/actions/connections.ts';
+import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { ambiguousClusterMessage, narrowSnapshotToCluster } from '../../source/stack/clusters.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
 import { incidentSignalOf } from '../../source/stack/incident-signs.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import { having, stopped } from '../helpers/situations.ts';
+import { stopped, withChanges } from '../helpers/situations.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
 const singleCluster = healthySnapshot();
@@ -26,12 +26,15 @@ const twoClusters = (first: Snapshot = singleCluster, second: Snapshot = singleC
 });
 
 test('each cluster has its own report, and a reason names the cluster that it is about', () => {
-  const healthy = report(twoClusters());
+  const healthy = assessSnapshot(twoClusters());
   expect(healthy.verdict).toEqual({ level: 'ok', reasons: [] });
   expect(healthy.clusters?.map(({ system, name }) => `${system} ${name}`)).toEqual(['patroni paws', 'patroni users']);
-  expect(healthy.patroni).toEqual(report(singleCluster).patroni);
-  const lost = report(
-    twoClusters(singleCluster, having(singleCluster, stopped('patroni1'), stopped('patroni2'), stopped('patroni3'))),
+  expect(healthy.patroni).toEqual(assessSnapshot(singleCluster).patroni);
+  const lost = assessSnapshot(
+    twoClusters(
+      singleCluster,
+      withChanges(singleCluster, stopped('patroni1'), stopped('patroni2'), stopped('patroni3')),
+    ),
   );
   expect(lost.clusters?.map(({ verdict }) => verdict)).toEqual(['ok', 'down']);
   expect(lost.verdict.reasons).toContainEqual(
@@ -40,26 +43,29 @@ test('each cluster has its own report, and a reason names the cluster that it is
 });
 
 test('selecting one cluster gives a report as if the others did not exist', () => {
-  const users = report(narrowSnapshotToCluster(twoClusters(), 'users') ?? twoClusters());
+  const users = assessSnapshot(narrowSnapshotToCluster(twoClusters(), 'users') ?? twoClusters());
   expect(users.clusters).toBeUndefined();
   expect(users.patroni?.members.map(({ name }) => name)).toEqual(['users1', 'users2', 'users3']);
   expect(users.containers.filter(({ role }) => role === 'patroni')).toHaveLength(3);
-  expect(users.etcd).toEqual(report(singleCluster).etcd);
+  expect(users.etcd).toEqual(assessSnapshot(singleCluster).etcd);
   expect(narrowSnapshotToCluster(twoClusters(), 'other')).toBeNull();
 });
 
 test('selecting a cluster by name still works when it is the only one left', () => {
-  const patroni = report(narrowSnapshotToCluster(singleCluster, 'paws') ?? twoClusters()).patroni;
-  expect(patroni).toEqual(report(singleCluster).patroni);
+  const patroni = assessSnapshot(narrowSnapshotToCluster(singleCluster, 'paws') ?? twoClusters()).patroni;
+  expect(patroni).toEqual(assessSnapshot(singleCluster).patroni);
   expect(narrowSnapshotToCluster(singleCluster, 'paws-redis-master')?.redis).toEqual(singleCluster.redis);
   expect(narrowSnapshotToCluster(singleCluster, 'etcd1')?.etcd).toEqual(singleCluster.etcd);
   expect(narrowSnapshotToCluster(singleCluster, '')).toBeNull();
 });
 
 test('timeline events name the cluster that lost its leader and leave the other cluster unaffected', () => {
-  const before = eventsBetween(null, report(twoClusters()), 0).known;
-  const after = report(
-    twoClusters(singleCluster, having(singleCluster, stopped('patroni1'), stopped('patroni2'), stopped('patroni3'))),
+  const before = eventsBetween(null, assessSnapshot(twoClusters()), 0).known;
+  const after = assessSnapshot(
+    twoClusters(
+      singleCluster,
+      withChanges(singleCluster, stopped('patroni1'), stopped('patroni2'), stopped('patroni3')),
+    ),
   );
   const events = eventsBetween(before, after, 1).events;
   const leader = events.find(({ code }) => code === 'patroni.leader-lost');
@@ -68,7 +74,9 @@ test('timeline events name the cluster that lost its leader and leave the other 
   expect(events.some(({ fact }) => fact?.topic === 'patroni.leader')).toBe(false);
   const writes = events.find(({ fact }) => fact?.topic === 'patroni.writable@users');
   for (const topic of [writes?.fact?.topic, 'patroni.writable@users@dc1'])
-    expect(incidentSignalOf({ ...writes, id: 1, seenAt: 1, fact: { topic, value: 'no' } } as never).taken).toBe(false);
+    expect(incidentSignalOf({ ...writes, id: 1, seenAt: 1, fact: { topic, value: 'no' } } as never).acceptsWrites).toBe(
+      false,
+    );
 });
 
 test('a connection string lists the members of only one cluster', async () => {
@@ -83,23 +91,30 @@ test('a connection string lists the members of only one cluster', async () => {
       database: 'shop',
     },
   }));
-  const strings = connectionStrings(await loadOperableSystems(), { access, containers: [] }, report(twoClusters()));
+  const strings = buildConnectionStrings(
+    await loadSystemOperations(),
+    { access, containers: [] },
+    assessSnapshot(twoClusters()),
+  );
   const writes = strings.filter(({ title }) => title.endsWith('psql, libpq: writes'));
-  expect(writes.map(({ title, shown }) => `${title} ${/@([^/]+)/.exec(shown)?.[1]}`)).toEqual([
+  expect(writes.map(({ title, redacted }) => `${title} ${/@([^/]+)/.exec(redacted)?.[1]}`)).toEqual([
     'paws · psql, libpq: writes 127.0.0.1:5000,127.0.0.1:5001,127.0.0.1:5002',
     'users · psql, libpq: writes 127.0.0.1:5003,127.0.0.1:5004,127.0.0.1:5005',
   ]);
 });
 
 test('a failing heartbeat in one cluster does not affect the other clusters', () => {
-  const leader = report(singleCluster).patroni?.leader ?? '';
+  const leader = assessSnapshot(singleCluster).patroni?.leader ?? '';
   const since = singleCluster.at - 60_000;
-  const { clusters } = report({ ...twoClusters(), heartbeat: { patroni: { member: leader, since, why: null } } });
+  const { clusters } = assessSnapshot({
+    ...twoClusters(),
+    heartbeat: { patroni: { member: leader, since, why: null } },
+  });
   expect(clusters?.map(({ name, verdict }) => `${name} ${verdict}`)).toEqual(['paws down', 'users ok']);
 });
 
 test('a cluster name is required only for operations on the system that has several clusters', () => {
-  const twoClusterReport = report(twoClusters());
+  const twoClusterReport = assessSnapshot(twoClusters());
   expect(ambiguousClusterMessage(twoClusterReport)).toMatch(/paws and users.*--cluster/);
   expect(ambiguousClusterMessage(twoClusterReport, ['patroni'])).toBe(ambiguousClusterMessage(twoClusterReport));
   expect(ambiguousClusterMessage(twoClusterReport, ['redis'])).toBeNull();
@@ -107,7 +122,7 @@ test('a cluster name is required only for operations on the system that has seve
 
 test('the scope that members report takes precedence over the scope in their configuration', () => {
   const as = (...clusters: readonly string[]) =>
-    report({
+    assessSnapshot({
       ...singleCluster,
       patroni: (singleCluster.patroni ?? []).map((node, at) => ({ ...node, cluster: clusters[at] ?? 'paws' })),
     });

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { containerDifferences, engineEventToDifference } from '../../source/stack/container-differences.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
-const rows = report(healthySnapshot()).containers;
+const rows = assessSnapshot(healthySnapshot()).containers;
 const row = (service: string) => {
   const found = rows.find((one) => one.service === service);
   if (found === undefined) throw new Error(`no ${service}`);

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import type { RedisProbeResult } from '../../source/base/usage.ts';
-import { report } from '../../source/stack/assess.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
 import type { Report } from '../../source/stack/report.ts';
 import * as h from '../helpers/snapshots.ts';
 
 const healthy = h.healthySnapshot();
-const reportWith = (...modifiers: h.Modifier[]): Report => report(h.having(healthy, ...modifiers));
+const reportWith = (...modifiers: h.Modifier[]): Report => assessSnapshot(h.withChanges(healthy, ...modifiers));
 /** Returns the events produced by the last of several reports. */
 function between(...reports: readonly (Report | null)[]) {
   let last: ReturnType<typeof eventsBetween> | null = null;
@@ -45,7 +45,7 @@ test('the first report produces only a "watching" event', () => {
 
 test('no events are produced when nothing changed', () => {
   expect(between(reportWith(), reportWith())).toEqual([]);
-  const later = report({ ...healthy, at: healthy.at + 400 });
+  const later = assessSnapshot({ ...healthy, at: healthy.at + 400 });
   expect(between(reportWith(), later)).toEqual([]);
 });
 
@@ -82,7 +82,7 @@ describe('containers', () => {
   });
 
   test('setting the system clock back or forward is not reported as a restart', () => {
-    const set = report({ ...healthy, at: healthy.at - 3_600_000 });
+    const set = assessSnapshot({ ...healthy, at: healthy.at - 3_600_000 });
     expect(eventLines(reportWith(), set).join()).not.toContain('restarted');
     expect(eventLines(set, reportWith()).join()).not.toContain('restarted');
   });
@@ -149,7 +149,9 @@ describe('etcd', () => {
 describe('patroni', () => {
   test('reports the loss of the leader, then a new leader on the next timeline', () => {
     expect(change(h.noLeader)).toEqual(expect.arrayContaining(['bad patroni.leader-lost', 'bad patroni.not-writable']));
-    const next = report(h.healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni3'], timeline: 8 }));
+    const next = assessSnapshot(
+      h.healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni3'], timeline: 8 }),
+    );
     expect(eventLines(reportWith(h.noLeader), next)).toEqual(
       expect.arrayContaining(['info patroni.leader-changed patroni1', 'good patroni.writable patroni1']),
     );
@@ -190,7 +192,7 @@ describe('redis and its Sentinels', () => {
 
   test('reports the loss of the master and the new master', () => {
     expect(change(h.stopped('redis1'))).toEqual(['bad container.killed redis1', 'bad redis.leader-lost']);
-    const next = report(h.having(h.healthySnapshot({}, { redisMaster: 'redis3' })));
+    const next = assessSnapshot(h.withChanges(h.healthySnapshot({}, { redisMaster: 'redis3' })));
     expect(eventLines(reportWith(), next)).toContain('info redis.leader-changed redis3');
     expect(textOf('redis.leader-changed', reportWith(), next)).toContain('redis1');
     expect(eventLines(reportWith(h.stopped('redis1')), next)).toContain('info redis.leader-changed redis3');
@@ -253,7 +255,9 @@ describe("while a system's state is unknown", () => {
   test('changes are reported afterwards, relative to the last known state', () => {
     const [first, second] = [reportWith(...allUnresponsive('patroni')), reportWith(...allUnresponsive('patroni'))];
     expect(eventLines(reportWith(), first, second)).toEqual([]);
-    const next = report(h.healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni2'], timeline: 8 }));
+    const next = assessSnapshot(
+      h.healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni2'], timeline: 8 }),
+    );
     expect(eventLines(reportWith(), first, second, next)).toEqual(
       expect.arrayContaining(['info patroni.leader-changed patroni1', 'info patroni.sync-standby-changed']),
     );
@@ -288,14 +292,14 @@ describe("while a system's state is unknown", () => {
 });
 
 test('a stale reading of the old master is not reported as a split brain with the new master', () => {
-  const before = h.having(healthy, h.stopped('redis1'));
-  const after = h.having(h.healthySnapshot({}, { redisMaster: 'redis3' }), h.twoMasters('redis1'));
+  const before = h.withChanges(healthy, h.stopped('redis1'));
+  const after = h.withChanges(h.healthySnapshot({}, { redisMaster: 'redis3' }), h.twoMasters('redis1'));
   const redis1Before = after.redis?.map((row) =>
     row.name === 'redis1' ? { ...row, reading: { ...row.reading, at: h.now - 900 } } : row,
   );
-  expect(eventLines(report(before), report({ ...after, redis: redis1Before ?? null })).join()).not.toContain(
-    'split-brain',
-  );
+  expect(
+    eventLines(assessSnapshot(before), assessSnapshot({ ...after, redis: redis1Before ?? null })).join(),
+  ).not.toContain('split-brain');
 });
 
 describe('the verdict', () => {

@@ -152,11 +152,11 @@ test('after a crash, the minimal profile has the data written by members that ar
 });
 
 test('no data is lost by down and up when the leaders are on other members', { timeout: 400_000 }, async () => {
-  await withActionDependencies((means) =>
+  await withActionDependencies((dependencies) =>
     moveLeadership({
-      means,
+      dependencies,
       staying: new Set(['etcd1', 'etcd2', 'etcd3', 'patroni3', 'redis3']),
-      say: () => {},
+      log: () => {},
       signal: AbortSignal.timeout(60_000),
     }),
   );

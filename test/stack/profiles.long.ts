@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { beforeEach, expect, test } from 'vitest';
 import { readSyncNodeCount } from '../../source/systems/patroni/actions/sync.ts';
-import { openRedisNodes, priorityOf } from '../../source/systems/redis/actions/nodes.ts';
+import { openRedisNodes, readReplicaPriority } from '../../source/systems/redis/actions/nodes.ts';
 import { runCli } from '../helpers/cli.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
@@ -58,8 +58,8 @@ test('after a kill during any step, rerunning the command completes the change a
     try {
       const [first] = nodes.redis;
       if (first === undefined) throw new Error('redis1 was not found');
-      const preferred = async () => (await priorityOf(first)) === 1;
-      const leads = (name: string) => dependencies.seen()?.report.patroni?.leader === name;
+      const preferred = async () => (await readReplicaPriority(first)) === 1;
+      const leads = (name: string) => dependencies.stackState()?.report.patroni?.leader === name;
       // This step is skipped if patroni1 is already the sync standby.
       await killedWhen('minimal', async () => (await readSyncNodeCount(access)) !== null || leads('patroni1'));
       await killedWhen('minimal', async () => leads('patroni1') && (await preferred()));
@@ -73,7 +73,7 @@ test('after a kill during any step, rerunning the command completes the change a
       await changeTo('backend');
       await killedWhen('full', async () => (await running()) === 13);
       await changeTo('full');
-      await dependencies.until((state) => isHealthyProfile(state, 'full'), { deadlineMs: 5_000, what: 'full' });
+      await dependencies.waitUntil((state) => isHealthyProfile(state, 'full'), { timeoutMs: 5_000, what: 'full' });
       await eventually(async () => expect(await settingsOf(dependencies)).toEqual(before), 15_000);
       const { postgres, redis } = await writer.stop();
       process.stdout.write(`written: ${JSON.stringify({ postgres, redis })}\n`);
@@ -87,8 +87,8 @@ test('after a kill during any step, rerunning the command completes the change a
 
 test('up switches over before it recreates a leader that differs from the compose file', async () => {
   await withActionDependencies(async (dependencies) => {
-    const { report } = await dependencies.until((state) => state.report.patroni?.leader != null, {
-      deadlineMs: 10_000,
+    const { report } = await dependencies.waitUntil((state) => state.report.patroni?.leader != null, {
+      timeoutMs: 10_000,
       what: '',
     });
     const leader = report.patroni?.leader ?? '';

@@ -1,5 +1,5 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { openStatistics } from '../../source/systems/haproxy/statistics.ts';
+import { openStatsPage } from '../../source/systems/haproxy/statistics.ts';
 import { waitForReason } from '../doctor/advice.ts';
 import { longestGap, startIndependentClient } from '../drills/outsider.ts';
 import { withActions } from '../helpers/acting.ts';
@@ -73,8 +73,8 @@ const submitAction = (server: string, action: string) =>
   withActionDependencies(async ({ access }) => {
     const haproxyAccess = (await access()).find(({ member }) => member.system === 'haproxy');
     if (haproxyAccess === undefined) throw new Error('HAProxy was not discovered');
-    const page = openStatistics(haproxyAccess);
-    await page.order(new URLSearchParams({ s: server, action, b: 'primary' }).toString()).finally(() => page.close());
+    const page = openStatsPage(haproxyAccess);
+    await page.submit(new URLSearchParams({ s: server, action, b: 'primary' }).toString()).finally(() => page.close());
   });
 
 test('writes and sessions that still go to a former leader are reported', async () => {

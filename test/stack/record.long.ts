@@ -27,7 +27,7 @@ async function recordedDrill(): Promise<{
   readonly reports: readonly unknown[];
 }> {
   const recorder = await startRecording();
-  const samples: StatusSample[] = [await takeStableSample(recorder.served)];
+  const samples: StatusSample[] = [await takeStableSample(recorder.publishedViews)];
   const drill = startDrill([id, ...more, '--yes', '--json'], drillTimeoutMs);
   let over = false;
   void drill.finished.finally(() => {
@@ -38,7 +38,7 @@ async function recordedDrill(): Promise<{
     await pause(3_000);
   }
   const reports = reportsOf((await drill.finished).stdout);
-  samples.push(await takeStableSample(recorder.served));
+  samples.push(await takeStableSample(recorder.publishedViews));
   await eventually(() => readRecordingSoFar(recorder.file).drills.length >= reports.length || null, 10_000);
   await recorder.kill();
   return { recorder, samples, reports };
@@ -119,7 +119,7 @@ test('each second of a killed recording matches what the monitor served and what
   expect(recording.drills).toEqual(reports);
 
   // A sample can only be compared if nothing changed around it.
-  const served = recorder.served();
+  const served = recorder.publishedViews();
   let compared = 0;
   for (const sample of samples) {
     const around = servedAround(sample, served);

@@ -3,8 +3,8 @@ import type { StackEvent } from '../../source/base/events.ts';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
-import { discover } from '../../source/systems/find/discovery.ts';
-import { changePatroni, patroniConnectionTo } from '../../source/systems/patroni/actions/rest.ts';
+import { discoverTopology } from '../../source/systems/find/discovery.ts';
+import { patroniConnectionTo, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import { openRedisSession } from '../../source/systems/redis/ask/session.ts';
 import {
   isLeaderKeyDeleted,
@@ -29,7 +29,7 @@ beforeAll(ensureStack);
 /** Starts a monitor configured like the UI's, whose timeline includes all events that the systems push. */
 async function startMonitor(): Promise<{ monitor: Monitor; events: () => readonly StackEvent[] }> {
   const flags = { host: undefined, cluster: undefined, project, readOnly: false, heartbeat: false, interval: 1_000 };
-  const monitor = openMonitor({ flags, env: process.env, whole: true });
+  const monitor = openMonitor({ flags, env: process.env, isContinuous: true });
   onTestFinished(() => monitor.stop());
   monitor.start();
   await eventually(() => (monitor.store.get()?.report.verdict.level === 'ok' ? true : null), 20_000);
@@ -39,7 +39,7 @@ async function startMonitor(): Promise<{ monitor: Monitor; events: () => readonl
 test('when a watched etcd member and Sentinel die during leader changes, each change is logged once and no gap is reported', async () => {
   const engine = await connectEngine({ host: null, env: process.env });
   onTestFinished(() => engine.close());
-  const { access } = await discover(engine, await engine.list(), { project });
+  const { access } = await discoverTopology(engine, await engine.list(), { project });
   const { monitor, events } = await startMonitor();
   const { etcd, patroni, redis } = monitor.store.get()?.report ?? {};
   const leader = patroni?.leader ?? '';
@@ -58,15 +58,15 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
   // A Sentinel that still sees a replica as master from the last failover would demote it right after its promotion.
   await eventually(async () => {
     const sentinelOutput = await Promise.all(
-      sessions.map((session) => session.ask(['sentinel', 'replicas', masterName])),
+      sessions.map((session) => session.send(['sentinel', 'replicas', masterName])),
     );
     return /role-reported\W+master/.test(JSON.stringify(sentinelOutput)) ? null : true;
   }, 15_000);
 
   const undos = [await injectFaultForTest('kill', follower), await injectFaultForTest('kill', 'sentinel3')];
   const switchover = { method: 'POST', path: '/switchover', body: { leader, candidate } } as const;
-  await changePatroni(patroniConnectionTo(access, leader), switchover, 15_000);
-  await sessions[0]?.ask(['sentinel', 'failover', masterName]);
+  await sendPatroniChange(patroniConnectionTo(access, leader), switchover, 15_000);
+  await sessions[0]?.send(['sentinel', 'failover', masterName]);
   await waitForEvent(({ code }) => code === 'redis.leader-changed');
   await waitForEvent(({ code, subject }) => code === 'patroni.leader-changed' && subject === candidate);
   for (const undo of undos) await undo();

@@ -4,9 +4,9 @@ import type { ProfilePlan } from '../../source/actions/profile/types.ts';
 import type { ProfileStep } from '../../source/systems/kit/actions/scale-down.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import type { ActionDependencies, StackState } from '../../source/systems/kit/types.ts';
-import { patroniConnections, readPatroni } from '../../source/systems/patroni/actions/rest.ts';
+import { fetchPatroniJson, patroniConnections } from '../../source/systems/patroni/actions/rest.ts';
 import { readSyncNodeCount } from '../../source/systems/patroni/actions/sync.ts';
-import { openRedisNodes, priorityOf } from '../../source/systems/redis/actions/nodes.ts';
+import { openRedisNodes, readReplicaPriority } from '../../source/systems/redis/actions/nodes.ts';
 import { runCli } from '../helpers/cli.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { docker, eventually, projectArgs, stackLabels } from '../helpers/stack.ts';
@@ -17,11 +17,11 @@ import { expectWithinMs } from '../helpers/within.ts';
 const longestOutageMs = 5_000;
 
 /** Moves the Patroni leader to patroni3 and the Redis master to redis3, which only the full profile contains. */
-export const moveLeadersToThirdMembers = (means: ActionDependencies): Promise<unknown> =>
+export const moveLeadersToThirdMembers = (dependencies: ActionDependencies): Promise<unknown> =>
   moveLeadership({
-    means,
+    dependencies,
     staying: new Set(['etcd1', 'etcd2', 'etcd3', 'patroni3', 'redis3']),
-    say: () => {},
+    log: () => {},
     signal: AbortSignal.timeout(60_000),
   });
 
@@ -89,8 +89,8 @@ export async function settingsOf(means: ActionDependencies) {
   try {
     return {
       syncNodeCount: await readSyncNodeCount(access),
-      config: await readPatroni(patroniConnections(access)[0], '/config'),
-      priorities: await Promise.all(nodes.redis.map(priorityOf)),
+      config: await fetchPatroniJson(patroniConnections(access)[0], '/config'),
+      priorities: await Promise.all(nodes.redis.map(readReplicaPriority)),
     };
   } finally {
     nodes.close();
@@ -125,11 +125,11 @@ export const runProfileSequence = (profiles: readonly string[]): Promise<void> =
     try {
       for (const profile of profiles) {
         const [plan, history] = [await planFor(profile), await historyOf(means)];
-        const master = means.seen()?.report.redis?.master;
+        const master = means.stackState()?.report.redis?.master;
         const begunAt = Date.now();
         const change = await changeTo(profile);
-        const { report } = await means.until((state) => isHealthyProfile(state, profile), {
-          deadlineMs: 5_000,
+        const { report } = await means.waitUntil((state) => isHealthyProfile(state, profile), {
+          timeoutMs: 5_000,
           what: profile,
         });
         const engineEvents = events.take();

@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import type { SystemName } from '../../source/base/topology.ts';
-import type { Access } from '../../source/engine/types.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 
 export type FakeServer = {
   readonly port: number;
@@ -58,7 +58,7 @@ export async function closedPort(): Promise<number> {
 }
 
 /** Builds the connection details for a fake server. The PostgreSQL endpoint uses the same port. */
-export function accessTo(port: number, system: SystemName = 'redis', more: Partial<Access> = {}): Access {
+export function accessTo(port: number, system: SystemName = 'redis', more: Partial<MemberAccess> = {}): MemberAccess {
   const endpoint = { via: 'published', host: '127.0.0.1', port } as const;
   return {
     member: { name: `${system}1`, system, container: `${system}1`, aliases: [] },

@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { countdown } from '../../source/base/countdown.ts';
 import { StackError } from '../../source/base/errors.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
-import { openEtcdClientProbe } from '../../source/systems/etcd/ask/client.ts';
+import { openEtcdGrpcProbe } from '../../source/systems/etcd/ask/client.ts';
 import type { Probe } from '../../source/systems/kit/probe.ts';
 import { accessTo, closedPort, startServer } from './fake-server.ts';
 
@@ -42,17 +42,17 @@ beforeAll(async () => {
 
 const open = async (system: Probed, port: number, tls = false): Promise<Probe<unknown>> =>
   system === 'etcd by gRPC'
-    ? openEtcdClientProbe(accessTo(port, 'etcd', { tls }), timeoutMs)
+    ? openEtcdGrpcProbe(accessTo(port, 'etcd', { tls }), timeoutMs)
     : openProbe(system, accessTo(port, system === 'postgres' ? 'patroni' : system, { tls }), timeoutMs);
 
 /** Runs a probe that must fail within the timeout, and returns its error. */
-async function expectProbeFailure(probe: { ask(): Promise<unknown> }): Promise<StackError> {
+async function expectProbeFailure(probe: { query(): Promise<unknown> }): Promise<StackError> {
   let late = false;
   // Like the probe's own timeout, this does not count time during which the process was stalled.
   const stop = countdown(timeoutMs + graceMs, () => {
     late = true;
   });
-  const error = await probe.ask().then(
+  const error = await probe.query().then(
     (value) => expect.fail(`answered ${JSON.stringify(value)}`),
     (thrown: unknown) => thrown,
   );

@@ -1,5 +1,5 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { readHistory } from '../../source/drills/report/history.ts';
+import { readDrillHistory } from '../../source/drills/report/history.ts';
 import { findDrillLeftovers, resultOf, testProcessMarker } from '../helpers/drill.ts';
 import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import { containerOf, ensureStack, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
@@ -71,7 +71,7 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
   expect((await terminal.exit).code).toBe(0);
   expect(terminal.leftovers()).toEqual([]);
 
-  const { reports } = await readHistory(process.env, 'paws', 'redis-failover', 1);
+  const { reports } = await readDrillHistory(process.env, 'paws', 'redis-failover', 1);
   const report = reports[0];
   if (report === undefined) throw new Error('no report was saved');
   expect(Date.now() - Date.parse(report.endedAt)).toBeLessThan(60_000);

@@ -8,7 +8,7 @@ import {
   countingScript,
   countLoggedLines,
   findSequenceGaps,
-  follow,
+  followService,
   startScriptContainer,
 } from '../logs/follow-containers.ts';
 
@@ -53,7 +53,7 @@ test('the UI reports an engine restart, keeps running and recovers, and a log re
     await eventually(async () => ((await isEngineUp()) ? true : null), 60_000);
     await waitUntilHealthy();
   }, 200_000);
-  const log = follow('engine');
+  const log = followService('engine');
   const ran = (run: number) => log.texts().filter((text) => text.startsWith(`${run} `)).length;
   await terminal.waitFor(/\bOK\b/, 30_000);
   await eventually(() => (ran(0) > 100 ? true : null), 10_000);
@@ -62,7 +62,7 @@ test('the UI reports an engine restart, keeps running and recovers, and a log re
   const stopped = now();
   const reportedAt = await terminal.waitFor(/reconnecting/i, 10_000);
   expectWithinMs(reportedAt - stopped, 2_000);
-  await eventually(() => log.following.trouble, 5_000);
+  await eventually(() => log.following.error, 5_000);
   expect(log.state()).toBe('lost');
 
   engine.start();
@@ -77,7 +77,7 @@ test('the UI reports an engine restart, keeps running and recovers, and a log re
   // The container stopped with the engine. Its log continues when it is started again.
   await container.start();
   await eventually(() => (ran(1) > 100 ? true : null), 15_000);
-  expect(log.following.trouble).toBe(null);
+  expect(log.following.error).toBe(null);
   await container.kill();
   const wrote = await countLoggedLines(container);
   await eventually(() => (log.texts().length >= wrote ? true : null), 10_000);

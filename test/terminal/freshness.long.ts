@@ -4,7 +4,7 @@ import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import type { StackView } from '../../source/monitor/types.ts';
 import type { Report } from '../../source/stack/report.ts';
-import { survey } from '../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../source/systems/find/survey.ts';
 import { containerOf, ensureStack, eventually, injectFaultForTest, project, status } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/within.ts';
 
@@ -21,10 +21,10 @@ const rowsOf = (report: Report): readonly Row[] =>
 async function recordViews() {
   const monitor = createMonitor({
     connect: () => connectEngine({ host: null, env: process.env }),
-    survey: (engine, details) => survey(engine, details, { project }),
+    discover: (engine, details) => runStackDiscovery(engine, details, { project }),
     openProbe: async (...args) => openProbe(...args),
     intervalMs,
-    deadlineMs: 1_000,
+    timeoutMs: 1_000,
     now: Date.now,
   });
   const views: { readonly at: number; readonly rows: readonly Row[] }[] = [];

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import { memberOf } from '../../source/systems/kit/pane.ts';
+import { parseMemberRowKey } from '../../source/systems/kit/pane.ts';
 import { initialState } from '../../source/ui/layers.ts';
 import { paneContentOf } from '../../source/ui/overview/overview.ts';
 import { paneOf } from '../../source/ui/overview/panes.ts';
@@ -44,10 +44,10 @@ test('row keys stay stable and unique when a second cluster appears', () => {
   expect(keys).toEqual(expect.arrayContaining(before));
   expect(keys).toHaveLength(3 + 2 * 3);
   expect(new Set(keys).size).toBe(keys.length);
-  expect(new Set(keys.map((key) => memberOf(key).name)).size).toBe(6);
+  expect(new Set(keys.map((key) => parseMemberRowKey(key).name)).size).toBe(6);
 });
 
 test('a member name may contain @ and a location', () => {
   const at = { ...one, patroni: (one.patroni ?? []).map((node) => ({ ...node, name: `${node.name}@dc1` })) };
-  expect(keysOf('patroni', at).map((key) => memberOf(key).name)).toContain('patroni1@dc1');
+  expect(keysOf('patroni', at).map((key) => parseMemberRowKey(key).name)).toContain('patroni1@dc1');
 });

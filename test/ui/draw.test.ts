@@ -3,18 +3,17 @@ import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import type { StackView } from '../../source/monitor/types.ts';
 import type { DrillProgress } from '../../source/systems/kit/drills/types.ts';
-import { themeFor } from '../../source/text/theme.ts';
-import { draw } from '../../source/ui/frame/draw.ts';
+import { createTheme } from '../../source/text/theme.ts';
+import { drawScreen } from '../../source/ui/frame/draw.ts';
 import { drawLayers } from '../../source/ui/frame/layered.ts';
 import { initialState, type Layer, type UiState } from '../../source/ui/layers.ts';
-import { logsModel } from '../../source/ui/logs/log.ts';
+import { createLogsModel } from '../../source/ui/logs/log.ts';
 import { openLogLayer, withLogMessage } from '../../source/ui/logs/state-logs.ts';
 import { insertText } from '../../source/ui/state.ts';
 import { eventOf } from '../helpers/events.ts';
 import {
   container,
   engineLost,
-  having,
   healthySnapshot,
   missing,
   noLeader,
@@ -23,6 +22,7 @@ import {
   silent,
   stopped,
   twoMasters,
+  withChanges,
 } from '../helpers/snapshots.ts';
 import {
   done as ended,
@@ -55,11 +55,11 @@ const views: Record<string, StackView | null> = {
   nothing: null,
   healthy: viewOf(base, events),
   unhealthy: viewOf(
-    having(base, stopped('redis3'), silent('etcd1', 2000), paused('patroni3'), missing('sentinel2')),
+    withChanges(base, stopped('redis3'), silent('etcd1', 2000), paused('patroni3'), missing('sentinel2')),
     events,
   ),
-  leaderless: viewOf(having(base, noLeader, twoMasters())),
-  lost: viewOf(having(base, engineLost(9000))),
+  leaderless: viewOf(withChanges(base, noLeader, twoMasters())),
+  lost: viewOf(withChanges(base, engineLost(9000))),
   crowded: viewOf({
     ...base,
     containers: [
@@ -74,7 +74,7 @@ const states: Record<string, UiState> = {
   overview: initialState,
   zoomed: { ...initialState, zoomed: true, pane: 'redis', sorts: { redis: { column: 'lag', descending: true } } },
   filtered: { ...initialState, filters: { containers: 'a(' }, typing: true },
-  held: { ...initialState, holding: true, pane: 'timeline' },
+  held: { ...initialState, isPaused: true, pane: 'timeline' },
   help: { ...initialState, layers: [{ kind: 'help', top: 3, filter: '' }] },
   events: { ...initialState, layers: [{ kind: 'events', top: Infinity, filter: '' }] },
   detail: { ...initialState, layers: [{ kind: 'detail', pane: 'patroni', key: 'patroni2', top: 0, filter: '' }] },
@@ -98,17 +98,17 @@ const drillStates: Record<string, UiState> = {
   none: { ...initialState, drills: true, typing: true, layers: [{ kind: 'drills', drill: null, filter: '数' }] },
   confirm: {
     ...initialState,
-    layers: [{ kind: 'confirm', plan: plan(), typed: longWideText, trouble: { kind: 'wrong' } }],
+    layers: [{ kind: 'confirm', plan: plan(), typed: longWideText, error: { kind: 'wrong' } }],
   },
   moved: {
     ...initialState,
-    layers: [{ kind: 'confirm', plan: cascade, typed: '', trouble: { kind: 'moved', from: longWideText } }],
+    layers: [{ kind: 'confirm', plan: cascade, typed: '', error: { kind: 'moved', from: longWideText } }],
   },
-  missing: { ...initialState, layers: [{ kind: 'confirm', plan: odd, typed: '', trouble: null }] },
+  missing: { ...initialState, layers: [{ kind: 'confirm', plan: odd, typed: '', error: null }] },
   drill: { ...initialState, layers: [{ kind: 'drill', top: null }] },
   scrolled: { ...initialState, layers: [{ kind: 'drill', top: 7 }] },
-  asking: { ...initialState, layers: [{ kind: 'heal', stage: 'confirming', said: [] }] },
-  healed: { ...initialState, layers: [{ kind: 'heal', stage: 'done', said: [longWideText] }] },
+  isPolling: { ...initialState, layers: [{ kind: 'heal', stage: 'confirming', message: [] }] },
+  healed: { ...initialState, layers: [{ kind: 'heal', stage: 'done', message: [longWideText] }] },
   leave: { ...initialState, layers: [{ kind: 'leave' }] },
 };
 const drillProgress: Record<string, DrillProgress | null> = {
@@ -124,15 +124,15 @@ const drillProgress: Record<string, DrillProgress | null> = {
   bare: done({ verdict: 'not-run', systems: [] }, { report: null, timeline: [] }),
 };
 
-const theme = themeFor({ LANG: 'C.UTF-8' });
-const nothingElse = { layered: drawLayers, actions: null, connections: null, doctor: null, leaving: false };
+const theme = createTheme({ LANG: 'C.UTF-8' });
+const nothingElse = { drawLayers: drawLayers, actions: null, connections: null, doctor: null, isExitPending: false };
 
 for (const [what, view] of Object.entries(views)) {
   test(`every line is as wide as the terminal, at any size, on every screen: ${what}`, { timeout: 30_000 }, () => {
     for (const columns of [1, 59, 60, 75, 76, 80, 100, 120, 170, 233]) {
       for (const rows of [1, 15, 24, 60]) {
         for (const [name, state] of Object.entries(states)) {
-          const { lines } = draw({
+          const { lines } = drawScreen({
             view,
             state,
             columns,
@@ -161,7 +161,7 @@ for (const [what, shown] of Object.entries(drillProgress)) {
       for (const rows of [15, 24, 60]) {
         for (const [name, state] of Object.entries(drillStates)) {
           const model = { view: views.healthy ?? null, columns, rows, now, refreshing: true, readOnly: false, theme };
-          const { lines } = draw({ ...model, ...nothingElse, leaving: true, state, drills, logs: null });
+          const { lines } = drawScreen({ ...model, ...nothingElse, isExitPending: true, state, drills, logs: null });
           expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
           const wrong = lines.filter((line) => stringWidth(line) !== columns);
           expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
@@ -174,7 +174,7 @@ for (const [what, shown] of Object.entries(drillProgress)) {
 test('every line is as wide as the terminal on all log screens', { timeout: 30_000 }, () => {
   const services = ['数据库 😀 很长的名字很长的名字', ...Array.from({ length: 40 }, (_, index) => `service${index}`)];
   const lines = hostileLines.map((line, index) => ({ ...line, service: services[index % services.length] ?? '' }));
-  const logs = fakeLogs(lines, { services, trouble: 'the engine does not answer: '.repeat(10) });
+  const logs = fakeLogs(lines, { services, error: 'the engine does not answer: '.repeat(10) });
   const log = insertText(
     { ...openLogLayer({ ...initialState, logs: true }, null, null), typing: true },
     'x'.repeat(300),
@@ -184,18 +184,18 @@ test('every line is as wide as the terminal on all log screens', { timeout: 30_0
   const logStates: Record<string, UiState> = {
     typing: log,
     message: withLogMessage({ ...log, typing: false }, `saved 12 lines to ${long}`),
-    wrapped: { ...log, typing: false, logLook: { ...log.logLook, wrap: true, stamps: 'full' } },
+    wrapped: { ...log, typing: false, logDisplay: { ...log.logDisplay, wrap: true, timestamps: 'full' } },
     levels: over({ kind: 'log-levels', index: 2, changed: false }),
     services: over({ kind: 'log-services', index: 40, changed: true }),
-    time: over({ kind: 'log-time', typed: '21:0', trouble: 'a time is 21:04 '.repeat(20) }),
-    save: over({ kind: 'log-save', typed: long, trouble: null }),
+    time: over({ kind: 'log-time', typed: '21:0', error: 'a time is 21:04 '.repeat(20) }),
+    save: over({ kind: 'log-save', typed: long, error: null }),
     palette: over({ kind: 'palette', index: 3, filter: '' }),
   };
   for (const columns of [59, 60, 76, 80, 100, 120, 233]) {
     for (const rows of [15, 24, 60]) {
       for (const [name, state] of Object.entries(logStates)) {
         const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
-        const drawn = draw({ ...model, ...nothingElse, state, drills: null, logs: logsModel(logs) });
+        const drawn = drawScreen({ ...model, ...nothingElse, state, drills: null, logs: createLogsModel(logs) });
         expect(drawn.lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
         const wrong = drawn.lines.filter((line) => stringWidth(line) !== columns);
         expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);
@@ -212,7 +212,7 @@ test('every line is as wide as the terminal on all action screens', { timeout: 3
     action: remove,
     targets: subjects,
     input: '',
-    left: [longWideText],
+    skippedMessages: [longWideText],
     index: 0,
     top: 3,
     typed: longWideText,
@@ -220,14 +220,14 @@ test('every line is as wide as the terminal on all action screens', { timeout: 3
   const dialog = {
     kind: 'action',
     ...about,
-    preview: preview({ effects: [longWideText], literal: [longWideText] }),
-    trouble: longWideText,
+    preview: preview({ effects: [longWideText], commands: [longWideText] }),
+    error: longWideText,
   } as const;
   const states: Record<string, Layer> = {
     menu: { kind: 'actions', of: 'selection', subjects, index: 2, filter: '', note: null },
     nothing: { kind: 'actions', of: 'selection', subjects, index: 0, filter: '数', note: longWideText },
     profiles: { kind: 'actions', of: 'profiles', subjects: [], index: 99, filter: '', note: longWideText },
-    ask: { kind: 'action-input', action: setting, targets: subjects, typed: longWideText, trouble: longWideText },
+    ask: { kind: 'action-input', action: setting, targets: subjects, typed: longWideText, error: longWideText },
     looking: { ...dialog, preview: null },
     dialog,
     refused: { ...dialog, preview: preview({ refused: longWideText }) },
@@ -249,8 +249,8 @@ test('every line is as wide as the terminal on all action screens', { timeout: 3
         for (const [name, layer] of Object.entries(states)) {
           const state: UiState = { ...initialState, ...marks, actions: true, layers: [layer] };
           const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
-          const known = { actions: { list: actions.list, progress }, leaving: true, drills: null, logs: null };
-          const { lines } = draw({ ...model, ...nothingElse, ...known, state });
+          const known = { actions: { list: actions.list, progress }, isExitPending: true, drills: null, logs: null };
+          const { lines } = drawScreen({ ...model, ...nothingElse, ...known, state });
           expect(lines, `${name} ${columns}×${rows}`).toHaveLength(rows);
           const wrong = lines.filter((line) => stringWidth(line) !== columns);
           expect(wrong, `${name} ${columns}×${rows}`).toEqual([]);

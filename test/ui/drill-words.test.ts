@@ -3,10 +3,10 @@ import type { Fault } from '../../source/systems/kit/drills/types.ts';
 import {
   describeFaults,
   describeHealing,
+  describeToleranceDuringDrill,
   drillTargetSystem,
+  formatToleranceDuringDrill,
   summarizeFaults,
-  toleranceSentences,
-  toleranceText,
 } from '../../source/ui/drills/drill-text.ts';
 import { cascade, plan, quorumLoss, target } from '../screens/fake-drills.ts';
 
@@ -36,19 +36,19 @@ test('every fault is described in a sentence that names the member and its conta
 });
 
 test('tolerance use is counted per member, and exceeding the tolerance is reported', () => {
-  expect(toleranceText(plan())).toBe('pg 0');
-  expect(toleranceText(plan({ fault: { kind: 'patroni-switchover' } }))).toBe('pg 1');
-  expect(toleranceText(cascade)).toBe('etcd 0  pg 0  redis 1');
-  expect(toleranceText(quorumLoss)).toBe('etcd ✖');
+  expect(formatToleranceDuringDrill(plan())).toBe('pg 0');
+  expect(formatToleranceDuringDrill(plan({ fault: { kind: 'patroni-switchover' } }))).toBe('pg 1');
+  expect(formatToleranceDuringDrill(cascade)).toBe('etcd 0  pg 0  redis 1');
+  expect(formatToleranceDuringDrill(quorumLoss)).toBe('etcd ✖');
   const plans = [
     plan(),
     plan({ fault: { kind: 'patroni-switchover' } }),
     quorumLoss,
     plan({ tolerance: { patroni: 0 } }),
   ];
-  expect(plans.flatMap(toleranceSentences)).toMatchSnapshot();
+  expect(plans.flatMap(describeToleranceDuringDrill)).toMatchSnapshot();
   const twice = plan().breaks.flatMap((each) => [each, { ...each, fault: { kind: 'pause' } as const }]);
-  expect(toleranceText(plan({ breaks: twice }))).toBe('pg 0');
+  expect(formatToleranceDuringDrill(plan({ breaks: twice }))).toBe('pg 0');
 });
 
 test('describes when the fault is healed', () => {

@@ -2,9 +2,9 @@ import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import type { MetricGraph } from '../../source/monitor/types.ts';
 import { type PlotOptions, plot } from '../../source/text/graph.ts';
-import { scaleFor } from '../../source/text/graph-scale.ts';
+import { chooseAxisScale } from '../../source/text/graph-scale.ts';
 import { widthOf } from '../../source/text/text.ts';
-import { themeFor } from '../../source/text/theme.ts';
+import { createTheme } from '../../source/text/theme.ts';
 
 const now = Date.UTC(2026, 0, 15, 21, 0, 0);
 const options: PlotOptions = {
@@ -12,8 +12,8 @@ const options: PlotOptions = {
   lines: 2,
   spanMs: 20_000,
   braille: true,
-  floor: 8,
-  level: false,
+  minRange: 8,
+  startsNearMin: false,
   binary: false,
 };
 const graphOf = (points: MetricGraph['points'], to = now): MetricGraph => ({ stepMs: 1_000, to, points });
@@ -83,29 +83,29 @@ describe('a graph', () => {
   });
 
   test('uses bars if the terminal has no braille', () => {
-    expect(themeFor({ LANG: 'C.UTF-8', TERM: 'xterm-256color' }).braille).toBe(true);
-    expect(themeFor({ LANG: 'C.UTF-8', TERM: 'linux' }).braille).toBe(false);
-    expect(themeFor({ LANG: 'C', TERM: 'xterm-256color' }).braille).toBe(false);
+    expect(createTheme({ LANG: 'C.UTF-8', TERM: 'xterm-256color' }).braille).toBe(true);
+    expect(createTheme({ LANG: 'C.UTF-8', TERM: 'linux' }).braille).toBe(false);
+    expect(createTheme({ LANG: 'C', TERM: 'xterm-256color' }).braille).toBe(false);
     expect(rowsOf([0, 1, 4, 8], { braille: false, columns: 4, spanMs: 4_000 })).toEqual(['   █', '▁▂██']);
   });
 });
 
 describe('a scale', () => {
-  const metric = { floor: 10, level: false, binary: false };
+  const metric = { minRange: 10, startsNearMin: false, binary: false };
   test('starts at zero and ends at a round number no lower than the floor', () => {
-    const tops = [0, 3, 10, 11, 53, 99, 101, 1_200].map((highest) => scaleFor(0, highest, metric).top);
+    const tops = [0, 3, 10, 11, 53, 99, 101, 1_200].map((highest) => chooseAxisScale(0, highest, metric).top);
     expect(tops).toEqual([10, 10, 10, 15, 60, 100, 150, 1_500]);
-    expect(scaleFor(5, 9, metric).bottom).toBe(0);
-    expect([5_000, 1_025, 900].map((highest) => scaleFor(0, highest, { ...metric, binary: true }).top)).toEqual([
+    expect(chooseAxisScale(5, 9, metric).bottom).toBe(0);
+    expect([5_000, 1_025, 900].map((highest) => chooseAxisScale(0, highest, { ...metric, binary: true }).top)).toEqual([
       6_144, 1_536, 1_024,
     ]);
   });
 
   test('for a level metric, brackets the values without magnifying small noise', () => {
     const MiB = 2 ** 20;
-    const size = { floor: MiB, level: true, binary: true };
-    expect(scaleFor(24.1 * MiB, 27.9 * MiB, size)).toEqual({ bottom: 24 * MiB, top: 28 * MiB });
-    expect(scaleFor(30.2 * MiB, 30.21 * MiB, size)).toEqual({ bottom: 30 * MiB, top: 31 * MiB });
-    expect(scaleFor(0, 0, size)).toEqual({ bottom: 0, top: MiB });
+    const size = { minRange: MiB, startsNearMin: true, binary: true };
+    expect(chooseAxisScale(24.1 * MiB, 27.9 * MiB, size)).toEqual({ bottom: 24 * MiB, top: 28 * MiB });
+    expect(chooseAxisScale(30.2 * MiB, 30.21 * MiB, size)).toEqual({ bottom: 30 * MiB, top: 31 * MiB });
+    expect(chooseAxisScale(0, 0, size)).toEqual({ bottom: 0, top: MiB });
   });
 });

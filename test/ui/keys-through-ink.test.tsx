@@ -4,8 +4,8 @@ import { createElement } from 'react';
 import { afterAll, expect, test } from 'vitest';
 import { chordsOf } from '../../source/keys/chord.ts';
 import { resolveChord } from '../../source/keys/resolve.ts';
-import { bindings } from '../../source/keys/table.ts';
-import type { Binding } from '../../source/keys/types.ts';
+import { keyBindings } from '../../source/keys/table.ts';
+import type { KeyBinding } from '../../source/keys/types.ts';
 import { interceptTerminalReports } from '../../source/ui/listen.ts';
 import { expectWithinMs } from '../helpers/within.ts';
 
@@ -58,7 +58,7 @@ function press(bytes: string): Promise<readonly string[]> {
   return promise;
 }
 
-for (const binding of bindings as readonly Binding[]) {
+for (const binding of keyBindings as readonly KeyBinding[]) {
   for (const chord of binding.chords) {
     test(`${chord} in ${binding.scope} is ${binding.id}, when sent as terminal bytes`, async () => {
       const [received] = await press(bytesOf(chord));

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { laneSpans, slicesPerGlyph } from '../../source/ui/frame/lane.ts';
+import { drawWriteChart, slicesPerGlyph } from '../../source/ui/frame/lane.ts';
 import { lane } from '../screens/fake-drills.ts';
 
-const text = (...[of, options]: Parameters<typeof laneSpans>) =>
-  laneSpans(of, options)
+const text = (...[of, options]: Parameters<typeof drawWriteChart>) =>
+  drawWriteChart(of, options)
     .map((part) => part.text)
     .join('');
 

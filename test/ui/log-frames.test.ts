@@ -9,50 +9,50 @@ const countQueries = (raw: string): number => raw.split('\x1b[5n').length - 1;
 async function opened() {
   const logs = fakeLogs([line(0)]);
   const screen = await openScreen({ logs });
-  return { logs, screen, asked: () => countQueries(screen.raw()) };
+  return { logs, screen, requests: () => countQueries(screen.raw()) };
 }
 
 test('status queries are sent only after log frames', async () => {
-  const { screen, asked } = await opened();
+  const { screen, requests } = await opened();
   screen.show(viewOf());
   screen.type('jk');
   await screen.until(/Containers/);
-  expect(asked()).toBe(0);
+  expect(requests()).toBe(0);
 
   screen.type('l');
   await screen.until(/line 0\./);
-  await expect.poll(asked).toBeGreaterThan(0);
+  await expect.poll(requests).toBeGreaterThan(0);
 
   screen.type('l');
   await screen.until(/Containers ──/);
   // Once the next frame is on screen, the query after the last log frame has been written.
   screen.type('?');
   await screen.until(/General/);
-  const before = asked();
+  const before = requests();
   screen.type('?');
   await screen.until(/Containers ──/);
   screen.type('jjk');
   screen.show(viewOf());
   screen.type('?');
   await screen.until(/General/);
-  expect(asked()).toBe(before);
+  expect(requests()).toBe(before);
 });
 
 test('lines that arrive in quick succession are drawn in one frame, 120 ms after the previous one', async () => {
-  const { logs, screen, asked } = await opened();
+  const { logs, screen, requests } = await opened();
   screen.type('l');
   await screen.until(/line 0\./);
-  screen.pass(1_000);
-  logs.put([line(1)]);
+  screen.advanceTime(1_000);
+  logs.addLines([line(1)]);
   await screen.until(/line 1\./);
   // Wait for the reply first, or the time advanced below would count as link latency.
   const isQuerySent = () => screen.raw().lastIndexOf('\x1b[5n') > screen.raw().lastIndexOf('line 1.');
-  await expect.poll(() => isQuerySent() && asked() === screen.replies(), { timeout: 3_000 }).toBe(true);
+  await expect.poll(() => isQuerySent() && requests() === screen.replies(), { timeout: 3_000 }).toBe(true);
   const timers = screen.timers();
-  for (let number = 2; number < 50; number += 1) logs.put([line(number)]);
-  screen.pass(119);
+  for (let number = 2; number < 50; number += 1) logs.addLines([line(number)]);
+  screen.advanceTime(119);
   expect(screen.timers()).toBe(timers + 1);
-  screen.pass(1);
+  screen.advanceTime(1);
   await screen.until(/line 49\./);
   await expect.poll(() => screen.timers()).toBe(timers);
 });

@@ -83,11 +83,11 @@ test('the jump to a time keeps adjusting while the backlog is being read', async
   const { logs, screen } = await openWithLogs([], { states: { patroni3: 'reading' } });
   screen.type('5gJ');
   await screen.until(/Logs ── all 13 services · following/);
-  logs.put([{ ago: 12_000, service: 'patroni1', text: 'right after' }]);
-  screen.pass(1_000);
+  logs.addLines([{ ago: 12_000, service: 'patroni1', text: 'right after' }]);
+  screen.advanceTime(1_000);
   await screen.until(/paused/);
-  logs.put([{ ago: 12_500, service: 'patroni3', text: 'nearer still' }]);
-  screen.pass(1_000);
+  logs.addLines([{ ago: 12_500, service: 'patroni3', text: 'nearer still' }]);
+  screen.advanceTime(1_000);
   await screen.until(/nearer still/);
   screen.type('c');
   await screen.until(/copied 1 line/);
@@ -124,7 +124,7 @@ test('each key in a burst acts on the result of the previous one, even while lin
   const { logs, screen } = await openWithLogs(numbered(3_000));
   screen.type('l');
   await screen.until(/line 2999\./);
-  logs.put(numbered(500, 3_000));
+  logs.addLines(numbered(500, 3_000));
   screen.type('kkk  c');
   await screen.until(/copied 2 lines/);
   const copied = Buffer.from('line 3496.\nline 3497.').toString('base64');

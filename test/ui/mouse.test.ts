@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import { themeFor } from '../../source/text/theme.ts';
-import { draw } from '../../source/ui/frame/draw.ts';
+import { createTheme } from '../../source/text/theme.ts';
+import { drawScreen } from '../../source/ui/frame/draw.ts';
 import { drawLayers } from '../../source/ui/frame/layered.ts';
 import type { ScreenModel } from '../../source/ui/frame/screen.ts';
 import { initialState, type Layer, type UiState } from '../../source/ui/layers.ts';
-import { logsModel } from '../../source/ui/logs/log.ts';
+import { createLogsModel } from '../../source/ui/logs/log.ts';
 import { openLogLayer } from '../../source/ui/logs/state-logs.ts';
 import { reduceClick, reduceWheel } from '../../source/ui/state-mouse.ts';
 import { eventOf } from '../helpers/events.ts';
@@ -36,7 +36,7 @@ const actions = fakeActions();
 await actions.refresh();
 
 const over = (...layers: Layer[]): UiState => ({ ...initialState, drills: true, logs: true, actions: true, layers });
-const about = { targets: [target('patroni2')], input: '', left: [], top: 0, typed: '', trouble: null };
+const about = { targets: [target('patroni2')], input: '', skippedMessages: [], top: 0, typed: '', error: null };
 const following = openLogLayer({ ...initialState, logs: true }, null, null);
 const states: Record<string, UiState> = {
   panes: initialState,
@@ -48,7 +48,7 @@ const states: Record<string, UiState> = {
   actions: over({ kind: 'actions', of: 'selection', subjects: [target('patroni1')], index: 1, filter: '', note: null }),
   'choices of a dialog': over({ kind: 'action', action: restart, ...about, preview: leaderPreview, index: 0 }),
   log: following,
-  'wrapped log': { ...following, logLook: { ...following.logLook, wrap: true } },
+  'wrapped log': { ...following, logDisplay: { ...following.logDisplay, wrap: true } },
   levels: { ...following, layers: [...following.layers, { kind: 'log-levels', index: 2, changed: false }] },
 };
 
@@ -65,16 +65,16 @@ const frame = (state: UiState, [columns, rows]: readonly [number, number]) => {
     now,
     refreshing: false,
     readOnly: false,
-    theme: themeFor({ LANG: 'C.UTF-8' }),
+    theme: createTheme({ LANG: 'C.UTF-8' }),
     drills: { plans: () => [plan(), redisKill, cascade], progress: null, journal: [] },
-    layered: drawLayers,
-    logs: logsModel(logs),
+    drawLayers: drawLayers,
+    logs: createLogsModel(logs),
     actions: { list: actions.list, progress: null },
     connections: null,
     doctor: null,
-    leaving: false,
+    isExitPending: false,
   };
-  return draw(model);
+  return drawScreen(model);
 };
 const plain = (line: string | undefined): string => (line ?? '').replaceAll(/\x1b\[[\d;]*m/g, '');
 /** Returns the highlighted text of the top layer; its first row if it spans several. */
@@ -102,9 +102,9 @@ for (const [name, state] of Object.entries(states)) {
       let selected = 0;
       for (let row = 0; row < size[1]; row += 1) {
         for (const column of name === 'panes' ? [6, Math.floor(size[0] * 0.7)] : [6]) {
-          const spot = before.shown.spotAt(row, column);
+          const spot = before.layout.mouseTargetAt(row, column);
           if (spot === null) continue;
-          const after = reduceClick(state, spot, before.shown);
+          const after = reduceClick(state, spot, before.layout);
           expect(after.layers.map(({ kind }) => kind)).toEqual(state.layers.map(({ kind }) => kind));
           if (spot.pane === null ? spot.index === null : spot.key === null) continue;
           const clickedOn = wraps.has(name) ? beginning(before.lines, row) : plain(before.lines[row]);
@@ -124,7 +124,7 @@ for (const [name, state] of Object.entries(states)) {
 
 test('the wheel moves a selection by one row and text by three lines, and stops at the ends', () => {
   const size = [120, 40] as const;
-  const turned = (state: UiState, by: 1 | -1) => reduceWheel(state, by, frame(state, size).shown);
+  const turned = (state: UiState, by: 1 | -1) => reduceWheel(state, by, frame(state, size).layout);
   expect(pickedIn(frame(turned(initialState, 1), size).lines)).toMatch(/^etcd2/);
   expect(turned(over({ kind: 'help', top: 0, filter: '' }), 1).layers).toEqual([{ kind: 'help', top: 3, filter: '' }]);
   expect(turned(over({ kind: 'help', top: 2, filter: '' }), -1).layers).toEqual([{ kind: 'help', top: 0, filter: '' }]);
@@ -138,19 +138,19 @@ test('scrolling a log up pauses following, and scrolling down to the newest line
   let state = following;
   expect(lastLine(state)).toBe('199');
   for (const expected of ['196', '193']) {
-    state = reduceWheel(state, -1, frame(state, size).shown);
+    state = reduceWheel(state, -1, frame(state, size).layout);
     expect(lastLine(state)).toBe(expected);
   }
-  for (let turn = 0; turn < 3; turn += 1) state = reduceWheel(state, 1, frame(state, size).shown);
+  for (let turn = 0; turn < 3; turn += 1) state = reduceWheel(state, 1, frame(state, size).layout);
   expect(state).toEqual(following);
 });
 
 test('the mouse has no effect in a confirmation dialog', () => {
-  const confirm = over({ kind: 'confirm', plan: plan(), typed: 'patroni', trouble: null });
-  const { shown } = frame(confirm, [80, 24]);
+  const confirm = over({ kind: 'confirm', plan: plan(), typed: 'patroni', error: null });
+  const { layout } = frame(confirm, [80, 24]);
   for (let row = 0; row < 24; row += 1) {
-    const spot = shown.spotAt(row, 10);
-    if (spot !== null) expect(reduceClick(confirm, spot, shown)).toBe(confirm);
+    const spot = layout.mouseTargetAt(row, 10);
+    if (spot !== null) expect(reduceClick(confirm, spot, layout)).toBe(confirm);
   }
-  expect(reduceWheel(confirm, 1, shown)).toBe(confirm);
+  expect(reduceWheel(confirm, 1, layout)).toBe(confirm);
 });

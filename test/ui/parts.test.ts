@@ -1,14 +1,14 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
-import { filterFor, fuzzyScore } from '../../source/text/filter.ts';
+import { createTextFilter, fuzzyScore } from '../../source/text/filter.ts';
 import { paintLeftAndRight, paintLine, span } from '../../source/text/spans.ts';
 import { sparkline } from '../../source/text/sparkline.ts';
-import { type Column, createTableSection, type Sort } from '../../source/text/table.ts';
-import { padToWidth, sanitizeText, truncateEnd, truncateStart, wrap } from '../../source/text/text.ts';
-import { themeFor } from '../../source/text/theme.ts';
-import { layoutFor } from '../../source/ui/overview/layout.ts';
+import { type Column, createTableSection, type SortOrder } from '../../source/text/table.ts';
+import { padToWidth, sanitizeText, truncateEnd, truncateStart, wrapText } from '../../source/text/text.ts';
+import { createTheme } from '../../source/text/theme.ts';
+import { layOutPanes } from '../../source/ui/overview/layout.ts';
 
-const theme = themeFor({ LANG: 'C.UTF-8' });
+const theme = createTheme({ LANG: 'C.UTF-8' });
 const samples = [
   'plain',
   '数据库',
@@ -41,9 +41,9 @@ describe('text', () => {
   });
 
   test('wraps between words, and inside a word that is too long', () => {
-    expect(wrap('one two three', 8)).toEqual(['one two', 'three']);
-    expect(wrap('abcdefghij', 4)).toEqual(['abcd', 'efgh', 'ij']);
-    expect(wrap('short', 80)).toEqual(['short']);
+    expect(wrapText('one two three', 8)).toEqual(['one two', 'three']);
+    expect(wrapText('abcdefghij', 4)).toEqual(['abcd', 'efgh', 'ij']);
+    expect(wrapText('short', 80)).toEqual(['short']);
   });
 
   test('has escape sequences and control characters removed', () => {
@@ -70,17 +70,17 @@ describe('tables', () => {
       title: 'NAME',
       kind: 'identity',
       width: 6,
-      keep: 9,
+      priority: 9,
       cell: (row) => row.name,
       sort: (row) => row.name,
     },
-    { id: 'extra', title: 'EXTRA', kind: 'figure', width: 6, keep: 1, cell: () => 'x' },
+    { id: 'extra', title: 'EXTRA', kind: 'figure', width: 6, priority: 1, cell: () => 'x' },
     {
       id: 'value',
       title: 'V',
       kind: 'figure',
       width: 4,
-      keep: 5,
+      priority: 5,
       cell: (row) => String(row.value),
       sort: (row) => row.value,
     },
@@ -91,7 +91,7 @@ describe('tables', () => {
     { name: 'a', value: 11 },
   ];
   const table = (sort?: { column: string; descending: boolean }) =>
-    createTableSection({ columns, rows, key: (row) => row.name, trouble: () => null, sort });
+    createTableSection({ columns, rows, key: (row) => row.name, problemMessages: () => null, sort });
   const text = (spans: readonly { text: string }[]) => spans.map((part) => part.text).join('');
 
   test('drop the least important column when narrow, and never exceed the width', () => {
@@ -121,8 +121,10 @@ describe('tables', () => {
   test('fit the sort arrow even if the title fills its column', () => {
     const wide = columns.map((column) => (column.id === 'name' ? column : { ...column, title: 'FULL', width: 4 }));
     for (const width of [16, 44, 80]) {
-      const sortedBy = (sort?: Sort) =>
-        createTableSection({ columns: wide, rows, key: (row) => row.name, trouble: () => null, sort }).header(width);
+      const sortedBy = (sort?: SortOrder) =>
+        createTableSection({ columns: wide, rows, key: (row) => row.name, problemMessages: () => null, sort }).header(
+          width,
+        );
       expect(text(sortedBy({ column: 'value', descending: true }))).toMatch(/^NAME +FULL *↓FULL$/);
       expect(stringWidth(text(sortedBy({ column: 'value', descending: true })))).toBe(stringWidth(text(sortedBy())));
     }
@@ -133,7 +135,7 @@ describe('tables', () => {
       columns,
       rows,
       key: (row) => row.name,
-      trouble: () => [span('a long story'), span('short')],
+      problemMessages: () => [span('a long story'), span('short')],
       sort: undefined,
     });
     expect(text(withProblems.row(0, 40))).toMatch(/a long story/);
@@ -151,17 +153,17 @@ test('a sparkline downsamples, leaves gaps for missing values and stays flat for
 
 describe('filters', () => {
   test('match as text, or as a regular expression if they look like one', () => {
-    expect(filterFor('ETCD').matches('paws-etcd1')).toBe(true);
-    expect(filterFor('^etcd').matches('paws-etcd1')).toBe(false);
-    expect(filterFor('a.c').matches('a.c')).toBe(true);
-    expect(filterFor('').matches('')).toBe(true);
+    expect(createTextFilter('ETCD').matches('paws-etcd1')).toBe(true);
+    expect(createTextFilter('^etcd').matches('paws-etcd1')).toBe(false);
+    expect(createTextFilter('a.c').matches('a.c')).toBe(true);
+    expect(createTextFilter('').matches('')).toBe(true);
   });
 
   test('match an invalid expression as text and report the error', () => {
-    const filter = filterFor('a(');
+    const filter = createTextFilter('a(');
     expect(filter.matches('xa(y')).toBe(true);
     expect(filter.matches('xay')).toBe(false);
-    expect(filter.problem).toMatch(/Unterminated group/);
+    expect(filter.error).toMatch(/Unterminated group/);
   });
 
   test('fuzzy matches need all letters in sequence and prefer prefixes', () => {
@@ -172,13 +174,13 @@ describe('filters', () => {
 
 describe('layout', () => {
   const panes = ['containers', 'etcd', 'patroni', 'redis', 'timeline'];
-  const needs = { containers: 14, etcd: 4, patroni: 4, redis: 9, timeline: 30 };
+  const preferredLines = { containers: 14, etcd: 4, patroni: 4, redis: 9, timeline: 30 };
   test('uses every line and column at any size', () => {
     for (let rows = 15; rows < 80; rows += 1) {
       for (const columns of [60, 76, 100, 170, 250]) {
         for (const zoomed of [true, false]) {
           const lines = rows - 2;
-          const { bands } = layoutFor({ columns, rows, lines, panes, focused: 'redis', zoomed, needs });
+          const { bands } = layOutPanes({ columns, rows, lines, panes, focused: 'redis', zoomed, preferredLines });
           const heights = bands.map((band) =>
             band.columns.map(({ slots }) => slots.reduce((sum, slot) => sum + slot.lines, 0)),
           );
@@ -195,7 +197,7 @@ describe('layout', () => {
 
   test('keeps room for the members and the timeline with hundreds of containers', () => {
     const options = { columns: 120, rows: 40, lines: 38, panes, focused: 'etcd', zoomed: false } as const;
-    const { bands } = layoutFor({ ...options, needs: { ...needs, containers: 301 } });
+    const { bands } = layOutPanes({ ...options, preferredLines: { ...preferredLines, containers: 301 } });
     expect(bands).toHaveLength(3);
     expect(bands[1]?.columns[0]?.slots.map((slot) => slot.lines)).toEqual([6, 6]);
     expect(bands[2]?.columns[0]?.slots[0]?.lines).toBeGreaterThanOrEqual(4);
@@ -203,13 +205,13 @@ describe('layout', () => {
 });
 
 test('the locale selects the glyphs: LC_ALL overrides LC_CTYPE, which overrides LANG', () => {
-  expect(themeFor({ LANG: 'en_US.UTF-8' }).ascii).toBe(false);
-  expect(themeFor({ LANG: 'en_US.UTF-8', LC_ALL: 'C' }).ascii).toBe(true);
-  expect(themeFor({ LANG: 'C', LC_CTYPE: 'C.utf8' }).ascii).toBe(false);
-  expect(themeFor({ LANG: '' }).ascii).toBe(process.platform !== 'darwin');
+  expect(createTheme({ LANG: 'en_US.UTF-8' }).ascii).toBe(false);
+  expect(createTheme({ LANG: 'en_US.UTF-8', LC_ALL: 'C' }).ascii).toBe(true);
+  expect(createTheme({ LANG: 'C', LC_CTYPE: 'C.utf8' }).ascii).toBe(false);
+  expect(createTheme({ LANG: '' }).ascii).toBe(process.platform !== 'darwin');
 });
 
 test('a line keeps its width when converted to ASCII', () => {
-  const { encode } = themeFor({ LANG: 'C' });
+  const { encode } = createTheme({ LANG: 'C' });
   expect(encode('│ ★ 数 ▁█ – …')).toBe('| * ?? _# - ~');
 });

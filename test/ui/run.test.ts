@@ -6,7 +6,7 @@ import { openScreen, viewOf } from '../screens/screen.ts';
 describe('every exit path restores the terminal and returns the matching exit code', () => {
   test('q', async () => {
     const screen = await openScreen();
-    expect(screen.leftovers()).toContain('alternate screen');
+    expect(screen.activeModes()).toContain('alternate screen');
     screen.type('q');
     expect(await screen.ended).toBe(0);
     await expectTerminalRestored(screen);
@@ -79,5 +79,5 @@ test('process listeners are removed on exit', async () => {
 
 /** Waits until the final output has reached the emulator and restored its modes. */
 async function expectTerminalRestored(screen: Awaited<ReturnType<typeof openScreen>>): Promise<void> {
-  await expect.poll(() => screen.leftovers()).toEqual([]);
+  await expect.poll(() => screen.activeModes()).toEqual([]);
 }

@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import type { Intent } from '../../source/keys/types.ts';
+import type { KeyIntent } from '../../source/keys/types.ts';
 import {
+  activeFilterText,
   emptyLayout,
-  filterOf,
   initialState,
   type ScreenLayout,
-  selectedKey,
+  selectedRowKey,
   type UiState,
   withSelectionPinned,
 } from '../../source/ui/layers.ts';
 import { openLogLayer } from '../../source/ui/logs/state-logs.ts';
-import { insertText, reduce } from '../../source/ui/state.ts';
-import { isIntentEnabled, scopesOf } from '../../source/ui/state-keys.ts';
+import { insertText, reduceUiState } from '../../source/ui/state.ts';
+import { activeKeyScopes, isIntentEnabled } from '../../source/ui/state-keys.ts';
 
 const shown: ScreenLayout = {
   ...emptyLayout,
@@ -24,9 +24,9 @@ const shown: ScreenLayout = {
   ],
   lines: 10,
 };
-const press = (state: UiState, ...intents: readonly Intent[]): UiState =>
-  intents.reduce((before, intent) => reduce(before, intent, shown), state);
-const selected = (state: UiState) => selectedKey(state, shown.keys);
+const press = (state: UiState, ...intents: readonly KeyIntent[]): UiState =>
+  intents.reduce((before, intent) => reduceUiState(before, intent, shown), state);
+const selected = (state: UiState) => selectedRowKey(state, shown.keys);
 
 describe('moving', () => {
   test('starts at the first row and stops at the ends', () => {
@@ -40,16 +40,16 @@ describe('moving', () => {
   test('keeps the selected row when rows are reordered, and the position when the row disappears', () => {
     const state = withSelectionPinned(press(initialState, { ui: 'move', by: 2 }), shown.keys);
     expect(withSelectionPinned(state, shown.keys)).toBe(state);
-    expect(selectedKey(state, ['c', 'a'])).toBe('c');
-    expect(selectedKey(state, ['a', 'b', 'd', 'e'])).toBe('d');
-    expect(selectedKey(state, ['a', 'b'])).toBe('b');
-    expect(selectedKey(state, [])).toBeUndefined();
+    expect(selectedRowKey(state, ['c', 'a'])).toBe('c');
+    expect(selectedRowKey(state, ['a', 'b', 'd', 'e'])).toBe('d');
+    expect(selectedRowKey(state, ['a', 'b'])).toBe('b');
+    expect(selectedRowKey(state, [])).toBeUndefined();
   });
 
   test('pins the default selection once shown, and selects the first match if a filter hides it', () => {
     const state = withSelectionPinned(press(initialState, { ui: 'jump', to: 'last' }), shown.keys);
-    expect(selectedKey(insertText(press(state, { ui: 'filter' }), 'x'), ['a', 'b'])).toBe('a');
-    expect(selectedKey(withSelectionPinned(initialState, shown.keys), ['b', 'a'])).toBe('a');
+    expect(selectedRowKey(insertText(press(state, { ui: 'filter' }), 'x'), ['a', 'b'])).toBe('a');
+    expect(selectedRowKey(withSelectionPinned(initialState, shown.keys), ['b', 'a'])).toBe('a');
     const timeline = press(initialState, { ui: 'pane', to: 'timeline' });
     expect(withSelectionPinned(timeline, shown.keys)).toBe(timeline);
   });
@@ -60,17 +60,17 @@ describe('moving', () => {
   });
 
   test('does nothing in an empty list', () => {
-    expect(reduce(initialState, { ui: 'move', by: 1 }, { ...shown, keys: [] })).toBe(initialState);
+    expect(reduceUiState(initialState, { ui: 'move', by: 1 }, { ...shown, keys: [] })).toBe(initialState);
   });
 });
 
 describe('panes', () => {
   test('Tab cycles through the panes, skipping those that the stack does not have', () => {
     const some: ScreenLayout = { ...shown, panes: ['containers', 'redis', 'timeline'] };
-    const next = reduce(initialState, { ui: 'pane-step', by: 1 }, some);
+    const next = reduceUiState(initialState, { ui: 'pane-step', by: 1 }, some);
     expect(next.pane).toBe('redis');
-    expect(reduce(initialState, { ui: 'pane-step', by: -1 }, some).pane).toBe('timeline');
-    expect(reduce(initialState, { ui: 'pane', to: 'etcd' }, some).pane).toBe('containers');
+    expect(reduceUiState(initialState, { ui: 'pane-step', by: -1 }, some).pane).toBe('timeline');
+    expect(reduceUiState(initialState, { ui: 'pane', to: 'etcd' }, some).pane).toBe('containers');
   });
 });
 
@@ -78,24 +78,29 @@ describe('Esc steps back', () => {
   test('ends typing, then clears the filter, then closes the top layer, then leaves full screen', () => {
     let state = press(initialState, { ui: 'zoom' }, { ui: 'open' }, { ui: 'filter' });
     state = insertText(state, 'etcd');
-    expect([state.typing, filterOf(state), state.layers.length, state.zoomed]).toEqual([true, 'etcd', 1, true]);
+    expect([state.typing, activeFilterText(state), state.layers.length, state.zoomed]).toEqual([true, 'etcd', 1, true]);
     state = press(state, { ui: 'back' });
-    expect([state.typing, filterOf(state), state.layers.length, state.zoomed]).toEqual([false, 'etcd', 1, true]);
+    expect([state.typing, activeFilterText(state), state.layers.length, state.zoomed]).toEqual([
+      false,
+      'etcd',
+      1,
+      true,
+    ]);
     state = press(state, { ui: 'back' });
-    expect([filterOf(state), state.layers.length, state.zoomed]).toEqual(['', 1, true]);
+    expect([activeFilterText(state), state.layers.length, state.zoomed]).toEqual(['', 1, true]);
     state = press(state, { ui: 'back' });
     expect([state.layers.length, state.zoomed]).toEqual([0, true]);
     state = press(state, { ui: 'back' });
     expect(state.zoomed).toBe(false);
-    expect(press(state, { ui: 'back' }).ended).toBe(false);
+    expect(press(state, { ui: 'back' }).shouldQuit).toBe(false);
   });
 
   test('resumes a paused screen after clearing the filter and before closing a layer', () => {
     let state = insertText(press(initialState, { ui: 'hold' }, { ui: 'help' }, { ui: 'filter' }), 'x');
     state = press(state, { ui: 'back' }, { ui: 'back' });
-    expect([filterOf(state), state.holding, isIntentEnabled(state, { ui: 'back' })]).toEqual(['', true, true]);
+    expect([activeFilterText(state), state.isPaused, isIntentEnabled(state, { ui: 'back' })]).toEqual(['', true, true]);
     state = press(state, { ui: 'back' });
-    expect([state.holding, state.layers.length]).toEqual([false, 1]);
+    expect([state.isPaused, state.layers.length]).toEqual([false, 1]);
   });
 
   test('closes the palette immediately', () => {
@@ -106,12 +111,12 @@ describe('Esc steps back', () => {
 describe('quitting', () => {
   test('q closes the top layer, and quits from the overview', () => {
     const state = press(initialState, { ui: 'help' }, { ui: 'quit' });
-    expect([state.layers.length, state.ended]).toEqual([0, false]);
-    expect(press(state, { ui: 'quit' }).ended).toBe(true);
+    expect([state.layers.length, state.shouldQuit]).toEqual([0, false]);
+    expect(press(state, { ui: 'quit' }).shouldQuit).toBe(true);
   });
 
   test('^C quits from anywhere', () => {
-    expect(press(initialState, { ui: 'help' }, { ui: 'filter' }, { ui: 'quit-now' }).ended).toBe(true);
+    expect(press(initialState, { ui: 'help' }, { ui: 'filter' }, { ui: 'quit-now' }).shouldQuit).toBe(true);
   });
 });
 
@@ -122,21 +127,21 @@ describe('filters', () => {
       { ui: 'accept' },
       { ui: 'pane', to: 'etcd' },
     );
-    expect(filterOf(state)).toBe('');
-    expect(filterOf(press(state, { ui: 'pane', to: 'containers' }))).toBe('x');
+    expect(activeFilterText(state)).toBe('');
+    expect(activeFilterText(press(state, { ui: 'pane', to: 'containers' }))).toBe('x');
   });
 
   test('typing after / replaces the existing filter; Enter keeps it and Backspace edits it', () => {
     const kept = press(insertText(press(initialState, { ui: 'filter' }), 'etcd'), { ui: 'accept' }, { ui: 'filter' });
-    expect(filterOf(press(kept, { ui: 'accept' }))).toBe('etcd');
-    expect(filterOf(insertText(insertText(kept, 'r'), 'e'))).toBe('re');
-    expect(filterOf(insertText(press(kept, { ui: 'erase' }), '1'))).toBe('etc1');
+    expect(activeFilterText(press(kept, { ui: 'accept' }))).toBe('etcd');
+    expect(activeFilterText(insertText(insertText(kept, 'r'), 'e'))).toBe('re');
+    expect(activeFilterText(insertText(press(kept, { ui: 'erase' }), '1'))).toBe('etc1');
   });
 
   test('Backspace deletes a whole character and ^U deletes everything', () => {
     const state = insertText(press(initialState, { ui: 'filter' }), 'ab😀');
-    expect(filterOf(press(state, { ui: 'erase' }))).toBe('ab');
-    expect(filterOf(press(state, { ui: 'erase-all' }))).toBe('');
+    expect(activeFilterText(press(state, { ui: 'erase' }))).toBe('ab');
+    expect(activeFilterText(press(state, { ui: 'erase-all' }))).toBe('');
   });
 });
 
@@ -162,7 +167,9 @@ describe('sorting', () => {
     expect(press(byCpu, { ui: 'sort' }).layers.at(-1)).toMatchObject({ kind: 'sort', index: 1 });
     const menu: ScreenLayout = { ...shown, lines: 2 };
     const round = [{ ui: 'sort' }, { ui: 'sort' }, { ui: 'sort' }] as const;
-    expect(round.reduce((state, intent) => reduce(state, intent, menu), initialState).layers.at(-1)).toMatchObject({
+    expect(
+      round.reduce((state, intent) => reduceUiState(state, intent, menu), initialState).layers.at(-1),
+    ).toMatchObject({
       index: 0,
     });
   });
@@ -206,8 +213,8 @@ test('while text is being typed, keys that would discard it or clear the log are
 });
 
 test('key scopes follow the top layer', () => {
-  expect(scopesOf(initialState)).toEqual(['list', 'global']);
-  expect(scopesOf(press(initialState, { ui: 'filter' }))[0]).toBe('text');
-  expect(scopesOf(press(initialState, { ui: 'palette' }))[0]).toBe('text');
-  expect(scopesOf(press(initialState, { ui: 'sort' }))[0]).toBe('dialog');
+  expect(activeKeyScopes(initialState)).toEqual(['list', 'global']);
+  expect(activeKeyScopes(press(initialState, { ui: 'filter' }))[0]).toBe('text');
+  expect(activeKeyScopes(press(initialState, { ui: 'palette' }))[0]).toBe('text');
+  expect(activeKeyScopes(press(initialState, { ui: 'sort' }))[0]).toBe('dialog');
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { describeField } from '../../source/ui/detail/fields.ts';
-import { blocksFor, formatFieldValue } from '../../source/ui/detail/values.ts';
+import { formatFieldValue, toDetailBlocks } from '../../source/ui/detail/values.ts';
 
 process.env.TZ = 'UTC';
 const now = Date.UTC(2026, 0, 15, 21, 4, 11);
@@ -58,7 +58,7 @@ test('lists of flat objects become tables, and nested objects get one block each
     { address: 'b:2', lagBytes: 2048 },
   ];
   const value = { id: 7, nested: { deep: true }, masters: [{ name: 'paws', peers }] };
-  expect(blocksFor('Status', value, { now, kind: null, note: 'ok' })).toEqual([
+  expect(toDetailBlocks('Status', value, { now, kind: null, note: 'ok' })).toEqual([
     {
       title: 'Status',
       note: 'ok',

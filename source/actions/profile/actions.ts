@@ -1,10 +1,10 @@
 import { StackError } from '../../base/errors.ts';
-import { bytes, plural } from '../../base/format.ts';
-import { type ComposeFile, profilesOf, servicesOf } from '../../engine/compose/compose-file.ts';
+import { formatBytes, plural } from '../../base/format.ts';
+import { type ComposeFile, profilesOf, servicesInProfile } from '../../engine/compose/compose-file.ts';
 import type { Action, ActionPreview } from '../../systems/kit/types.ts';
-import { readProfileFacts } from './facts.ts';
-import { planProfile } from './plan.ts';
-import { runProfile } from './run.ts';
+import { readProfilePlanInput } from './facts.ts';
+import { planProfileChange } from './plan.ts';
+import { runProfileChange } from './run.ts';
 import type { ProfilePlan } from './types.ts';
 
 /** Returns one action for each profile of a compose file, in file order. */
@@ -13,28 +13,29 @@ export const profileActions = (file: ComposeFile): readonly Action[] =>
 
 function profileAction(file: ComposeFile, name: string): Action {
   const stabilize = createStabilizer();
-  const services = servicesOf(file, name).map((service) => service.name);
+  const services = servicesInProfile(file, name).map((service) => service.name);
   return {
     id: `profile.${name}`,
     label: `profile ${name}`,
-    does: `Switches to ${plural(services.length, 'service')} without data loss. Leadership moves before any member is removed.`,
+    description: `Switches to ${plural(services.length, 'service')} without data loss. Leadership moves before any member is removed.`,
     scope: 'profile',
     services,
     system: null,
     danger: 'disrupts',
-    many: false,
-    ask: null,
+    acceptsMultiple: false,
+    prompt: null,
     unavailable(_, { report }) {
       const states = new Map(report.containers.map(({ service, state }) => [service, state]));
       if (![...states.values()].includes('running')) return 'the stack is not running; start or resume it first';
       const isComplete = services.every((service) => states.get(service) === 'running');
       return report.profile === name && isComplete && states.size === services.length ? 'already active' : null;
     },
-    preview: async ({ means }) => previewOf(planProfile(await readProfileFacts(means, name), name), stabilize),
-    async run({ means, say, signal }) {
-      const plan = planProfile(await readProfileFacts(means, name), name);
+    preview: async ({ dependencies }) =>
+      previewOf(planProfileChange(await readProfilePlanInput(dependencies, name), name), stabilize),
+    async run({ dependencies, log, signal }) {
+      const plan = planProfileChange(await readProfilePlanInput(dependencies, name), name);
       if (plan.missing[0] !== undefined) throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing[0]);
-      await runProfile({ means, plan, say, signal, onStep: ({ text }) => say(text) });
+      await runProfileChange({ dependencies, plan, log, signal, onStep: ({ text }) => log(text) });
       return `switched to profile ${name}`;
     },
   };
@@ -55,7 +56,7 @@ type Stabilizer = (key: string, value: number) => number;
 /** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
 function previewOf({ steps, effects, unknown, missing, memory }: ProfilePlan, stabilize: Stabilizer): ActionPreview {
   const { needsBytes, freesBytes, measured, availableBytes } = memory;
-  const reported = (key: string, value: number) => bytes(stabilize(key, value));
+  const reported = (key: string, value: number) => formatBytes(stabilize(key, value));
   const left = availableBytes === null ? '' : `; this machine has ${reported('available', availableBytes)} available`;
   return {
     effects: [
@@ -64,7 +65,7 @@ function previewOf({ steps, effects, unknown, missing, memory }: ProfilePlan, st
       ...(freesBytes > 0 ? [`frees ${reported('frees', freesBytes)} of memory`] : []),
       ...unknown,
     ],
-    literal: steps.flatMap(({ literal }) => (literal === '' ? [] : [literal])),
+    commands: steps.flatMap(({ literal }) => (literal === '' ? [] : [literal])),
     diff: [],
     choices: [{ id: 'go', label: 'change the profile' }],
     refused: missing[0] ?? null,

@@ -2,16 +2,16 @@ import { existsSync } from 'node:fs';
 import type { ErrorCode } from '../../base/errors.ts';
 import type { ContainerRole, ContainerState, SystemName } from '../../base/topology.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
-import { type ComposeService, servicesOf } from '../../engine/compose/compose-file.ts';
+import { type ComposeService, servicesInProfile } from '../../engine/compose/compose-file.ts';
 import { imageLabelsOf } from '../../engine/compose/images.ts';
-import { preflight } from '../../engine/compose/preflight.ts';
+import { runPreflightChecks } from '../../engine/compose/preflight.ts';
 import { secretsFile } from '../../engine/compose/secrets.ts';
-import type { Access, ContainerDetails } from '../../engine/types.ts';
-import { recognise } from '../../systems/find/recognise.ts';
-import type { Fields } from '../../systems/kit/fields.ts';
+import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import { recogniseContainerRole } from '../../systems/find/recognise.ts';
+import type { UnknownRecord } from '../../systems/kit/fields.ts';
 import type { ActionDependencies, ComposeDependencies, StackState } from '../../systems/kit/types.ts';
-import { loadOperableSystems, type OperableSystem } from '../operable-systems.ts';
-import { type KnownMemory, readKnownMemory } from './memory.ts';
+import { loadSystemOperations, type SystemWithOperations } from '../operable-systems.ts';
+import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 
 /** A reason why a profile change cannot run now. */
 export type ProfileBlocker = { readonly code: ErrorCode; readonly message: string };
@@ -25,45 +25,48 @@ export type ExistingContainer = {
 };
 
 /** The parts of each system's live configuration that a plan depends on. */
-export type LiveSystemSettings = Readonly<Partial<Record<SystemName, Fields>>>;
+export type LiveSystemSettings = Readonly<Partial<Record<SystemName, UnknownRecord>>>;
 
 /** All inputs needed to plan a profile change. */
-export type ProfileFacts = {
-  readonly systems: readonly OperableSystem[];
-  readonly project: Pick<ComposeProject, 'name' | 'file' | 'own'>;
+export type ProfilePlanInput = {
+  readonly systems: readonly SystemWithOperations[];
+  readonly project: Pick<ComposeProject, 'name' | 'file' | 'isShipped'>;
   /** null if the monitor has not polled this project yet. */
-  readonly seen: StackState | null;
+  readonly stackState: StackState | null;
   readonly containers: readonly ExistingContainer[];
   readonly settings: LiveSystemSettings;
-  readonly knownMemory: KnownMemory;
+  readonly savedMemoryUsage: SavedMemoryUsage;
   /** Available memory of this machine; null if the engine is remote. */
   readonly availableBytes: number | null;
   /** Blockers that the planner cannot detect itself. */
-  readonly inTheWay: readonly ProfileBlocker[];
+  readonly blockers: readonly ProfileBlocker[];
 };
 
 /** Gathers the inputs of a plan without changing anything. `wanted` must be a defined profile. @throws StackError */
-export async function readProfileFacts(dependencies: ActionDependencies, wanted: string): Promise<ProfileFacts> {
+export async function readProfilePlanInput(
+  dependencies: ActionDependencies,
+  wanted: string,
+): Promise<ProfilePlanInput> {
   const { project } = await dependencies.compose();
-  const [access, systems] = await Promise.all([dependencies.access(), loadOperableSystems()]);
-  const [details, settings, knownMemory, unsettled] = await Promise.all([
+  const [access, systems] = await Promise.all([dependencies.access(), loadSystemOperations()]);
+  const [details, settings, savedMemoryUsage, unsettled] = await Promise.all([
     dependencies.containers(),
     readSettings(systems, access),
-    readKnownMemory(dependencies.env, project.name),
-    dependencies.unsettled(),
+    readSavedMemoryUsage(dependencies.env, project.name),
+    dependencies.pendingChanges(),
   ]);
   const existing = details.map(toExistingContainer);
-  const starting = servicesToStart(servicesOf(project.file, wanted), existing);
-  const seen = dependencies.seen();
+  const starting = servicesToStart(servicesInProfile(project.file, wanted), existing);
+  const seen = dependencies.stackState();
   return {
     systems,
     project,
-    seen: seen?.snapshot.stack === project.name ? seen : null,
+    stackState: seen?.snapshot.stack === project.name ? seen : null,
     containers: existing,
     settings,
-    knownMemory,
+    savedMemoryUsage,
     availableBytes: dependencies.engine.local ? process.availableMemory() : null,
-    inTheWay: [
+    blockers: [
       ...unsettled.map((message) => createBlocker('precondition.busy', message)),
       ...(starting.length === 0 ? [] : await findStartProblems(dependencies, project, wanted, starting, details)),
     ],
@@ -72,12 +75,12 @@ export async function readProfileFacts(dependencies: ActionDependencies, wanted:
 
 /** Reads each system's live settings; they are empty for a system that is absent or does not respond. */
 async function readSettings(
-  systems: readonly OperableSystem[],
-  access: readonly Access[],
+  systems: readonly SystemWithOperations[],
+  access: readonly MemberAccess[],
 ): Promise<LiveSystemSettings> {
-  const read = systems.map(async ({ system, leaving }) => [
+  const read = systems.map(async ({ system, scaleDown }) => [
     system,
-    (await leaving?.settings?.(access).catch(() => undefined)) ?? {},
+    (await scaleDown?.settings?.(access).catch(() => undefined)) ?? {},
   ]);
   return Object.fromEntries(await Promise.all(read)) as LiveSystemSettings;
 }
@@ -85,7 +88,7 @@ async function readSettings(
 const toExistingContainer = (details: ContainerDetails): ExistingContainer => ({
   name: details.container.name,
   service: details.container.service ?? details.container.name,
-  role: recognise(details),
+  role: recogniseContainerRole(details),
   state: details.container.state,
 });
 
@@ -101,8 +104,13 @@ export function servicesToStart(
 }
 
 /** Whether an earlier change is still taking effect, so that a plan made now could soon be outdated. Pure. */
-export const isSettling = ({ systems, seen, settings }: Pick<ProfileFacts, 'systems' | 'seen' | 'settings'>): boolean =>
-  seen !== null && systems.some(({ system, leaving }) => leaving?.settling?.(seen, settings[system] ?? {}));
+export const isChangeStillSettling = ({
+  systems,
+  stackState,
+  settings,
+}: Pick<ProfilePlanInput, 'systems' | 'stackState' | 'settings'>): boolean =>
+  stackState !== null &&
+  systems.some(({ system, scaleDown }) => scaleDown?.isChangePending?.(stackState, settings[system] ?? {}));
 
 async function findStartProblems(
   { env, engine, cli }: ActionDependencies,
@@ -114,14 +122,14 @@ async function findStartProblems(
   const created = new Set(details.map(({ container }) => container.service));
   const fresh = starting.filter(({ name }) => !created.has(name));
   const built = fresh.flatMap(({ image, buildTarget }) =>
-    image !== null && (project.own || buildTarget !== null) ? [image] : [],
+    image !== null && (project.isShipped || buildTarget !== null) ? [image] : [],
   );
   const images = [...new Set(built)];
   const present = images.length === 0 ? new Map() : await imageLabelsOf(cli, images);
   const absent = images.filter((image) => !present.has(image));
-  const hint = project.own ? `run paws-top up ${wanted} to build it` : 'build it first';
+  const hint = project.isShipped ? `run paws-top up ${wanted} to build it` : 'build it first';
   const noPasswords = `the passwords of "${project.name}" are not stored here; run paws-top up ${wanted} to recover them`;
-  const findings = await preflight({
+  const findings = await runPreflightChecks({
     // Skip the subnet check: the network already exists, and its own route is not a conflict.
     project: { ...project, file: { ...project.file, subnets: [] } },
     profile: wanted,
@@ -135,7 +143,7 @@ async function findStartProblems(
   });
   return [
     ...absent.map((image) => createBlocker('precondition.missing-image', `image ${image} not found; ${hint}`)),
-    ...(project.own && !existsSync(secretsFile(env, project.name)) && lacksSecrets(project)
+    ...(project.isShipped && !existsSync(secretsFile(env, project.name)) && lacksSecrets(project)
       ? [createBlocker('precondition.missing-passwords', noPasswords)]
       : []),
     ...findings,

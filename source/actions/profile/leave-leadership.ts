@@ -4,14 +4,14 @@ import type { PlannedSwitchover, PreparedSwitchover } from '../../systems/kit/ac
 import { undoLeftoverChanges } from '../../systems/kit/actions/settle-first.ts';
 import { withTemporaryChanges } from '../../systems/kit/actions/temporary-changes.ts';
 import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
-import { loadOperableSystems } from '../operable-systems.ts';
+import { loadSystemOperations } from '../operable-systems.ts';
 import { type LeadershipMoves, planLeadershipMoves } from './leave-moves.ts';
 
 export type LeadershipMoveContext = {
-  readonly means: ActionDependencies;
+  readonly dependencies: ActionDependencies;
   /** Names of the services that remain. */
   readonly staying: ReadonlySet<string>;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
   readonly signal: AbortSignal;
 };
 
@@ -27,12 +27,12 @@ export async function moveLeadership({
   onStep = () => {},
   ...context
 }: LeadershipMoveContext & { readonly onStep?: (kind: string) => void }): Promise<readonly PlannedSwitchover[]> {
-  const { means, signal } = context;
-  const { moves, missing } = await movesOnceReady(context);
-  if (missing[0] !== undefined) throw new StackError('precondition.cannot-remove-members', missing[0]);
+  const { dependencies, signal } = context;
+  const { moves, blockers } = await movesOnceReady(context);
+  if (blockers[0] !== undefined) throw new StackError('precondition.cannot-remove-members', blockers[0]);
   if (moves.length === 0) return [];
-  await undoLeftoverChanges(means);
-  const access = await means.access();
+  await undoLeftoverChanges(dependencies);
+  const access = await dependencies.access();
   const prepared = await Promise.all(moves.map(async (move) => ({ move, ...(await move.begin(access)) })));
   signal.throwIfAborted();
   const rest: Promise<unknown>[] = [];
@@ -47,21 +47,21 @@ export async function moveLeadership({
 }
 
 /** Returns the moves once the leaders are known and the candidates are ready. Waits briefly for blockers to clear. */
-async function movesOnceReady({ means, staying, signal }: LeadershipMoveContext): Promise<LeadershipMoves> {
-  const all = await loadOperableSystems();
+async function movesOnceReady({ dependencies, staying, signal }: LeadershipMoveContext): Promise<LeadershipMoves> {
+  const all = await loadSystemOperations();
   const planMoves = (now: StackState): LeadershipMoves => planLeadershipMoves(all, now, staying);
-  const isUnblocked = (now: StackState): boolean => planMoves(now).missing.length === 0;
-  const state = await means
-    .until(isUnblocked, { deadlineMs: blockerTimeoutMs, what: 'the leaders are known', signal })
+  const isUnblocked = (now: StackState): boolean => planMoves(now).blockers.length === 0;
+  const state = await dependencies
+    .waitUntil(isUnblocked, { timeoutMs: blockerTimeoutMs, what: 'the leaders are known', signal })
     .catch((error: unknown) => {
-      const last = means.seen();
+      const last = dependencies.stackState();
       if (!(error instanceof StackError) || error.kind !== 'timeout' || last === null) throw error;
       return last;
     });
   if (!isUnblocked(state)) return planMoves(state);
   const isReady = (now: StackState): boolean => isUnblocked(now) && planMoves(now).moves.every((one) => one.ready);
   const what = 'the remaining members can take over';
-  return planMoves(await means.until(isReady, { deadlineMs: readyTimeoutMs, what, signal }));
+  return planMoves(await dependencies.waitUntil(isReady, { timeoutMs: readyTimeoutMs, what, signal }));
 }
 
 /**
@@ -77,8 +77,8 @@ async function moveAll(
   let last: Promise<void> = Promise.resolve();
   const moving = prepared.map(({ move, run }) => {
     const before = last;
-    const turn = () => before.then(() => signal.throwIfAborted());
-    last = run({ ...context, turn }).then(() => {
+    const waitForTurn = () => before.then(() => signal.throwIfAborted());
+    last = run({ ...context, waitForTurn }).then(() => {
       // Not awaited here: until the temporary changes are undone, acknowledged writes may be lost.
       const follows = waitForOldLeaderToFollow(context, move);
       follows.catch(() => {}); // awaited below
@@ -93,11 +93,11 @@ async function moveAll(
 }
 
 async function waitForOldLeaderToFollow(
-  { means, say, signal }: LeadershipMoveContext,
-  { from, to, follows }: PlannedSwitchover,
+  { dependencies, log, signal }: LeadershipMoveContext,
+  { from, to, canStopOldLeader }: PlannedSwitchover,
 ): Promise<void> {
-  if (follows === undefined) return;
+  if (canStopOldLeader === undefined) return;
   const what = `${from} follows ${to}`;
-  await means.until(follows, { deadlineMs: takeoverTimeoutMs, what, signal });
-  say(what);
+  await dependencies.waitUntil(canStopOldLeader, { timeoutMs: takeoverTimeoutMs, what, signal });
+  log(what);
 }

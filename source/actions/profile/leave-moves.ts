@@ -1,36 +1,44 @@
 import type { SystemName } from '../../base/topology.ts';
 import type { PlannedSwitchover, ScaleDownContext } from '../../systems/kit/actions/scale-down.ts';
 import type { StackState } from '../../systems/kit/types.ts';
-import { type OperableSystem, sortDependentsFirst } from '../operable-systems.ts';
+import { type SystemWithOperations, sortDependentsFirst } from '../operable-systems.ts';
 import type { LiveSystemSettings } from './facts.ts';
 
-/** `missing` holds messages that explain why members cannot be removed. */
-export type LeadershipMoves = { readonly moves: readonly PlannedSwitchover[]; readonly missing: readonly string[] };
+/** `blockers` holds messages that explain why members cannot be removed. */
+export type LeadershipMoves = { readonly moves: readonly PlannedSwitchover[]; readonly blockers: readonly string[] };
 
 /** Plans the switchovers needed when only the `staying` services remain. A system that goes entirely needs none. Pure. */
 export function planLeadershipMoves(
-  all: readonly OperableSystem[],
-  seen: StackState,
+  all: readonly SystemWithOperations[],
+  stackState: StackState,
   staying: ReadonlySet<string>,
   settings: LiveSystemSettings = {},
 ): LeadershipMoves {
-  const stays = (system: SystemName) => (name: string) => staying.has(serviceOf(seen, system, name));
+  const stays = (system: SystemName) => (name: string) => staying.has(serviceOf(stackState, system, name));
   const needed = (system: SystemName): boolean =>
     all.some(
       (one) =>
-        one.standsOn.includes(system) && seen.report[one.system]?.members.some(({ name }) => stays(one.system)(name)),
+        one.dependsOn.includes(system) &&
+        stackState.report[one.system]?.members.some(({ name }) => stays(one.system)(name)),
     );
-  const collect = <T>(query: (one: OperableSystem, context: ScaleDownContext) => T | null | undefined): readonly T[] =>
+  const collect = <T>(
+    query: (one: SystemWithOperations, context: ScaleDownContext) => T | null | undefined,
+  ): readonly T[] =>
     sortDependentsFirst(all).flatMap((one) => {
       const { system } = one;
-      const context = { seen, stays: stays(system), needed: needed(system), settings: settings[system] ?? {} };
+      const context = {
+        stackState,
+        remains: stays(system),
+        hasDependents: needed(system),
+        settings: settings[system] ?? {},
+      };
       return query(one, context) ?? [];
     });
-  const obstacles = collect(({ leaving }, context) => leaving?.obstacle?.(context));
-  const found = collect(({ leaving }, context) => leaving?.move?.(context));
+  const obstacles = collect(({ scaleDown }, context) => scaleDown?.obstacle?.(context));
+  const found = collect(({ scaleDown }, context) => scaleDown?.planSwitchover?.(context));
   return {
     moves: found.filter((one) => typeof one !== 'string'),
-    missing: [...obstacles, ...found.filter((one) => typeof one === 'string')],
+    blockers: [...obstacles, ...found.filter((one) => typeof one === 'string')],
   };
 }
 

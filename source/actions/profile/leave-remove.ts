@@ -8,11 +8,11 @@ export type DepartingContainer = {
   readonly service: string;
   readonly role: ContainerRole;
   /** Whether it is a synchronous replica. Other members are removed first, so that commits do not stall twice. */
-  readonly confirms: boolean;
+  readonly isSynchronous: boolean;
 };
 
 export function sortInRemovalOrder(leavers: readonly DepartingContainer[]): readonly DepartingContainer[] {
-  const rank = ({ role, confirms }: DepartingContainer) => 2 * order.indexOf(role) + Number(confirms);
+  const rank = ({ role, isSynchronous }: DepartingContainer) => 2 * order.indexOf(role) + Number(isSynchronous);
   return leavers.toSorted((a, b) => rank(a) - rank(b) || collator.compare(b.name, a.name));
 }
 /** Clients before servers; Sentinels before Redis nodes, whose removal would trigger a failover; etcd last. */
@@ -29,12 +29,12 @@ export const removeCommandText = ({ name }: Pick<DepartingContainer, 'name'>): s
  */
 export async function removeServices(options: {
   readonly cli: RunSubprocess;
-  readonly leavers: readonly Pick<DepartingContainer, 'name' | 'service'>[];
+  readonly containers: readonly Pick<DepartingContainer, 'name' | 'service'>[];
   readonly onRemove?: (service: string) => void;
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
-  const { cli, leavers, onRemove = () => {}, signal } = options;
-  for (const { name, service } of leavers) {
+  const { cli, containers, onRemove = () => {}, signal } = options;
+  for (const { name, service } of containers) {
     signal?.throwIfAborted();
     onRemove(service);
     for (const [verb, gerund] of Object.entries({ stop: 'stopping', rm: 'removing' })) {

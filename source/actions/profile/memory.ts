@@ -1,18 +1,18 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { stateDir, writePrivately } from '../../engine/state-dir.ts';
+import { stateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { Report } from '../../stack/report.ts';
-import { fieldsOf, numberOrNull } from '../../systems/kit/fields.ts';
+import { numberOrNull, recordOrEmpty } from '../../systems/kit/fields.ts';
 
 /** The last measured memory usage of each service on this machine, in bytes. */
-export type KnownMemory = Readonly<Record<string, number>>;
+export type SavedMemoryUsage = Readonly<Record<string, number>>;
 
 const pathOf = (env: NodeJS.ProcessEnv, project: string): string => join(stateDir(env, project), 'memory.json');
 
 /** Returns an empty record if nothing has been measured yet. */
-export async function readKnownMemory(env: NodeJS.ProcessEnv, project: string): Promise<KnownMemory> {
+export async function readSavedMemoryUsage(env: NodeJS.ProcessEnv, project: string): Promise<SavedMemoryUsage> {
   const parsed = readFile(pathOf(env, project), 'utf8').then(JSON.parse);
-  const saved = fieldsOf(await parsed.catch(() => null)); // missing, or partly written by another process
+  const saved = recordOrEmpty(await parsed.catch(() => null)); // missing, or partly written by another process
   const sizes = Object.entries(saved).map(([name, value]) => [name, numberOrNull(value)]);
   return Object.fromEntries(sizes.filter(([, bytes]) => bytes !== null));
 }
@@ -26,6 +26,6 @@ export async function saveMemoryUsage(
   const now = containers.flatMap(({ service, state, memoryBytes }) =>
     service === null || state !== 'running' || memoryBytes === null ? [] : [[service, memoryBytes] as const],
   );
-  const known = { ...(await readKnownMemory(env, project)), ...Object.fromEntries(now) };
-  await writePrivately(pathOf(env, project), `${JSON.stringify(known, null, 2)}\n`).catch(() => {});
+  const known = { ...(await readSavedMemoryUsage(env, project)), ...Object.fromEntries(now) };
+  await writePrivateFile(pathOf(env, project), `${JSON.stringify(known, null, 2)}\n`).catch(() => {});
 }

@@ -1,13 +1,13 @@
-import { list } from '../../base/format.ts';
-import { servicesOf } from '../../engine/compose/compose-file.ts';
-import { rosterOf } from '../../engine/compose/compose-roster.ts';
+import { formatList } from '../../base/format.ts';
+import { servicesInProfile } from '../../engine/compose/compose-file.ts';
+import { inferActiveProfile } from '../../engine/compose/compose-roster.ts';
 import type { RowReading } from '../../stack/report.ts';
-import { roleOf } from '../../systems/find/survey.ts';
+import { roleOfComposeService } from '../../systems/find/survey.ts';
 import type { PlannedSwitchover, ProfileStep } from '../../systems/kit/actions/scale-down.ts';
 import { containerRow, memberOfTarget } from '../../systems/kit/actions/targets.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
-import { createBlocker, type ProfileBlocker, type ProfileFacts, servicesToStart } from './facts.ts';
+import { createBlocker, type ProfileBlocker, type ProfilePlanInput, servicesToStart } from './facts.ts';
 import { planLeadershipMoves } from './leave-moves.ts';
 import { type DepartingContainer, removeCommandText, sortInRemovalOrder } from './leave-remove.ts';
 import type { ProfilePlan } from './types.ts';
@@ -16,13 +16,13 @@ import type { ProfilePlan } from './types.ts';
  * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
  * then remove the other services. Planning again therefore resumes an interrupted change. Pure.
  */
-export function planProfile(facts: ProfileFacts, wanted: string): ProfilePlan {
-  const { systems, project, seen, containers, settings } = facts;
-  const services = servicesOf(project.file, wanted);
+export function planProfileChange(facts: ProfilePlanInput, wanted: string): ProfilePlan {
+  const { systems, project, stackState, containers, settings } = facts;
+  const services = servicesInProfile(project.file, wanted);
   const staying = new Set(services.map(({ name }) => name));
   const starting = servicesToStart(services, containers).map(({ name }) => name);
-  const { moves, missing } =
-    seen === null ? { moves: [], missing: [] } : planLeadershipMoves(systems, seen, staying, settings);
+  const { moves, blockers: missing } =
+    stackState === null ? { moves: [], blockers: [] } : planLeadershipMoves(systems, stackState, staying, settings);
   const departing = containersToRemove(facts, staying, moves);
   const steps: readonly ProfileStep[] = [
     ...startStep(project.name, wanted, starting),
@@ -30,7 +30,7 @@ export function planProfile(facts: ProfileFacts, wanted: string): ProfilePlan {
     ...departing.map(removeStep),
     ...forgetSteps(facts, staying, departing),
   ];
-  const done = steps.length === 0 && seen?.report.verdict.level === 'ok';
+  const done = steps.length === 0 && stackState?.report.verdict.level === 'ok';
   const existing = containers.map(({ service }) => service);
   const blockers = blockersOf(facts, wanted, [
     ...pausedBlockers(facts),
@@ -38,7 +38,7 @@ export function planProfile(facts: ProfileFacts, wanted: string): ProfilePlan {
     ...missing.map((message) => createBlocker('precondition.cannot-remove-members', message)),
   ]);
   return {
-    from: rosterOf(project.file, existing).profile,
+    from: inferActiveProfile(project.file, existing).profile,
     to: wanted,
     steps: done ? [] : [...steps, awaitStep(wanted)],
     memory: memoryOf(facts, starting, departing),
@@ -52,29 +52,29 @@ export function planProfile(facts: ProfileFacts, wanted: string): ProfilePlan {
 
 /** Lists the containers to remove. The former leader goes first: commits do not wait for it, so they stall only once. */
 function containersToRemove(
-  { systems, project, seen, containers }: ProfileFacts,
+  { systems, project, stackState, containers }: ProfilePlanInput,
   staying: ReadonlySet<string>,
   moves: readonly PlannedSwitchover[],
 ): readonly DepartingContainer[] {
   const known = new Set(project.file.services.map(({ name }) => name));
   const confirms = (container: string): boolean => {
-    const member = seen === null ? null : memberOfTarget({ container }, seen);
-    const waits = systems.find(({ system }) => system === member?.system)?.leadership?.confirms;
-    if (seen === null || member === null || waits === undefined) return false;
+    const member = stackState === null ? null : memberOfTarget({ container }, stackState);
+    const waits = systems.find(({ system }) => system === member?.system)?.leadership?.isSyncStandby;
+    if (stackState === null || member === null || waits === undefined) return false;
     const move = moves.find(({ system }) => system === member.system);
-    return move === undefined ? waits(member.name, seen.report) : member.name !== move.from;
+    return move === undefined ? waits(member.name, stackState.report) : member.name !== move.from;
   };
   return sortInRemovalOrder(
     containers
       .filter(({ service }) => known.has(service) && !staying.has(service))
-      .map(({ name, service, role }) => ({ name, service, role, confirms: confirms(name) })),
+      .map(({ name, service, role }) => ({ name, service, role, isSynchronous: confirms(name) })),
   );
 }
 
 function startStep(project: string, wanted: string, starting: readonly string[]): readonly ProfileStep[] {
   if (starting.length === 0) return [];
   const literal = ['docker', 'compose', '--project-name', project, '--profile', wanted, ...composeStartArgs(starting)];
-  return [{ kind: 'start', names: starting, text: `start ${list(starting)}`, literal: literal.join(' ') }];
+  return [{ kind: 'start', names: starting, text: `start ${formatList(starting)}`, literal: literal.join(' ') }];
 }
 
 const removeStep = (container: DepartingContainer): ProfileStep => ({
@@ -86,18 +86,18 @@ const removeStep = (container: DepartingContainer): ProfileStep => ({
 
 /** Returns the steps that make the remaining members forget the permanently removed ones. */
 function forgetSteps(
-  { systems, seen }: ProfileFacts,
+  { systems, stackState }: ProfilePlanInput,
   staying: ReadonlySet<string>,
   departing: readonly DepartingContainer[],
 ): readonly ProfileStep[] {
   const gone = new Set(departing.map(({ role }) => role));
-  return systems.flatMap(({ system, leaving }) => {
-    const members = seen?.snapshot[system] ?? [];
+  return systems.flatMap(({ system, scaleDown }) => {
+    const members = stackState?.snapshot[system] ?? [];
     const names = members.flatMap((member) => {
-      const row = seen === null ? null : containerRow(member, seen);
+      const row = stackState === null ? null : containerRow(member, stackState);
       return row?.service && row.state === 'running' && staying.has(row.service) ? [row.service] : [];
     });
-    return leaving?.forget?.step(names, gone, seen) ?? [];
+    return scaleDown?.forget?.step(names, gone, stackState) ?? [];
   });
 }
 
@@ -109,58 +109,64 @@ const awaitStep = (wanted: string): ProfileStep => ({
 });
 
 function memoryOf(
-  { project, seen, knownMemory, availableBytes }: ProfileFacts,
+  { project, stackState, savedMemoryUsage, availableBytes }: ProfilePlanInput,
   starting: readonly string[],
   departing: readonly DepartingContainer[],
 ): ProfilePlan['memory'] {
   const limits = new Map(project.file.services.map((service) => [service.name, service.memoryLimitBytes ?? 0]));
-  const rows = seen?.report.containers ?? [];
+  const rows = stackState?.report.containers ?? [];
   const used = (container: string) => rows.find(({ name }) => name === container)?.memoryBytes ?? 0;
   return {
-    needsBytes: starting.reduce((sum, name) => sum + (knownMemory[name] ?? limits.get(name) ?? 0), 0),
+    needsBytes: starting.reduce((sum, name) => sum + (savedMemoryUsage[name] ?? limits.get(name) ?? 0), 0),
     freesBytes: departing.reduce((sum, { name }) => sum + used(name), 0),
-    measured: starting.every((name) => knownMemory[name] !== undefined),
+    measured: starting.every((name) => savedMemoryUsage[name] !== undefined),
     availableBytes,
   };
 }
 
 /** Returns the blockers. If the stack must first be started with `up`, that is the only one reported. */
-function blockersOf(facts: ProfileFacts, wanted: string, others: readonly ProfileBlocker[]): readonly ProfileBlocker[] {
-  const unique = new Map([...facts.inTheWay, ...others].map((blocker) => [blocker.message, blocker]));
+function blockersOf(
+  facts: ProfilePlanInput,
+  wanted: string,
+  others: readonly ProfileBlocker[],
+): readonly ProfileBlocker[] {
+  const unique = new Map([...facts.blockers, ...others].map((blocker) => [blocker.message, blocker]));
   if (!isDataStoreDown(facts)) return [...unique.values()];
   const message = `a database of "${facts.project.name}" is not running; run paws-top up ${wanted} to start it safely`;
   return [createBlocker('precondition.stack-not-running', message)];
 }
 
 /** Whether all members of a data store are down. Only `up` can then decide from their data which one may be leader. */
-function isDataStoreDown({ systems, project, containers }: ProfileFacts): boolean {
-  const roles = new Set(project.file.services.map(roleOf));
+function isDataStoreDown({ systems, project, containers }: ProfilePlanInput): boolean {
+  const roles = new Set(project.file.services.map(roleOfComposeService));
   return systems.some(({ system, holdsData }) => {
     const members = containers.filter((container) => container.role === system);
     const stopped = members.every(({ state }) => state === 'exited' || state === 'created' || state === 'dead');
-    return holdsData && roles.has(system) && stopped && (members.length > 0 || project.own || containers.length === 0);
+    return (
+      holdsData && roles.has(system) && stopped && (members.length > 0 || project.isShipped || containers.length === 0)
+    );
   });
 }
 
-function pausedBlockers({ containers }: ProfileFacts): readonly ProfileBlocker[] {
+function pausedBlockers({ containers }: ProfilePlanInput): readonly ProfileBlocker[] {
   const names = containers.filter(({ state }) => state === 'paused').map(({ service }) => service);
   if (names.length === 0) return [];
   const problem = names.length === 1 ? 'is paused; unpause it' : 'are paused; unpause them';
-  return [createBlocker('precondition.paused', `${list(names)} ${problem} first`)];
+  return [createBlocker('precondition.paused', `${formatList(names)} ${problem} first`)];
 }
 
 /** Reports remaining members that do not respond: they must be healthy before any service is removed. */
 function unresponsiveBlockers(
-  { systems, project, seen, containers }: ProfileFacts,
+  { systems, project, stackState, containers }: ProfilePlanInput,
   staying: ReadonlySet<string>,
 ): readonly ProfileBlocker[] {
   const leaves = containers.some(
     ({ service }) => project.file.services.some(({ name }) => name === service) && !staying.has(service),
   );
-  if (!leaves || seen === null) return [];
-  const rows = systems.flatMap(({ system }) => [...(seen.report[system]?.members ?? [])] as RowReading[]);
+  if (!leaves || stackState === null) return [];
+  const rows = systems.flatMap(({ system }) => [...(stackState.report[system]?.members ?? [])] as RowReading[]);
   return rows.flatMap(({ name, container, reading }) => {
-    const row = seen.report.containers.find((each) => each.name === container);
+    const row = stackState.report.containers.find((each) => each.name === container);
     if (reading === 'ok' || row?.state !== 'running' || row.service === null || !staying.has(row.service)) return [];
     const message = `${name} is needed in the new profile but did not answer; wait for it to recover, or restart it`;
     return [createBlocker('precondition.member-unresponsive', message)];

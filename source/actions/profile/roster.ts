@@ -2,12 +2,12 @@ import { type ComposeProject, requireSuccess } from '../../engine/compose/compos
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { roleOf } from '../../systems/find/survey.ts';
+import { roleOfComposeService } from '../../systems/find/survey.ts';
 import type { DeclaredMember } from '../../systems/kit/actions/needed.ts';
 import { systems } from '../../systems/systems.ts';
 
 /** Returns the names of the project's volumes, by their key in the compose file. @throws StackError */
-export async function volumesOf(cli: RunSubprocess, project: string): Promise<ReadonlyMap<string, string>> {
+export async function listProjectVolumes(cli: RunSubprocess, project: string): Promise<ReadonlyMap<string, string>> {
   const label = `label=com.docker.compose.project=${project}`;
   const runVolumeCommand = async (...args: readonly string[]): Promise<readonly string[]> => {
     const { stdout } = requireSuccess(await cli(['volume', ...args], { timeoutMs: 10_000 }), `volume ${args[0]}`);
@@ -22,20 +22,20 @@ export async function volumesOf(cli: RunSubprocess, project: string): Promise<Re
 }
 
 /** Lists every member defined in the compose file; `staying` holds the services of the wanted profile. */
-export function rosterFrom(
+export function listDeclaredMembers(
   { file }: Pick<ComposeProject, 'file'>,
   staying: readonly ComposeService[],
   volumes: ReadonlyMap<string, string>,
 ): readonly DeclaredMember[] {
   return file.services.flatMap((service) => {
-    const role = systemNames.find((system) => system === roleOf(service));
+    const role = systemNames.find((system) => system === roleOfComposeService(service));
     if (role === undefined) return [];
-    const own = systems[role].find.names({ args: [], env: service.environment, file: null });
+    const own = systems[role].discovery.names({ args: [], env: service.environment, file: null });
     const named = [service.name, ...service.aliases, ...own].filter((name) => name !== null);
     return {
       service: service.name,
       role,
-      stays: staying.some(({ name }) => name === service.name),
+      isInProfile: staying.some(({ name }) => name === service.name),
       hasData: service.volumes.length === 0 || service.volumes.some(({ name }) => volumes.has(name)),
       addresses: named.filter((name) => name !== '').map((name) => name.toLowerCase()),
     };

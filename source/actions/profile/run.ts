@@ -1,20 +1,20 @@
 import { StackError } from '../../base/errors.ts';
-import { servicesOf } from '../../engine/compose/compose-file.ts';
+import { servicesInProfile } from '../../engine/compose/compose-file.ts';
 import { startContainers } from '../../engine/compose/compose-start.ts';
 import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
 import { undoLeftoverChanges } from '../../systems/kit/actions/settle-first.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
-import { loadOperableSystems, type OperableSystem } from '../operable-systems.ts';
+import { loadSystemOperations, type SystemWithOperations } from '../operable-systems.ts';
 import { moveLeadership } from './leave-leadership.ts';
 import { removeServices } from './leave-remove.ts';
 import { saveMemoryUsage } from './memory.ts';
 import type { ProfilePlan } from './types.ts';
 
-export type ProfileRun = {
-  readonly means: ActionDependencies;
+export type ProfileChangeOptions = {
+  readonly dependencies: ActionDependencies;
   readonly plan: ProfilePlan;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
   readonly signal: AbortSignal;
   readonly onStep?: (step: ProfileStep) => void;
   /** Receives transient progress text for the current step; it does not need to be logged. */
@@ -29,34 +29,39 @@ const convergeMs = 20_000;
  * Runs the steps of the plan one by one. If a step fails, temporary changes are undone and the run stops; running the
  * same profile change again resumes it. @throws StackError, or the signal's reason when aborted
  */
-export async function runProfile(run: ProfileRun): Promise<void> {
-  const { means, plan, say, signal, onDetail, onStep = () => {} } = run;
+export async function runProfileChange(run: ProfileChangeOptions): Promise<void> {
+  const { dependencies, plan, log, signal, onDetail, onStep = () => {} } = run;
   if (plan.steps.length === 0) return;
-  const [compose, systems] = await Promise.all([means.compose(), loadOperableSystems()]);
+  const [compose, systems] = await Promise.all([dependencies.compose(), loadSystemOperations()]);
   const { name: project, file } = compose.project;
-  const staying = new Set(servicesOf(file, plan.to).map(({ name }) => name));
-  const saveMemory = async () => saveMemoryUsage(means.env, project, means.seen()?.report.containers ?? []);
+  const staying = new Set(servicesInProfile(file, plan.to).map(({ name }) => name));
+  const saveMemory = async () =>
+    saveMemoryUsage(dependencies.env, project, dependencies.stackState()?.report.containers ?? []);
   const stepsOf = (kind: string) => plan.steps.filter((step) => step.kind === kind);
-  const release = await means.keep(`change of profile to ${plan.to}`, []);
+  const release = await dependencies.journalUndo(`change of profile to ${plan.to}`, []);
   try {
     for (const step of stepsOf('start')) {
       onStep(step);
-      await startContainers(compose.with([plan.to]), composeStartArgs(step.names), { project, signal, onDetail });
+      await startContainers(compose.withProfiles([plan.to]), composeStartArgs(step.names), {
+        project,
+        signal,
+        onDetail,
+      });
     }
     signal.throwIfAborted();
-    if (stepsOf('start').length > 0) await undoLeftoverChanges(means);
+    if (stepsOf('start').length > 0) await undoLeftoverChanges(dependencies);
     const leaving = stepsOf('remove');
     if (leaving.length > 0) {
       // Run this even if no switchover was planned: the leaders may have changed since.
       const moving = (kind: string) => onStep(stepsOf(kind)[0] ?? unplannedSwitchoverStep(kind));
-      await moveLeadership({ means, staying, say, signal, onStep: moving });
+      await moveLeadership({ dependencies, staying, log, signal, onStep: moving });
       await saveMemory();
       await runRemoveSteps(run, leaving);
     }
-    for (const { leaving: { forget } = {} } of systems) {
+    for (const { scaleDown: { forget } = {} } of systems) {
       for (const step of forget === undefined ? [] : stepsOf(forget.kind)) {
         onStep(step);
-        await forget?.run(means, { say, signal });
+        await forget?.run(dependencies, { log, signal });
       }
     }
     for (const step of stepsOf('await')) {
@@ -76,22 +81,25 @@ const unplannedSwitchoverStep = (kind: string): ProfileStep => ({
   literal: '',
 });
 
-async function runRemoveSteps({ means, signal, onStep }: ProfileRun, steps: readonly ProfileStep[]): Promise<void> {
-  const containers = await means.containers();
+async function runRemoveSteps(
+  { dependencies, signal, onStep }: ProfileChangeOptions,
+  steps: readonly ProfileStep[],
+): Promise<void> {
+  const containers = await dependencies.containers();
   for (const step of steps) {
     const leavers = containers.flatMap(({ container: { name, service } }) =>
       service !== null && step.names.includes(service) ? [{ name, service }] : [],
     );
     onStep?.(step);
-    await removeServices({ cli: means.cli, leavers, signal });
+    await removeServices({ cli: dependencies.cli, containers: leavers, signal });
   }
 }
 
 /** Waits until every service of the profile exists, no other profile is detected, and the verdict is ok. */
 async function waitForProfileHealthy(
-  { means, plan, say, signal }: ProfileRun,
+  { dependencies, plan, log, signal }: ProfileChangeOptions,
   staying: ReadonlySet<string>,
-  systems: readonly OperableSystem[],
+  systems: readonly SystemWithOperations[],
 ): Promise<void> {
   const isProfileHealthy = ({ snapshot, report }: StackState): boolean => {
     const present = new Set(
@@ -104,24 +112,24 @@ async function waitForProfileHealthy(
     );
   };
   const waitOptions = { what: `all services of profile "${plan.to}" are healthy`, signal };
-  const converged = await means
-    .until(isProfileHealthy, { ...waitOptions, deadlineMs: convergeMs })
+  const converged = await dependencies
+    .waitUntil(isProfileHealthy, { ...waitOptions, timeoutMs: convergeMs })
     .catch((error: unknown) => {
       if (error instanceof StackError && error.kind === 'timeout') return null;
       throw error;
     });
   if (converged !== null) return;
-  const { reasons } = means.seen()?.report.verdict ?? { reasons: [] };
-  for (const { leaving: { forget } = {} } of systems) {
-    const fix = reasons.length === 0 ? null : (forget?.cures(reasons) ?? null);
+  const { reasons } = dependencies.stackState()?.report.verdict ?? { reasons: [] };
+  for (const { scaleDown: { forget } = {} } of systems) {
+    const fix = reasons.length === 0 ? null : (forget?.resolves(reasons) ?? null);
     if (fix === null) continue;
-    say(`${reasons[0]?.text}: ${fix}`);
-    await forget?.run(means, { say, signal });
+    log(`${reasons[0]?.text}: ${fix}`);
+    await forget?.run(dependencies, { log, signal });
   }
-  await means
-    .until(isProfileHealthy, { ...waitOptions, deadlineMs: healthyTimeoutMs - convergeMs })
+  await dependencies
+    .waitUntil(isProfileHealthy, { ...waitOptions, timeoutMs: healthyTimeoutMs - convergeMs })
     .catch((error: unknown) => {
-      const why = means.seen()?.report.verdict.reasons[0]?.text;
+      const why = dependencies.stackState()?.report.verdict.reasons[0]?.text;
       if (!(error instanceof StackError) || why === undefined) throw error;
       throw new StackError(error.code, `${error.message}; ${why}`, { cause: error });
     });

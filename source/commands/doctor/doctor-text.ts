@@ -1,11 +1,18 @@
 import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-format.ts';
 import type { Diagnosis } from '../../systems/kit/check.ts';
-import { type Colour, hangingIndent, joinBlocks, paint, type TextOptions, wrap } from '../../text/plain-table.ts';
+import {
+  type Colour,
+  colourize,
+  hangingIndent,
+  joinBlocks,
+  type TextOptions,
+  wrapWords,
+} from '../../text/plain-table.ts';
 
 const colours: Readonly<Record<FindingLine['level'], Colour>> = { bad: 'red', warning: 'yellow' };
 
 /** Formats the output of `paws-top doctor`, without a trailing newline. Commands are never wrapped. */
-export function doctorText(diagnosis: Diagnosis, options: TextOptions): string {
+export function formatDoctorOutput(diagnosis: Diagnosis, options: TextOptions): string {
   const { color } = options;
   const width = Math.max(40, options.width);
   const { findings, unread, stack } = diagnosis;
@@ -16,15 +23,15 @@ export function doctorText(diagnosis: Diagnosis, options: TextOptions): string {
       ...block.flatMap((findingLine) => findingLines(findingLine, width, color)),
       '',
     ]),
-    ...wrap(`${formatDiagnosisSummary(diagnosis)}; ${scope}`, width),
+    ...wrapWords(`${formatDiagnosisSummary(diagnosis)}; ${scope}`, width),
     ...(unread.length === 0 ? [] : ['Not checked:', ...unread.flatMap((text) => hangingIndent('  - ', text, width))]),
   ];
   return joinBlocks([lines], options);
 }
 
-function findingLines({ label, level, text, literal }: FindingLine, width: number, color: boolean): string[] {
+function findingLines({ label, level, text, isCommand }: FindingLine, width: number, color: boolean): string[] {
   const prefix = label === null ? level.padEnd(9) : `  ${label.padEnd(7)}`;
-  const [first = '', ...rest] = hangingIndent(prefix, text, literal ? Infinity : width);
+  const [first = '', ...rest] = hangingIndent(prefix, text, isCommand ? Infinity : width);
   if (label !== null) return [first, ...rest];
-  return [`${paint(level, colours[level], color)}${first.slice(level.length)}`, ...rest];
+  return [`${colourize(level, colours[level], color)}${first.slice(level.length)}`, ...rest];
 }

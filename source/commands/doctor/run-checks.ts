@@ -1,5 +1,5 @@
-import { checks } from '../../doctor/checks.ts';
-import { diagnose } from '../../doctor/doctor.ts';
+import { doctorChecks } from '../../doctor/checks.ts';
+import { evaluateChecks } from '../../doctor/doctor.ts';
 import { readDoctorFacts } from '../../doctor/doctor-facts.ts';
 import type { DoctorFacts } from '../../doctor/facts-types.ts';
 import { connectEngine } from '../../engine/connect.ts';
@@ -13,9 +13,9 @@ export async function runDoctorChecks(options: {
   readonly env: NodeJS.ProcessEnv;
   /** null selects the stack with the most members. */
   readonly project: string | null;
-  readonly seen: () => Promise<DoctorFacts['seen']>;
+  readonly stackState: () => Promise<DoctorFacts['stackState']>;
 }): Promise<Diagnosis> {
-  const { flags, env, project, seen } = options;
+  const { flags, env, project, stackState } = options;
   const host = flags.host ?? null;
   const composeFile = flags.composeFile ?? null;
   const startedAt = performance.now();
@@ -24,8 +24,8 @@ export async function runDoctorChecks(options: {
     env,
     project,
     connect: () => connectEngine({ host, env }),
-    seen,
+    stackState,
     compose: (containers, stack) => resolveComposeProject({ composeFile, env, project: stack ?? 'paws' }, containers),
   });
-  return diagnose(facts, checks, { at: Date.now(), tookMs: performance.now() - startedAt });
+  return evaluateChecks(facts, doctorChecks, { at: Date.now(), tookMs: performance.now() - startedAt });
 }

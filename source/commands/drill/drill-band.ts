@@ -1,6 +1,6 @@
 import { formatPredictedRange } from '../../drills/format-durations.ts';
-import type { SystemResult } from '../../systems/kit/drills/types.ts';
-import { paint, type TextOptions } from '../../text/plain-table.ts';
+import type { SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import { colourize, type TextOptions } from '../../text/plain-table.ts';
 
 const signs = { acked: '█', failed: '×', indeterminate: '?', mixed: '▓', nothing: ' ' } as const;
 type Sign = keyof typeof signs;
@@ -13,10 +13,13 @@ const colours = {
 } as const;
 
 /** Legend for the symbols in the write timeline. */
-export const bandLegend = `${signs.acked} acknowledged  ${signs.failed} failed  ${signs.indeterminate} indeterminate  ${signs.mixed} mixed`;
+export const writeTimelineLegend = `${signs.acked} acknowledged  ${signs.failed} failed  ${signs.indeterminate} indeterminate  ${signs.mixed} mixed`;
 
 /** Draws a system's writes as a one-line timeline, with phase markers above, and the prediction and time axis below. */
-export function bandLines({ lane, phases, predicted }: SystemResult, { color, width }: TextOptions): string[] {
+export function writeTimelineLines(
+  { lane, phases, predicted }: SystemDrillResult,
+  { color, width }: TextOptions,
+): string[] {
   const columns = Math.min(width - 2, 100);
   const laneEnd = lane.fromMs + lane.sliceMs * lane.acked.length;
   const known = Object.values(phases).filter((ms) => ms !== null);
@@ -38,7 +41,7 @@ export function bandLines({ lane, phases, predicted }: SystemResult, { color, wi
     }
   });
   const band = runLengths(sums.map(signOf)).map(({ sign, length }) =>
-    paint(signs[sign].repeat(length), colours[sign], color),
+    colourize(signs[sign].repeat(length), colours[sign], color),
   );
 
   const markers = blank(columns);

@@ -1,32 +1,32 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { holdYoungGeneration } from '../../base/young-generation.ts';
+import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import type { DrillFile } from '../../drills/file/open.ts';
-import { after } from '../after.ts';
+import { setCancellableTimeout } from '../after.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import { untilAborted } from '../until-aborted.ts';
-import { drillList, runDrills } from './drill.ts';
+import { formatDrillList, runDrills } from './drill.ts';
 import { createTerminalPrompt } from './drill-confirm.ts';
 import { openDrillContext } from './drill-context.ts';
 import { printDrillHistory } from './drill-history.ts';
-import { type DrillRunResults, drillExit, printDrillResults } from './drill-results.ts';
+import { type DrillRunResults, drillExitCodes, printDrillResults } from './drill-results.ts';
 
 /** `paws-top drill`: lists drills, prints past results, or runs drills, opening and closing their dependencies. */
 export async function drillCommand(options: CommandDependencies): Promise<number> {
-  const { flags, words, env, program, openWatch, stdout, interrupted } = options;
+  const { flags, args, env, program, openDrillMonitor, stdout, createMutationSignal } = options;
   if (flags.list) {
-    await stdout.write(drillList(flags.json));
+    await stdout.write(formatDrillList(flags.json));
     return 0;
   }
   if (flags.from !== undefined)
     return (await import('../recording/recording-results.ts')).printRecordedDrills(flags.from, options);
   if (flags.history) {
     const project = flags.project ?? env.PAWS_PROJECT ?? 'paws';
-    return printDrillHistory({ ...stdout, env, project, drill: words[0] ?? null });
+    return printDrillHistory({ ...stdout, env, project, drill: args[0] ?? null });
   }
-  const signal = interrupted();
+  const signal = createMutationSignal();
   const { file: path } = flags;
   let file: DrillFile | undefined;
   try {
@@ -38,36 +38,44 @@ export async function drillCommand(options: CommandDependencies): Promise<number
   }
   let stopWaiting = () => {};
   const startHealTimeout = () => {
-    stopWaiting = after(maxHealMs, exitAndLeaveToWatchdog);
+    stopWaiting = setCancellableTimeout(maxHealMs, exitAndLeaveToWatchdog);
   };
   signal.addEventListener('abort', startHealTimeout, { once: true });
-  holdYoungGeneration(); // as in the UI: keeps memory flat over many drills
-  const watch = await openWatch();
+  limitYoungGenerationSize(); // as in the UI: keeps memory flat over many drills
+  const monitor = await openDrillMonitor();
   let context: Awaited<ReturnType<typeof openDrillContext>> | null = null;
   let outcome: DrillRunResults;
   try {
-    await untilAborted(signal, () => watch.refresh());
-    const project = flags.project ?? watch.latest()?.snapshot.stack ?? '';
-    const ownWatch = async () => ({ ...watch, stop: async () => {} });
+    await untilAborted(signal, () => monitor.refresh());
+    const project = flags.project ?? monitor.latest()?.snapshot.stack ?? '';
+    const ownWatch = async () => ({ ...monitor, stop: async () => {} });
     const { host = null, cluster = null } = flags;
-    context = await openDrillContext({ host, env, project, cluster, seen: watch.latest, openWatch: ownWatch, program });
-    const { namedApps: projectApps, drilling } = context;
+    context = await openDrillContext({
+      host,
+      env,
+      project,
+      cluster,
+      stackState: monitor.latest,
+      openDrillMonitor: ownWatch,
+      program,
+    });
+    const { configuredApps: projectApps, runner } = context;
     const terminal = {
       stdout,
       stderr: process.stderr,
       confirm: createTerminalPrompt(process.stdin, process.stderr, signal),
     };
-    outcome = await runDrills({ flags, words, file, projectApps, drilling, watch, signal, ...terminal });
+    outcome = await runDrills({ flags, args, file, projectApps, runner, monitor, signal, ...terminal });
   } catch (error) {
     if (signal.aborted) return 130; // no fault has been injected yet
     if (!(error instanceof StackError) || error.kind !== 'precondition') throw error;
     await options.printError(error);
-    return drillExit['not-run'];
+    return drillExitCodes['not-run'];
   } finally {
     signal.removeEventListener('abort', startHealTimeout);
     stopWaiting();
     context?.close();
-    await watch.stop();
+    await monitor.stop();
   }
   // Nothing is left to undo from here on, so a slow reader of the output must not block an interrupt.
   const gaveUp = signal.aborted ? sleep(maxPrintMs) : whenAborted(signal);

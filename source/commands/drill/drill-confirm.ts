@@ -5,14 +5,14 @@ import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 
 /** Prompts the user and returns the reply; null if there is no terminal. */
-export type Confirm = ((question: string) => Promise<string>) | null;
+export type TerminalPrompt = ((question: string) => Promise<string>) | null;
 
 /**
  * Requires the user to type the target's name, or `--yes`; for a remote engine, the host name, or `--yes-remote`.
  * @throws StackError `usage` without a terminal, `precondition` if the user types something else
  */
 export async function confirmDrill(
-  { flags, confirm, signal }: { readonly flags: Flags; readonly confirm: Confirm; readonly signal: AbortSignal },
+  { flags, confirm, signal }: { readonly flags: Flags; readonly confirm: TerminalPrompt; readonly signal: AbortSignal },
   remote: string | null,
   what: DrillPlan | { readonly name: string; readonly plan: DrillPlan },
 ): Promise<void> {
@@ -33,7 +33,7 @@ export function createTerminalPrompt(
   input: NodeJS.ReadStream,
   output: NodeJS.WriteStream,
   signal: AbortSignal,
-): Confirm {
+): TerminalPrompt {
   if (input.isTTY !== true || output.isTTY !== true) return null;
   return async (question) => {
     const lines = createInterface({ input, output });

@@ -5,7 +5,7 @@ import { connectEngine } from '../../engine/connect.ts';
 import { ensureNettools } from '../../engine/nettools.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { loadProjectConfig } from '../../systems/find/project-config.ts';
-import { survey } from '../../systems/find/survey.ts';
+import { runStackDiscovery } from '../../systems/find/survey.ts';
 import type { DrillMonitor, StackState } from '../../systems/kit/drills/types.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
 
@@ -16,42 +16,46 @@ export type OpenDrillContextOptions = {
   readonly project: string;
   /** The value of `--cluster`; null if the stack has one cluster per system. */
   readonly cluster: string | null;
-  readonly seen: () => StackState | null;
+  readonly stackState: () => StackState | null;
   /** Opens a monitor that polls faster than the UI's. */
-  readonly openWatch: () => Promise<DrillMonitor>;
+  readonly openDrillMonitor: () => Promise<DrillMonitor>;
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
 };
 
 export async function openDrillContext(options: OpenDrillContextOptions): Promise<{
-  readonly drilling: DrillRunner;
+  readonly runner: DrillRunner;
   /** Returns the applications in the project's configuration, or else the auto-discovered ones. */
   readonly apps: () => Promise<readonly App[]>;
   /** Returns only the applications in the project's configuration. */
-  readonly namedApps: () => Promise<readonly App[]>;
+  readonly configuredApps: () => Promise<readonly App[]>;
   readonly close: () => void;
 }> {
-  const { host, env, project, cluster, seen, openWatch, program } = options;
+  const { host, env, project, cluster, stackState, openDrillMonitor, program } = options;
   const engine = await connectEngine({ host, env });
   const configuredApps = async (): Promise<readonly App[]> => {
-    if (engine.listed !== undefined) return engine.listed.apps;
+    if (engine.membersFile !== undefined) return engine.membersFile.apps;
     const all = await engine.list();
     const own = all.filter(({ container }) => container.project === project);
     return (await loadProjectConfig(own, all))?.apps ?? [];
   };
   const findMembers = async () =>
-    filterConnectionsByCluster(cluster, (await survey(engine, await engine.list(), { project })).access, seen());
-  const drilling = createDrillRunner({
-    ground: { engine, openWatch, apps: configuredApps, project, host, env, survey: findMembers },
-    deadManArgv: [...program, 'heal', '--dead-man'],
+    filterConnectionsByCluster(
+      cluster,
+      (await runStackDiscovery(engine, await engine.list(), { project })).access,
+      stackState(),
+    );
+  const runner = createDrillRunner({
+    context: { engine, openMonitor: openDrillMonitor, apps: configuredApps, project, host, env, survey: findMembers },
+    watchdogArgv: [...program, 'heal', '--dead-man'],
     ensureNettools: (onStep) => ensureNettools({ engine, env, project, onStep }),
   });
   return {
-    drilling,
-    namedApps: configuredApps,
+    runner,
+    configuredApps: configuredApps,
     async apps() {
       const own = await configuredApps();
-      const now = seen();
+      const now = stackState();
       return own.length > 0 || now === null ? own : findApps(now, engine);
     },
     close: () => engine.close(),
@@ -59,7 +63,7 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
 }
 
 /** Starts the monitor and wraps it in the `DrillMonitor` interface that drills use. */
-export function watchOf(monitor: Monitor): DrillMonitor {
+export function startDrillMonitor(monitor: Monitor): DrillMonitor {
   const { store } = monitor;
   monitor.start();
   const latest = (): StackState | null => store.get();

@@ -1,7 +1,7 @@
 import { drillCatalogue } from '../../drills/catalogue.ts';
-import { readHistory, readReportsSince } from '../../drills/report/history.ts';
+import { readDrillHistory, readReportsSince } from '../../drills/report/history.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
-import { historyText } from './drill-runs-text.ts';
+import { formatDrillHistory } from './drill-runs-text.ts';
 
 /** `drill [ID] --history`: prints recent runs of one or all drills, and whether the latest run was faster. */
 export async function printDrillHistory(
@@ -18,9 +18,9 @@ export async function printDrillHistory(
   const ids = drill === null ? new Set([...drillCatalogue.map(({ id }) => id), ...stored]) : [drill];
   let printed = 0;
   for (const id of ids) {
-    const history = await readHistory(env, project, id);
+    const history = await readDrillHistory(env, project, id);
     if (drill === null && history.reports.length === 0) continue;
-    await write(`${printed === 0 ? '' : '\n'}${historyText(id, history, options)}\n`);
+    await write(`${printed === 0 ? '' : '\n'}${formatDrillHistory(id, history, options)}\n`);
     printed += 1;
   }
   if (printed === 0) await write(`project "${project}" has no saved drill reports on this machine\n`);

@@ -4,7 +4,7 @@ import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 
 /** Formats a drill plan: the faults and their targets, the predicted downtime, and any blockers. */
-export function planText({ drill, breaks, predictions, tolerance, missing }: DrillPlan): string {
+export function formatDrillPlan({ drill, breaks, predictions, tolerance, missing }: DrillPlan): string {
   const faults = breaks.map(({ fault, targets }) => {
     const names = targets.map(({ name, container }) => `${name} (container ${container})`).join(' and ');
     return `${faultName(fault)}: ${names === '' ? 'no target' : names}`;

@@ -5,15 +5,15 @@ import { combineRuns, type StepProblem } from '../../drills/repeat.ts';
 import type { DrillReason, DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import type { Flags } from '../flags.ts';
-import { repeatText } from './drill-runs-text.ts';
-import { drillText, verdictLine } from './drill-text.ts';
+import { formatRepeatedRuns } from './drill-runs-text.ts';
+import { formatDrillReport, formatDrillVerdictLine } from './drill-text.ts';
 
 /** The results of all drills in one invocation. */
 export type DrillRunResults = {
   readonly name: string;
   readonly runs: readonly DrillReport[];
   /** Failures of the chain itself, such as an unmet `until` condition, as opposed to failures of its drills. */
-  readonly broken: readonly DrillReason[];
+  readonly stepFailures: readonly DrillReason[];
   /** For a dry run: whether every drill could be run. */
   readonly runnable: boolean;
   readonly stopped: boolean;
@@ -21,7 +21,7 @@ export type DrillRunResults = {
   readonly unfinished?: boolean;
 };
 
-export const drillExit: Record<DrillVerdict, number> = { passed: 0, failed: 1, 'not-run': 2, inconclusive: 3 };
+export const drillExitCodes: Record<DrillVerdict, number> = { passed: 0, failed: 1, 'not-run': 2, inconclusive: 3 };
 const interruptedExit = 130;
 
 /** Writes the requested report files, prints the results and returns the exit code. */
@@ -30,8 +30,8 @@ export async function printDrillResults(
   flags: Flags,
   output: TextOptions & { readonly write: (text: string) => Promise<void> },
 ): Promise<number> {
-  const { name, runs, broken, runnable, stopped, unfinished } = outcome;
-  if (flags.dryRun) return runnable ? 0 : drillExit['not-run'];
+  const { name, runs, stepFailures: broken, runnable, stopped, unfinished } = outcome;
+  if (flags.dryRun) return runnable ? 0 : drillExitCodes['not-run'];
   const problems = broken.map(({ text }): StepProblem => ({ verdict: 'failed', why: text }));
   if (unfinished && runs.length > 0) problems.push({ verdict: 'inconclusive', why: 'stopped before the last step' });
   // Write the files first, because the reader of stdout may be slow or gone.
@@ -46,13 +46,13 @@ export async function printDrillResults(
   const isSingle = runs.length === 1 && broken.length === 0 && only?.verdict === verdict;
   if (flags.json) await output.write(`${JSON.stringify(isSingle ? only : all, null, 2)}\n`);
   else {
-    for (const report of runs) await output.write(`${drillText(report, output)}\n\n`);
-    if (runs.length > 1) await output.write(`${sameDrill(runs) ? repeatText(all, output) : tallyText(runs)}\n`);
-    if (problems.length > 0) await output.write(`${verdictLine(verdict, [name], output)}\n`);
+    for (const report of runs) await output.write(`${formatDrillReport(report, output)}\n\n`);
+    if (runs.length > 1) await output.write(`${sameDrill(runs) ? formatRepeatedRuns(all, output) : tallyText(runs)}\n`);
+    if (problems.length > 0) await output.write(`${formatDrillVerdictLine(verdict, [name], output)}\n`);
     for (const { why } of problems) await output.write(`${why}\n`);
   }
   if (writeError !== null) throw writeError;
-  return stopped ? interruptedExit : drillExit[verdict];
+  return stopped ? interruptedExit : drillExitCodes[verdict];
 }
 
 async function writeReportFiles(runs: readonly DrillReport[], problems: readonly StepProblem[], flags: Flags) {

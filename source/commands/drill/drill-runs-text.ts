@@ -1,32 +1,32 @@
 import * as format from '../../base/format.ts';
-import { formatAppRecovery, isFailing } from '../../drills/app/judge.ts';
+import { formatAppRecovery, isAppFailing } from '../../drills/app/judge.ts';
 import { formatDrillDuration, median } from '../../drills/format-durations.ts';
 import { drillMetricLabels, type RepeatedDrillResult } from '../../drills/repeat.ts';
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
-import { cell, heading, joinBlocks, rightCell, type TextOptions, table } from '../../text/plain-table.ts';
-import { labelledLines, verdictLine } from './drill-text.ts';
+import { cell, formatHeading, formatTable, joinBlocks, rightCell, type TextOptions } from '../../text/plain-table.ts';
+import { formatDrillVerdictLine, labelledLines } from './drill-text.ts';
 
 /** Formats the runs of `drill --repeat N`: their verdicts, and the minimum, median and maximum per system. */
-export function repeatText({ drill, runs, summary }: RepeatedDrillResult, options: TextOptions): string {
+export function formatRepeatedRuns({ drill, runs, summary }: RepeatedDrillResult, options: TextOptions): string {
   const opts = { ...options, width: Math.max(40, options.width) };
   const ended = Object.entries(summary.verdicts).flatMap(([verdict, times]) =>
     times === 0 ? [] : [`${times} ${verdict.replace('-', ' ')}`],
   );
   const head = [
-    verdictLine(summary.verdict, [drill, format.plural(summary.runs, 'run'), ended.join(', ')], opts),
+    formatDrillVerdictLine(summary.verdict, [drill, format.plural(summary.runs, 'run'), ended.join(', ')], opts),
     ...runs.flatMap(({ verdict, why }, index) =>
       verdict === 'passed' ? [] : labelledLines(`run ${index + 1}`, why, opts),
     ),
   ];
   const systems = summary.systems.map((system) => [
-    heading(system.system, null, [format.plural(summary.runs, 'run')], opts),
-    ...table(
+    formatHeading(system.system, null, [format.plural(summary.runs, 'run')], opts),
+    ...formatTable(
       ['', rightCell('MIN'), rightCell('MEDIAN'), rightCell('MAX'), rightCell('MEASURED IN'), ''],
       drillMetricLabels.flatMap(([metric, name]) => {
         const spread = system[metric];
         if (spread === null || (metric === 'twoPrimariesMs' && spread.max === 0)) return [];
-        const write = metric === 'lost' ? format.count : formatDrillDuration;
+        const write = metric === 'lost' ? format.formatCount : formatDrillDuration;
         const values = [spread.min, spread.median, spread.max].map((value) => rightCell(write(value)));
         return [[cell(name), ...values, rightCell(`${spread.of} of ${summary.runs}`), cell('')]];
       }),
@@ -38,7 +38,7 @@ export function repeatText({ drill, runs, summary }: RepeatedDrillResult, option
     const outages = results.flatMap(({ outageMs }) => outageMs ?? []);
     const [min, max, middle] = [Math.min(...outages), Math.max(...outages), median(outages)].map(formatDrillDuration);
     const downtime = outages.length > 0 ? `, downtime ${min} to ${max}, median ${middle}` : '';
-    const recovered = `${results.filter((one) => !isFailing(one)).length} of ${format.plural(results.length, 'run')}`;
+    const recovered = `${results.filter((one) => !isAppFailing(one)).length} of ${format.plural(results.length, 'run')}`;
     return labelledLines('app', `${app}: recovered in ${recovered}${downtime}`, opts);
   });
   return joinBlocks([head, ...apps, ...systems], opts);
@@ -47,7 +47,7 @@ export function repeatText({ drill, runs, summary }: RepeatedDrillResult, option
 const colours = { passed: undefined, failed: 'red', inconclusive: 'yellow', 'not-run': 'magenta' } as const;
 
 /** Formats `drill --history`. `reports` must be sorted oldest first; `notes` describe files that could not be read. */
-export function historyText(
+export function formatDrillHistory(
   drill: string,
   { reports, notes }: { readonly reports: readonly DrillReport[]; readonly notes: readonly string[] },
   options: TextOptions,
@@ -59,11 +59,11 @@ export function historyText(
   const earlier = format.plural(reports.length - 1, 'earlier run');
   const facts = [drill, newest.stack, format.plural(reports.length, 'run'), 'oldest first'];
   const head = [
-    verdictLine(newest.verdict, facts, opts),
-    ...compareWithEarlierRuns(reports).flatMap(({ system, figure, nowMs, beforeMs, words }) => {
-      const name = figure === 'writableMs' ? 'writable after' : 'downtime (RTO)';
+    formatDrillVerdictLine(newest.verdict, facts, opts),
+    ...compareWithEarlierRuns(reports).flatMap(({ system, metric, nowMs, beforeMs, description }) => {
+      const name = metric === 'writableMs' ? 'writable after' : 'downtime (RTO)';
       const before = beforeMs === null ? '' : `; median of ${earlier}: ${formatDrillDuration(beforeMs)}`;
-      return labelledLines(system, `${name} ${formatDrillDuration(nowMs)}, ${words}${before}`, opts);
+      return labelledLines(system, `${name} ${formatDrillDuration(nowMs)}, ${description}${before}`, opts);
     }),
     ...noteLines,
   ];
@@ -75,14 +75,14 @@ export function historyText(
     return [
       ...systems.map((result) => [when, ended, cell(result.system), ...metricCells(result), note]),
       ...apps.map((one) => {
-        const metrics = [formatAppRecovery(one), formatDrillDuration(one.outageMs), format.none];
+        const metrics = [formatAppRecovery(one), formatDrillDuration(one.outageMs), format.missingValue];
         return [when, ended, cell('app'), ...metrics.map((text) => rightCell(text)), cell(one.app)];
       }),
     ];
   });
   const metricTitles = ['WRITABLE', 'DOWNTIME', 'LOST'].map((title) => rightCell(title));
   return joinBlocks(
-    [head, table(['STARTED (UTC)', 'VERDICT', 'SYSTEM', ...metricTitles, 'REASON'], lines, opts)],
+    [head, formatTable(['STARTED (UTC)', 'VERDICT', 'SYSTEM', ...metricTitles, 'REASON'], lines, opts)],
     opts,
   );
 }
@@ -90,5 +90,5 @@ export function historyText(
 const metricCells = (result: DrillReport['systems'][number] | null) => [
   rightCell(formatDrillDuration(result?.phases.writableMs ?? null)),
   rightCell(formatDrillDuration(result?.outageMs ?? null)),
-  rightCell(format.count(result?.writes.lost ?? null)),
+  rightCell(format.formatCount(result?.writes.lost ?? null)),
 ];

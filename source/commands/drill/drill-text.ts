@@ -1,5 +1,5 @@
 import * as format from '../../base/format.ts';
-import { formatAppRecovery, formatRemedies, isFailing } from '../../drills/app/judge.ts';
+import { formatAppRecovery, formatRemedies, isAppFailing } from '../../drills/app/judge.ts';
 import {
   describeLostWrites,
   formatDrillDuration,
@@ -8,26 +8,26 @@ import {
   formatTimeLimit,
 } from '../../drills/format-durations.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
-import type { DrillReport, DrillVerdict, SystemResult } from '../../systems/kit/drills/types.ts';
+import type { DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/types.ts';
 import {
   cell,
+  colourize,
+  formatHeading,
+  formatTable,
   hangingIndent,
-  heading,
   joinBlocks,
-  paint,
   rightCell,
   type TextOptions,
-  table,
-  wrap,
+  wrapWords,
 } from '../../text/plain-table.ts';
-import { bandLegend, bandLines, phaseLegend } from './drill-band.ts';
+import { phaseLegend, writeTimelineLegend, writeTimelineLines } from './drill-band.ts';
 
 const colours = { passed: 'green', failed: 'red', inconclusive: 'yellow', 'not-run': 'magenta' } as const;
 /** How many lost write ids to print; the JSON and HTML reports contain the first hundred. */
 const maxLostShown = 5;
 
 /** Formats a drill report for the terminal. Lines fit `width` (at least 40); there is no trailing space or newline. */
-export function drillText(report: DrillReport, options: TextOptions): string {
+export function formatDrillReport(report: DrillReport, options: TextOptions): string {
   const opts = { ...options, width: Math.max(40, options.width) };
   const blocks = [
     headLines(report, opts),
@@ -40,9 +40,13 @@ export function drillText(report: DrillReport, options: TextOptions): string {
 }
 
 /** Formats a report's first line, such as `PASSED  patroni-leader-kill · paws`. */
-export function verdictLine(verdict: DrillVerdict, facts: readonly string[], { color, width }: TextOptions): string {
+export function formatDrillVerdictLine(
+  verdict: DrillVerdict,
+  facts: readonly string[],
+  { color, width }: TextOptions,
+): string {
   const label = verdict.toUpperCase().replace('-', ' ');
-  return `${paint(label, colours[verdict], color)}  ${format.clip(facts.join(' · '), width - label.length - 2)}`;
+  return `${colourize(label, colours[verdict], color)}  ${format.clip(facts.join(' · '), width - label.length - 2)}`;
 }
 
 /** Formats a label in a fixed-width column, with wrapped text next to it. */
@@ -56,10 +60,10 @@ function headLines(report: DrillReport, opts: TextOptions): string[] {
   const lasted = formatDrillDuration(Date.parse(endedAt) - Date.parse(startedAt));
   const when = injectedAt === null ? `not injected` : `injected ${injectedAt.replace('T', ' ').replace('Z', ' UTC')}`;
   return [
-    verdictLine(verdict, [drill, stack, lasted], opts),
+    formatDrillVerdictLine(verdict, [drill, stack, lasted], opts),
     ...indented(why, opts),
     ...overloadNotes(report).flatMap((text) =>
-      labelledLines('note', text, opts).map((line) => paint(line, 'yellow', opts.color)),
+      labelledLines('note', text, opts).map((line) => colourize(line, 'yellow', opts.color)),
     ),
     ...labelledLines('drill', does, opts),
     ...labelledLines('fault', `${fault}: ${target}, ${when}`, opts),
@@ -71,29 +75,33 @@ function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): st
   const titles = ['REQUESTS', 'FAILED', 'SLOWEST', 'DOWNTIME', 'RECOVERED', 'APP DELAY'].map((one) => rightCell(one));
   const rows = apps.map((one) => [
     cell(format.clip(one.app, Math.max(19, opts.width - 61))),
-    rightCell(format.count(one.requests)),
-    rightCell(format.count(one.failed)),
+    rightCell(format.formatCount(one.requests)),
+    rightCell(format.formatCount(one.failed)),
     rightCell(formatDrillDuration(one.slowestMs)),
     rightCell(formatDrillDuration(one.outageMs)),
-    rightCell(formatAppRecovery(one), isFailing(one) ? (one.excused === undefined ? 'red' : 'yellow') : undefined),
+    rightCell(formatAppRecovery(one), isAppFailing(one) ? (one.excused === undefined ? 'red' : 'yellow') : undefined),
     rightCell(formatDrillDuration(one.ownMs)),
     cell(''),
   ]);
-  return table(['APPLICATION', ...titles, ''], rows, opts);
+  return formatTable(['APPLICATION', ...titles, ''], rows, opts);
 }
 
-function systemLines(result: SystemResult, first: boolean, opts: TextOptions): string[] {
+function systemLines(result: SystemDrillResult, first: boolean, opts: TextOptions): string[] {
   const { system, phases, predicted, writes, leaderBefore, leaderAfter, failures, lane } = result;
   const leaders =
     leaderBefore === leaderAfter ? `leader ${leaderBefore ?? '?'}` : `${leaderBefore ?? '?'} → ${leaderAfter ?? '?'}`;
   const writable =
     phases.writableMs === null ? 'writes did not resume' : `writable after ${formatDrillDuration(phases.writableMs)}`;
   return [
-    heading(system, null, [writable, describeLostWrites(writes.lost), leaders], opts),
-    ...failures.flatMap((text) => labelledLines('failed', text, opts).map((line) => paint(line, 'red', opts.color))),
-    ...(lane.acked.length === 0 ? [] : bandLines(result, opts)),
+    formatHeading(system, null, [writable, describeLostWrites(writes.lost), leaders], opts),
+    ...failures.flatMap((text) =>
+      labelledLines('failed', text, opts).map((line) => colourize(line, 'red', opts.color)),
+    ),
+    ...(lane.acked.length === 0 ? [] : writeTimelineLines(result, opts)),
     ...(first
-      ? [...indented(phaseLegend, opts), ...indented(bandLegend, opts)].map((line) => paint(line, 'dim', opts.color))
+      ? [...indented(phaseLegend, opts), ...indented(writeTimelineLegend, opts)].map((line) =>
+          colourize(line, 'dim', opts.color),
+        )
       : []),
     ...metricLines(result, opts),
     ...writeLines(result, opts),
@@ -103,7 +111,7 @@ function systemLines(result: SystemResult, first: boolean, opts: TextOptions): s
   ];
 }
 
-function metricLines(result: SystemResult, opts: TextOptions): string[] {
+function metricLines(result: SystemDrillResult, opts: TextOptions): string[] {
   const { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures, writes } = result;
   const isLate = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
   const time = (ms: number | null, isBad = false) => rightCell(formatDrillDuration(ms), isBad ? 'red' : undefined);
@@ -124,29 +132,32 @@ function metricLines(result: SystemResult, opts: TextOptions): string[] {
     row('data loss (RPO)', rightCell(formatLostWrites(writes.lost))),
     ...(twoPrimariesMs > 0 ? [row('split brain', time(twoPrimariesMs, true))] : []),
   ];
-  return table(['METRIC', rightCell('MEASURED'), rightCell('PREDICTED'), rightCell('TARGET'), ''], rows, opts);
+  return formatTable(['METRIC', rightCell('MEASURED'), rightCell('PREDICTED'), rightCell('TARGET'), ''], rows, opts);
 }
 
-function writeLines({ writes }: SystemResult, opts: TextOptions): string[] {
-  const row = (name: string, { attempted, acked, failed, indeterminate }: SystemResult['writes']['viaOldPrimary']) => [
+function writeLines({ writes }: SystemDrillResult, opts: TextOptions): string[] {
+  const row = (
+    name: string,
+    { attempted, acked, failed, indeterminate }: SystemDrillResult['writes']['viaOldPrimary'],
+  ) => [
     cell(name),
-    ...[attempted, acked, failed, indeterminate].map((value) => rightCell(format.count(value))),
+    ...[attempted, acked, failed, indeterminate].map((value) => rightCell(format.formatCount(value))),
     cell(''),
   ];
   const old = writes.viaOldPrimary;
-  return table(
+  return formatTable(
     ['WRITES', rightCell('ATTEMPTED'), rightCell('ACKED'), rightCell('FAILED'), rightCell('INDETERMINATE'), ''],
     [row('all', writes), ...(old.attempted > 0 ? [row('old primary', old)] : [])],
     opts,
   );
 }
 
-function lostLines({ writes, lostWrites }: SystemResult, opts: TextOptions): string[] {
+function lostLines({ writes, lostWrites }: SystemDrillResult, opts: TextOptions): string[] {
   if (writes.lost === null) return labelledLines('read back', 'not done, so data loss is unknown', opts);
   const facts = [
-    `${format.count(writes.lost)} lost`,
-    `${format.count(writes.unexpected)} unexpected`,
-    `${format.count(writes.recovered)} recovered (indeterminate but stored)`,
+    `${format.formatCount(writes.lost)} lost`,
+    `${format.formatCount(writes.unexpected)} unexpected`,
+    `${format.formatCount(writes.recovered)} recovered (indeterminate but stored)`,
   ];
   const shown = lostWrites.slice(0, maxLostShown);
   const more = writes.lost - shown.length;
@@ -155,7 +166,7 @@ function lostLines({ writes, lostWrites }: SystemResult, opts: TextOptions): str
     ...shown.flatMap(({ id, member, ackedMs }, index) =>
       labelledLines(index === 0 ? 'lost' : '', `${id}, acked by ${member} at ${formatOffset(ackedMs)} s`, opts),
     ),
-    ...(shown.length > 0 && more > 0 ? labelledLines('', `and ${format.count(more)} more`, opts) : []),
+    ...(shown.length > 0 && more > 0 ? labelledLines('', `and ${format.formatCount(more)} more`, opts) : []),
   ];
 }
 
@@ -163,12 +174,15 @@ function lostLines({ writes, lostWrites }: SystemResult, opts: TextOptions): str
 const formatOffset = (ms: number): string => `${ms < 0 ? '−' : '+'}${(Math.abs(ms) / 1000).toFixed(3)}`;
 
 function eventLines({ timeline }: DrillReport, opts: TextOptions): string[] {
-  const widest = Math.min(12, Math.max(...timeline.map(({ source }) => format.width(format.sanitizeLine(source)))));
+  const widest = Math.min(
+    12,
+    Math.max(...timeline.map(({ source }) => format.displayWidth(format.sanitizeLine(source)))),
+  );
   const left = 2 + 9 + 2 + widest + 2;
   return [
-    heading('timeline', null, ['seconds since the fault'], opts),
+    formatHeading('timeline', null, ['seconds since the fault'], opts),
     ...timeline.flatMap(({ atMs, source, text }) =>
-      wrap(text, opts.width - left).map((line, index) =>
+      wrapWords(text, opts.width - left).map((line, index) =>
         index > 0
           ? `${' '.repeat(left)}${line}`
           : `  ${formatOffset(atMs).padStart(9)}  ${format.pad(source, widest)}  ${line}`,

@@ -3,33 +3,33 @@ import { type App, parseApps } from '../../base/app.ts';
 import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
 import { redactedAppName } from '../../drills/app/app.ts';
 import { drillCatalogue } from '../../drills/catalogue.ts';
-import type { ChainStep, WaitCondition } from '../../drills/chain.ts';
-import { drillsFor, findDrill } from '../../drills/choose.ts';
+import type { DrillSequenceStep, WaitCondition } from '../../drills/chain.ts';
+import { applicableDrills, findDrill } from '../../drills/choose.ts';
 import type { DrillRunner } from '../../drills/drilling.ts';
 import type { DrillFile } from '../../drills/file/open.ts';
-import { drawDrills } from '../../drills/random.ts';
+import { pickRandomDrills } from '../../drills/random.ts';
 import { isWritable } from '../../drills/recovery.ts';
 import { requireValidFiles } from '../../stack/valid-files.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { Drill, DrillMonitor, DrillPlan, DrillReport, StackState } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
-import { type Confirm, confirmDrill } from './drill-confirm.ts';
-import { planText } from './drill-plan-text.ts';
+import { confirmDrill, type TerminalPrompt } from './drill-confirm.ts';
+import { formatDrillPlan } from './drill-plan-text.ts';
 import { createProgressPrinter } from './drill-progress.ts';
 import type { DrillRunResults } from './drill-results.ts';
 
-export type DrillOptions = {
+export type DrillCommandOptions = {
   readonly flags: Flags;
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   /** The contents of `--file`, already parsed and validated. */
   readonly file?: DrillFile | undefined;
   /** Returns the applications listed in the project's configuration. */
   readonly projectApps?: () => Promise<readonly App[]>;
-  readonly drilling: DrillRunner;
-  readonly watch: DrillMonitor;
+  readonly runner: DrillRunner;
+  readonly monitor: DrillMonitor;
   readonly stdout: { write(text: string): Promise<void> };
   readonly stderr: { write(text: string): unknown };
-  readonly confirm: Confirm;
+  readonly confirm: TerminalPrompt;
   readonly signal: AbortSignal;
 };
 
@@ -38,7 +38,7 @@ const readyTimeoutMs = 15_000;
 const nextDrillTimeoutMs = 120_000;
 
 /** `drill --list`: formats the drill catalogue without querying any stack. */
-export function drillList(json: boolean): string {
+export function formatDrillList(json: boolean): string {
   if (json) return `${JSON.stringify(drillCatalogue, null, 2)}\n`;
   const width = Math.max(...drillCatalogue.map(({ id }) => id.length));
   const rows = drillCatalogue.map(({ id, does }) => `${id.padEnd(width)}  ${does}\n`);
@@ -46,15 +46,15 @@ export function drillList(json: boolean): string {
 }
 
 /** Runs the drills selected by the arguments and flags, one by one. @throws StackError `usage` if none is selected */
-export async function runDrills(options: DrillOptions): Promise<DrillRunResults> {
-  const { flags, drilling, watch, stdout, stderr, signal } = options;
-  const state = await waitForFirstState(watch, signal);
-  const { name, steps, untilFailed, apps: fileApps = [] } = await programOf(options, state);
+export async function runDrills(options: DrillCommandOptions): Promise<DrillRunResults> {
+  const { flags, runner, monitor, stdout, stderr, signal } = options;
+  const state = await waitForFirstState(monitor, signal);
+  const { name, steps, stopOnFailure, apps: fileApps = [] } = await programOf(options, state);
   const apps = [...fileApps, ...appsOf(flags)];
   const listedApps = apps.length > 0 || !flags.dryRun ? apps : ((await options.projectApps?.()) ?? []);
   const probed = listedApps.map(redactedAppName);
   const runs: DrillReport[] = [];
-  const broken: DrillRunResults['broken'][number][] = [];
+  const stepFailures: DrillRunResults['stepFailures'][number][] = [];
   let isConfirmed = false;
   let runnable = true;
 
@@ -65,38 +65,38 @@ export async function runDrills(options: DrillOptions): Promise<DrillRunResults>
       continue;
     }
     if (step.kind === 'until') {
-      if (flags.dryRun || (await waitForCondition(watch, step, signal)) || signal.aborted) continue;
+      if (flags.dryRun || (await waitForCondition(monitor, step, signal)) || signal.aborted) continue;
       const text = `the condition "${step.condition}" was not met within ${step.withinMs / 1000} s`;
-      broken.push({ code: 'drill.until-timeout', text });
+      stepFailures.push({ code: 'drill.until-timeout', text });
       break;
     }
     const timeoutMs: number = runs.length > 0 ? nextDrillTimeoutMs : runnable ? readyTimeoutMs : 0;
     const plan: DrillPlan | null = await planWhenReady(options, step, timeoutMs).catch((error: unknown) => {
       if (runs.length === 0) throw error;
       const problem = toProblem(error); // not thrown, so that the earlier results are still reported
-      if (!signal.aborted) broken.push({ code: errorCodeOf(problem), text: problem.message });
+      if (!signal.aborted) stepFailures.push({ code: errorCodeOf(problem), text: problem.message });
       return null;
     });
     if (plan === null) break;
     if (flags.dryRun) {
-      const text = `${planText(plan)}applications to check: ${probed.join(', ') || 'none'}`;
+      const text = `${formatDrillPlan(plan)}applications to check: ${probed.join(', ') || 'none'}`;
       await stdout.write(`${flags.json ? JSON.stringify({ ...plan, apps: probed }, null, 2) : text}\n`);
       runnable &&= plan.missing.length === 0;
       continue;
     }
-    if (!isConfirmed) await confirmDrill(options, drilling.facts().remote, steps.length === 1 ? plan : { name, plan });
+    if (!isConfirmed) await confirmDrill(options, runner.facts().remote, steps.length === 1 ? plan : { name, plan });
     isConfirmed = true;
-    stderr.write(planText(plan));
+    stderr.write(formatDrillPlan(plan));
     const onProgress = createProgressPrinter(stderr);
-    const report = await drilling.run(plan, { apps, perSecond: flags.rate, signal, onProgress });
+    const report = await runner.run(plan, { apps, perSecond: flags.rate, signal, onProgress });
     runs.push(report);
     // Never inject another fault into a stack that has not healed.
-    if (!report.healed || (untilFailed && (report.verdict !== 'passed' || broken.length > 0))) break;
+    if (!report.healed || (stopOnFailure && (report.verdict !== 'passed' || stepFailures.length > 0))) break;
   }
   // A drill that was interrupted records that in its own report.
   const isComplete =
     steps.at(-1)?.kind === 'drill' && runs.length === steps.filter(({ kind }) => kind === 'drill').length;
-  return { name, runs, broken, runnable, stopped: signal.aborted, unfinished: signal.aborted && !isComplete };
+  return { name, runs, stepFailures, runnable, stopped: signal.aborted, unfinished: signal.aborted && !isComplete };
 }
 
 function appsOf({ app, appCommand, appHeader, ...flags }: Flags): readonly App[] {
@@ -116,35 +116,35 @@ function appsOf({ app, appCommand, appHeader, ...flags }: Flags): readonly App[]
 
 type Program = {
   readonly name: string;
-  readonly steps: readonly ChainStep[];
+  readonly steps: readonly DrillSequenceStep[];
   /** Stop at the first failure, because each step of a chain depends on the previous one. */
-  readonly untilFailed: boolean;
+  readonly stopOnFailure: boolean;
   /** The applications in the drill file, checked in addition to those from the flags. */
   readonly apps?: readonly App[];
 };
 
-async function programOf({ flags, words, file, projectApps }: DrillOptions, state: StackState): Promise<Program> {
-  const [id] = words;
-  const times = (drills: readonly (string | Drill)[]): readonly ChainStep[] =>
+async function programOf({ flags, args, file, projectApps }: DrillCommandOptions, state: StackState): Promise<Program> {
+  const [id] = args;
+  const times = (drills: readonly (string | Drill)[]): readonly DrillSequenceStep[] =>
     Array.from({ length: flags.repeat }, () =>
-      drills.map((drill): ChainStep => ({ kind: 'drill', drill, limits: {} })),
+      drills.map((drill): DrillSequenceStep => ({ kind: 'drill', drill, limits: {} })),
     ).flat();
   if (file !== undefined) {
     if (id !== undefined)
       throw new StackError('usage.conflicting-flags', `cannot use both the drill name "${id}" and --file`);
     const hasApps = appsOf(flags).length > 0 || ((await projectApps?.()) ?? []).length > 0;
-    const chain = file({ seen: state, hasApps });
-    return { ...chain, steps: Array.from({ length: flags.repeat }, () => chain.steps).flat(), untilFailed: true };
+    const chain = file({ stackState: state, hasApps });
+    return { ...chain, steps: Array.from({ length: flags.repeat }, () => chain.steps).flat(), stopOnFailure: true };
   }
   if (id === undefined) {
     const ids = [...drillCatalogue.map((one) => one.id), 'random'].join(', ');
     throw new StackError('usage.missing-argument', `missing drill name (valid: ${ids})`);
   }
   if (id === 'random') {
-    const drills = drawDrills({ seed: flags.seed, steps: flags.steps, drills: drillsFor(state) });
-    return { name: `random --seed ${flags.seed}`, steps: times(drills), untilFailed: false };
+    const drills = pickRandomDrills({ seed: flags.seed, steps: flags.steps, drills: applicableDrills(state) });
+    return { name: `random --seed ${flags.seed}`, steps: times(drills), stopOnFailure: false };
   }
-  return { name: id, steps: times([findDrill(id, state)]), untilFailed: false };
+  return { name: id, steps: times([findDrill(id, state)]), stopOnFailure: false };
 }
 
 async function waitForFirstState(watch: DrillMonitor, signal: AbortSignal): Promise<StackState> {
@@ -158,18 +158,18 @@ async function waitForFirstState(watch: DrillMonitor, signal: AbortSignal): Prom
 
 /** Returns the drill's plan as soon as it has no blockers, or with its blockers when the timeout expires. */
 async function planWhenReady(
-  { drilling, watch, stderr, signal }: DrillOptions,
-  { drill, limits }: Extract<ChainStep, { kind: 'drill' }>,
+  { runner, monitor, stderr, signal }: DrillCommandOptions,
+  { drill, limits }: Extract<DrillSequenceStep, { kind: 'drill' }>,
   timeoutMs: number,
 ): Promise<DrillPlan> {
-  const state = watch.latest() ?? (await waitForFirstState(watch, signal));
+  const state = monitor.latest() ?? (await waitForFirstState(monitor, signal));
   const found = typeof drill === 'string' ? findDrill(drill, state) : drill;
   const wanted = Object.keys(limits).length === 0 ? found : { ...found, limits };
   const delays = wanted.breaks.some(({ fault }) => fault.kind === 'delay');
-  const fulfilled = (now: StackState) => drilling.plan(wanted, now).missing.length === 0;
+  const fulfilled = (now: StackState) => runner.plan(wanted, now).missing.length === 0;
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const isRefreshed = await drilling
+    const isRefreshed = await runner
       .refresh(delays, (text) => stderr.write(`${text}\n`))
       .then(() => true)
       .catch((error: unknown) => {
@@ -178,15 +178,15 @@ async function planWhenReady(
       });
     const left = deadline - performance.now();
     const waitMs = Math.max(0, Math.min(left, recheckIntervalMs));
-    const readyState = await watch.until((now) => isRefreshed && fulfilled(now), waitMs, signal).catch(() => null);
+    const readyState = await monitor.until((now) => isRefreshed && fulfilled(now), waitMs, signal).catch(() => null);
     if (readyState !== null || left <= 0 || signal.aborted)
-      return drilling.plan(wanted, readyState ?? watch.latest() ?? state);
+      return runner.plan(wanted, readyState ?? monitor.latest() ?? state);
   }
 }
 /** Poll interval for the journal and for other processes' drills, which the monitor does not report. */
 const recheckIntervalMs = 1_000;
 
-type Until = Extract<ChainStep, { kind: 'until' }>;
+type Until = Extract<DrillSequenceStep, { kind: 'until' }>;
 
 async function waitForCondition(watch: DrillMonitor, { condition, withinMs }: Until, signal: AbortSignal) {
   await watch.refresh();

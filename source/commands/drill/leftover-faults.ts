@@ -16,7 +16,7 @@ export async function healLeftoverFaults(
     project: flags.project ?? null,
     ...createHealDependencies(env),
     heal,
-    say: log,
+    print: log,
   });
   if (headless && left.length > 0) {
     const faults = left.map((entry) => `${entry.what} in "${entry.project}"`).join(', ');

@@ -2,7 +2,7 @@ import { createEventAttributor } from '../../drills/journal/attribution.ts';
 import { openFaultLog } from '../../drills/journal/fault-log.ts';
 import { followDrills } from '../../drills/journal/follow-drills.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { systemOf } from '../../systems/by-system.ts';
+import { systemOfMember } from '../../systems/by-system.ts';
 
 /** Adds the drills and actions of any process to a monitor's timeline. Returns a lookup of which one caused a change. */
 export function trackDrillsOnTimeline(options: {
@@ -19,8 +19,8 @@ export function trackDrillsOnTimeline(options: {
     env,
     project,
     log,
-    tell: (event) => monitor.tell(event),
-    systemOf: (member) => systemOf(currentSnapshot(), member),
+    emit: (event) => monitor.addEvent(event),
+    systemOf: (member) => systemOfMember(currentSnapshot(), member),
   });
   return createEventAttributor(log);
 }

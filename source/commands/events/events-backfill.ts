@@ -1,6 +1,6 @@
 import { connectEngine } from '../../engine/connect.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { defaultLookbackMs, readBacklog } from './events-backlog.ts';
+import { defaultLookbackMs, loadPastEvents } from './events-backlog.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
 
 /** Adds the hour before monitoring began to a monitor's timeline. @throws StackError if the engine is unreachable */
@@ -14,8 +14,8 @@ export async function backfillLastHour(
   const engine = await connectEngine({ host, env });
   try {
     const range = { since: first.at - defaultLookbackMs, until: first.at };
-    const { told, reports } = await readBacklog({ engine, env, snapshot: view.snapshot }, range);
-    monitor.recall(told, (events) => incidentsFromDrills(reports, events));
+    const { events: told, reports } = await loadPastEvents({ engine, env, snapshot: view.snapshot }, range);
+    monitor.addPastEvents(told, (events) => incidentsFromDrills(reports, events));
   } finally {
     engine.close();
   }

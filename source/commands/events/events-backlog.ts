@@ -1,14 +1,14 @@
 import type { EventInput } from '../../base/events.ts';
-import { isOnEngine, openJournal } from '../../drills/journal/journal.ts';
+import { isEntryOnEngine, openJournal } from '../../drills/journal/journal.ts';
 import { readReportsSince } from '../../drills/report/history.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { reconstructPastEvents } from './events-history.ts';
 
-export type Backlog = {
+export type PastEvents = {
   /** The past events, sorted by time. */
-  readonly told: readonly EventInput[];
+  readonly events: readonly EventInput[];
   /** Reports of the drills that ended in the time range. */
   readonly reports: readonly DrillReport[];
 };
@@ -19,24 +19,27 @@ export const defaultLookbackMs = 3_600_000;
  * Loads past events in a range (epoch ms) from the engine, Patroni's history and saved drill reports.
  * @throws StackError if the engine does not respond
  */
-export async function readBacklog(
+export async function loadPastEvents(
   { engine, env, snapshot }: { readonly engine: Engine; readonly env: NodeJS.ProcessEnv; readonly snapshot: Snapshot },
   range: { readonly since: number; readonly until: number },
-): Promise<Backlog> {
-  if (snapshot.stack === '') return { told: [], reports: [] };
-  const { ms: aheadMs } = await engine.skew();
+): Promise<PastEvents> {
+  if (snapshot.stack === '') return { events: [], reports: [] };
+  const { ms: clockSkewMs } = await engine.skew();
   const ids = snapshot.containers.map(({ id }) => id).filter((id) => id !== '');
   const journal = openJournal({ env, project: snapshot.stack });
   const [engineEvents, inspected, reports, faults] = await Promise.all([
-    engine.happened(range.since + aheadMs, range.until + aheadMs),
+    engine.pastEvents(range.since + clockSkewMs, range.until + clockSkewMs),
     Promise.all(ids.map((id) => engine.inspect(id).catch(() => null))), // one hung container must not hide the others
     readReportsSince(env, snapshot.stack, range.since),
     journal.list().then(
-      ({ entries }) => entries.filter((entry) => isOnEngine(env, entry, engine.address)),
+      ({ entries }) => entries.filter((entry) => isEntryOnEngine(env, entry, engine.address)),
       () => [],
     ),
   ]);
-  const boxes = inspected.filter((details) => details !== null);
-  const told = reconstructPastEvents({ snapshot, engine: engineEvents, boxes, reports, faults, aheadMs }, range);
-  return { told, reports };
+  const containers = inspected.filter((details) => details !== null);
+  const events = reconstructPastEvents(
+    { snapshot, engineEvents: engineEvents, containers, reports, faults, clockSkewMs },
+    range,
+  );
+  return { events, reports };
 }

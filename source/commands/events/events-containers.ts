@@ -1,6 +1,6 @@
 import type { EventInput } from '../../base/events.ts';
-import { replicaNamer } from '../../base/replicas.ts';
-import { withoutHost } from '../../base/topology.ts';
+import { createReplicaNamer } from '../../base/replicas.ts';
+import { withoutHostSuffix } from '../../base/topology.ts';
 import { isOneOff } from '../../engine/replicas.ts';
 import type { ContainerDetails, EngineEvent } from '../../engine/types.ts';
 import { describeExitCode, engineEventToDifference, exitEventCode } from '../../stack/container-differences.ts';
@@ -9,7 +9,7 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 import type { EventHistorySources } from './events-history.ts';
 
 /** The fields of an inspected container that show when it last started and exited. */
-export type ContainerRunTimes = Pick<ContainerDetails, 'container' | 'endedBefore'>;
+export type ContainerStartAndExitTimes = Pick<ContainerDetails, 'container' | 'lastExitAt'>;
 
 /** The drill that caused an event, and its fault kind, such as `kill`. */
 type Initiator = { readonly by: string; readonly fault: string };
@@ -17,7 +17,7 @@ type Initiator = { readonly by: string; readonly fault: string };
 type Description = Pick<EventInput, 'level' | 'code' | 'text'>;
 
 /** The past participle for each fault kind that has one. */
-export const faultParticiples: Readonly<Record<string, string | undefined>> = {
+export const pastTenseOfFault: Readonly<Record<string, string | undefined>> = {
   kill: 'killed',
   stop: 'stopped',
   pause: 'paused',
@@ -31,16 +31,16 @@ const sameEventMs = 1_000;
  * last exit and start time where the log does not reach back. `initiatorOf` finds the responsible drill.
  */
 export function pastContainerEvents(
-  { snapshot, engine, boxes }: Pick<EventHistorySources, 'snapshot' | 'engine' | 'boxes'>,
+  { snapshot, engineEvents, containers }: Pick<EventHistorySources, 'snapshot' | 'engineEvents' | 'containers'>,
   initiatorOf: (label: string, at: number) => Initiator | null,
 ): readonly EventInput[] {
-  const ofStack = engine.flatMap((event) => {
+  const ofStack = engineEvents.flatMap((event) => {
     const known = knownAs(event, snapshot);
     const container = known ?? removedContainer(event, snapshot.stack);
     return container === null ? [] : [{ event, container, known }];
   });
   // A replica that was scaled away is known only from its events. Existing containers keep their current names.
-  const replicaOf = replicaNamer([...snapshot.containers, ...ofStack.map(({ container }) => container)]);
+  const replicaOf = createReplicaNamer([...snapshot.containers, ...ofStack.map(({ container }) => container)]);
   const own = ofStack.map(({ event, container, known }) => ({
     event,
     known,
@@ -68,7 +68,7 @@ export function pastContainerEvents(
     const isExit = !/^(start|unpause|health_status: healthy)$/.test(action);
     return [{ isExit, event: toEventInput(label, at, description, by) }];
   });
-  const unlogged = boxes.flatMap(({ container, endedBefore }) => {
+  const unlogged = containers.flatMap(({ container, lastExitAt }) => {
     const label = containerLabelOf(snapshot.containers.find(({ id }) => id === container.id) ?? container);
     const unlessLogged = (at: number | null, isExit: boolean, describe: (fault: string) => Description) => {
       if (at === null) return [];
@@ -80,7 +80,7 @@ export function pastContainerEvents(
     // The exit code is lost once the container has restarted.
     const { startedAt, finishedAt = null, exitCode } = container;
     const exit = finishedAt === null ? describeEarlierExit : () => describeExit(exitCode);
-    return [...unlessLogged(finishedAt ?? endedBefore ?? null, true, exit), ...unlessLogged(startedAt, false, started)];
+    return [...unlessLogged(finishedAt ?? lastExitAt ?? null, true, exit), ...unlessLogged(startedAt, false, started)];
   });
   return [...logged.map(({ event }) => event), ...unlogged];
 }
@@ -117,7 +117,7 @@ function describeEngineEvent(event: EngineEvent, label: string, known: KnownCont
   const container = {
     ...runningDefaults,
     id: event.containerId,
-    name: withoutHost(event.name),
+    name: withoutHostSuffix(event.name),
     service: label,
     project,
   };
@@ -141,6 +141,6 @@ function describeExit(exitCode: number | null): Description {
 
 /** Describes an exit whose exit code is unknown, using the fault of the drill that caused it, if any. */
 function describeEarlierExit(fault: string): Description {
-  const text = faultParticiples[fault] ?? 'exited';
+  const text = pastTenseOfFault[fault] ?? 'exited';
   return { level: 'warning', code: `container.${text}`, text };
 }

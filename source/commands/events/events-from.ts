@@ -5,17 +5,17 @@ import { formatTimelineLines } from './events-print.ts';
 import type { EventFormat } from './events-text.ts';
 
 /**
- * Formats a recording's events as lines. A relative `since` counts back from the recording's end. `say` receives
+ * Formats a recording's events as lines. A relative `since` counts back from the recording's end. `print` receives
  * warnings about unreadable parts. @throws StackError `usage`, or `precondition` if nothing can be shown
  */
-export function recordedLines(
+export function formatRecordedEvents(
   path: string,
-  options: { readonly since: string | undefined; readonly format: EventFormat; readonly say: (line: string) => void },
+  options: { readonly since: string | undefined; readonly format: EventFormat; readonly print: (line: string) => void },
 ): readonly string[] {
-  const { since, format, say } = options;
+  const { since, format, print } = options;
   const recording = openRecording(recordingPath(path));
   try {
-    for (const note of recording.notes) say(note);
+    for (const note of recording.notes) print(note);
     const end = recording.past.range?.to ?? Date.now();
     const from = since === undefined ? Number.NEGATIVE_INFINITY : parseSince(since, end).ms;
     const incidents = recording.incidents.filter(({ to }) => to === null || to >= from);

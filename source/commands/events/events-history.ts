@@ -7,19 +7,19 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 import type { DrillReport, JournalEntry } from '../../systems/kit/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
-import { type ContainerRunTimes, faultParticiples, pastContainerEvents } from './events-containers.ts';
+import { type ContainerStartAndExitTimes, pastContainerEvents, pastTenseOfFault } from './events-containers.ts';
 
 /** The raw sources from which a stack's past events are reconstructed. */
 export type EventHistorySources = {
   readonly snapshot: Snapshot;
-  readonly engine: readonly EngineEvent[];
+  readonly engineEvents: readonly EngineEvent[];
   /** The stack's existing containers, with their last exit and start times. */
-  readonly boxes: readonly ContainerRunTimes[];
+  readonly containers: readonly ContainerStartAndExitTimes[];
   readonly reports: readonly DrillReport[];
   /** Journal entries of faults that have not been undone yet. */
   readonly faults: readonly JournalEntry[];
   /** How far the clock of the engine and its containers is ahead of the local clock, ms. */
-  readonly aheadMs: number;
+  readonly clockSkewMs: number;
 };
 
 /** Converts the sources to events between `since` and `until` (epoch ms), sorted by time. */
@@ -27,16 +27,16 @@ export function reconstructPastEvents(
   sources: EventHistorySources,
   { since, until }: { readonly since: number; readonly until: number },
 ): EventInput[] {
-  const { snapshot, reports, aheadMs } = sources;
-  const toLocalClock = (event: EventInput): EventInput => ({ ...event, at: event.at - aheadMs });
+  const { snapshot, reports, clockSkewMs } = sources;
+  const toLocalClock = (event: EventInput): EventInput => ({ ...event, at: event.at - clockSkewMs });
   const containers = pastContainerEvents(sources, (label, at) => {
-    const drill = findResponsibleDrill(reports, label, at - aheadMs);
+    const drill = findResponsibleDrill(reports, label, at - clockSkewMs);
     return drill === null ? null : { by: byDrill(drill.drill), fault: drill.fault };
   }).map(toLocalClock);
   const events = [
     ...containers,
     ...Object.values<System>(systems)
-      .flatMap(({ remembers }) => remembers?.(snapshot) ?? [])
+      .flatMap(({ pastEvents }) => pastEvents?.(snapshot) ?? [])
       .map(toLocalClock),
     ...reports.flatMap((report) => pastDrillEvents(report, containers)),
     ...sources.faults.filter(isFault).map(unhealedFaultEvent),
@@ -59,9 +59,9 @@ function findResponsibleDrill(reports: readonly DrillReport[], label: string, at
 /** Describes an injected fault as the live timeline does: `patroni1 killed`, `fault injected into redis2: partition`. */
 export const injectedFaultText = ({ fault, target }: Pick<DrillReport, 'fault' | 'target'>): string =>
   sanitizeLine(
-    faultParticiples[fault] === undefined
+    pastTenseOfFault[fault] === undefined
       ? `fault injected into ${target}: ${fault}`
-      : `${target} ${faultParticiples[fault]}`,
+      : `${target} ${pastTenseOfFault[fault]}`,
   );
 
 const byDrill = (id: string): string => `drill ${sanitizeLine(id)}`;

@@ -6,7 +6,7 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 import { requireValidFiles } from '../../stack/valid-files.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import type { PipeOutput } from '../logs/logs-output.ts';
-import type { Backlog } from './events-backlog.ts';
+import type { PastEvents } from './events-backlog.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
 import type { EventFormat } from './events-text.ts';
 
@@ -14,44 +14,44 @@ export type PrintEventsOptions = {
   /** A monitor that has not been started yet. */
   readonly monitor: Monitor;
   /** Loads the past events up to `until` (epoch ms). */
-  readonly readBacklog: (snapshot: Snapshot, until: number) => Promise<Backlog>;
+  readonly loadPastEvents: (snapshot: Snapshot, until: number) => Promise<PastEvents>;
   readonly format: EventFormat;
   readonly output: PipeOutput;
-  readonly ended: AbortSignal;
+  readonly signal: AbortSignal;
 };
 
 /**
  * Prints the past events and resolves with the number of lines. It does not wait for them to be flushed, because the
  * reader may be slow or gone. @throws StackError if the events cannot be loaded
  */
-export async function printPastEvents(options: Omit<PrintEventsOptions, 'ended'>): Promise<number> {
-  const { monitor, readBacklog, format, output } = options;
+export async function printPastEvents(options: Omit<PrintEventsOptions, 'signal'>): Promise<number> {
+  const { monitor, loadPastEvents, format, output } = options;
   await monitor.refresh();
   const { snapshot } = viewOf(monitor);
   requireValidFiles(snapshot);
-  const { told, reports } = await readBacklog(snapshot, Date.now());
-  monitor.recall(told, (events) => incidentsFromDrills(reports, events));
+  const { events: told, reports } = await loadPastEvents(snapshot, Date.now());
+  monitor.addPastEvents(told, (events) => incidentsFromDrills(reports, events));
   const lines = pastLines(monitor, format);
   void output.write(Buffer.from(lines.join('')));
   return lines.length;
 }
 
-/** Prints past and then live events until aborted or the output closes. `say` gets errors from loading past events. */
+/** Prints past and then live events until aborted or the output closes. `onError` gets errors from loading past events. */
 export async function followEvents(
-  options: PrintEventsOptions & { readonly say: (error: unknown) => void },
+  options: PrintEventsOptions & { readonly onError: (error: unknown) => void },
 ): Promise<void> {
-  const { monitor, readBacklog, format, output, ended, say } = options;
-  const aborted = whenAborted(ended);
+  const { monitor, loadPastEvents, format, output, signal, onError } = options;
+  const aborted = whenAborted(signal);
   monitor.start();
   const start = await Promise.race([firstEvent(monitor), aborted]);
   if (start === undefined) return;
   requireValidFiles(viewOf(monitor).snapshot);
   try {
-    const backlog = await Promise.race([readBacklog(viewOf(monitor).snapshot, start.at), aborted]);
+    const backlog = await Promise.race([loadPastEvents(viewOf(monitor).snapshot, start.at), aborted]);
     if (backlog === undefined) return;
-    monitor.recall(backlog.told, (events) => incidentsFromDrills(backlog.reports, events));
+    monitor.addPastEvents(backlog.events, (events) => incidentsFromDrills(backlog.reports, events));
   } catch (error) {
-    say(error);
+    onError(error);
   }
   const pending = pastLines(monitor, format);
   let wake = Promise.withResolvers<void>();
@@ -63,7 +63,7 @@ export async function followEvents(
   const unsubscribe = monitor.store.subscribe(onChange);
   try {
     onChange();
-    while (!ended.aborted) {
+    while (!signal.aborted) {
       await Promise.race([wake.promise, aborted]);
       wake = Promise.withResolvers();
       await Promise.race([output.write(Buffer.from(pending.splice(0).join(''))), aborted, output.failed]);

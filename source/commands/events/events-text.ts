@@ -3,7 +3,7 @@ import type { StackEvent } from '../../base/events.ts';
 import { pad, sanitizeLine } from '../../base/format.ts';
 import { formatIncident } from '../../stack/incident-text.ts';
 import type { Incident } from '../../stack/incidents.ts';
-import { asciiOnly, type Colour, paint, type TextOptions } from '../../text/plain-table.ts';
+import { type Colour, colourize, type TextOptions, toAsciiText } from '../../text/plain-table.ts';
 
 /** An output format for events and incidents. Each method returns newline-terminated text. */
 export type EventFormat = {
@@ -16,7 +16,7 @@ export type EventFormat = {
 const pastOf = (id: number): { readonly past?: true } => (id < 0 ? { past: true } : {});
 
 /** JSON Lines format. Timestamps are ISO 8601 and durations are in ms. */
-export const eventsJson: EventFormat = {
+export const jsonEventFormat: EventFormat = {
   event({ id, at, seenAt, source, by, subject, level, code, text, fact }) {
     const times = { at: iso(at), seenAt: iso(seenAt) };
     const fields = { schema: 1, id, ...times, source, by, subject, level, code, text };
@@ -51,25 +51,30 @@ const marks: Readonly<Record<StackEvent['level'], Mark>> = {
  * Text format: `21:03:58.412 ✖ docker patroni1 killed (exit 137) · drill patroni-leader-kill`. Incidents are printed
  * once closed. A date line is printed whenever the day changes, starting from the day of `now` (epoch ms).
  */
-export function eventsText({ color, ascii = false }: Omit<TextOptions, 'width'>, now: number): EventFormat {
+export function createTextEventFormat({ color, ascii = false }: Omit<TextOptions, 'width'>, now: number): EventFormat {
   let day = dayOf(now);
   const formatLine = (at: number, [sign, plainSign, colour]: Mark, origin: string, text: string) => {
     const own = dayOf(at);
-    const date = own === day ? '' : `${paint(own, 'bold', color)}\n`;
+    const date = own === day ? '' : `${colourize(own, 'bold', color)}\n`;
     day = own;
-    const mark = paint(ascii ? plainSign : sign, colour, color);
-    const message = ascii ? asciiOnly(text) : text;
-    return `${date}${paint(clock(at), 'dim', color)} ${mark} ${paint(pad(origin, 8), 'dim', color)} ${message}\n`;
+    const mark = colourize(ascii ? plainSign : sign, colour, color);
+    const message = ascii ? toAsciiText(text) : text;
+    return `${date}${colourize(clock(at), 'dim', color)} ${mark} ${colourize(pad(origin, 8), 'dim', color)} ${message}\n`;
   };
   return {
     event(event) {
       const origin = sanitizeLine(eventAttribution(event));
-      const message = sanitizeLine(event.text) + (origin === '' ? '' : paint(origin, 'dim', color));
+      const message = sanitizeLine(event.text) + (origin === '' ? '' : colourize(origin, 'dim', color));
       return formatLine(event.at, marks[event.level], event.source, message);
     },
     incident(incident) {
       if (incident.to === null) return '';
-      return formatLine(incident.to, ['■', '#', 'bold'], 'incident', paint(formatIncident(incident), 'bold', color));
+      return formatLine(
+        incident.to,
+        ['■', '#', 'bold'],
+        'incident',
+        colourize(formatIncident(incident), 'bold', color),
+      );
     },
   };
 }

@@ -3,37 +3,39 @@ import { sanitizeLine } from '../../base/format.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { conflictingFlags } from '../flags.ts';
+import { conflictingFlagsError } from '../flags.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import { parseSince } from '../logs/logs-flags.ts';
 import { openPipeOutput } from '../logs/logs-output.ts';
-import { defaultLookbackMs, readBacklog } from './events-backlog.ts';
+import { defaultLookbackMs, loadPastEvents } from './events-backlog.ts';
 import { followEvents, printPastEvents } from './events-print.ts';
-import { eventsJson, eventsText } from './events-text.ts';
+import { createTextEventFormat, jsonEventFormat } from './events-text.ts';
 
 /**
  * `paws-top events`: prints events since `--since` (default one hour) from the engine, Patroni and drill reports, then
  * live events with `--follow`. Exits 0, or 130 if interrupted without `--follow`. @throws StackError `no-engine`
  */
-export async function events(dependencies: CommandDependencies): Promise<number> {
+export async function eventsCommand(dependencies: CommandDependencies): Promise<number> {
   const { flags, env, stdout, stderr } = dependencies;
   const follow = flags.follow === true;
   if (flags.from !== undefined && follow)
-    throw conflictingFlags('cannot use --follow with --from: a recording gets no new events');
+    throw conflictingFlagsError('cannot use --follow with --from: a recording gets no new events');
   const now = Date.now();
-  const ended = dependencies.ended();
+  const ended = dependencies.createInterruptSignal();
   const output = openPipeOutput(stdout.stream);
-  const format = flags.json ? eventsJson : eventsText({ color: stdout.color, ascii: stdout.ascii ?? false }, now);
+  const format = flags.json
+    ? jsonEventFormat
+    : createTextEventFormat({ color: stdout.color, ascii: stdout.ascii ?? false }, now);
   const since = flags.since === undefined ? now - defaultLookbackMs : parseSince(flags.since, now).ms;
-  const say = (text: string) => stderr.write(`paws-top: ${text}\n`);
+  const print = (text: string) => stderr.write(`paws-top: ${text}\n`);
   const waitForFlush = async () => {
     await Promise.race([output.flushed(), output.failed, whenAborted(output.closed), whenAborted(ended)]);
     return ended.aborted ? 130 : 0;
   };
-  const printEmptyNotice = async (text: string) => (flags.json ? say(text) : stdout.write(`${text}\n`));
+  const printEmptyNotice = async (text: string) => (flags.json ? print(text) : stdout.write(`${text}\n`));
   if (flags.from !== undefined) {
-    const { recordedLines } = await import('./events-from.ts');
-    const lines = recordedLines(flags.from, { since: flags.since, format, say });
+    const { formatRecordedEvents } = await import('./events-from.ts');
+    const lines = formatRecordedEvents(flags.from, { since: flags.since, format, print });
     void output.write(Buffer.from(lines.join('')));
     if (lines.length === 0) await printEmptyNotice('the recording has no events in that time range');
     return await waitForFlush();
@@ -41,12 +43,12 @@ export async function events(dependencies: CommandDependencies): Promise<number>
   const engine = await Promise.race([connectEngine({ host: flags.host ?? null, env }), whenAborted(ended)]);
   if (engine === undefined) return follow ? 0 : 130;
   const monitor = await dependencies.openMonitor(follow);
-  const read = (snapshot: Snapshot, until: number) => readBacklog({ engine, env, snapshot }, { since, until });
+  const read = (snapshot: Snapshot, until: number) => loadPastEvents({ engine, env, snapshot }, { since, until });
   try {
-    const printOptions = { monitor, readBacklog: read, format, output };
+    const printOptions = { monitor, loadPastEvents: read, format, output };
     if (follow) {
-      const onError = (error: unknown) => say(`cannot load past events: ${toProblem(error).message}`);
-      await followEvents({ ...printOptions, ended: AbortSignal.any([ended, output.closed]), say: onError });
+      const onError = (error: unknown) => print(`cannot load past events: ${toProblem(error).message}`);
+      await followEvents({ ...printOptions, signal: AbortSignal.any([ended, output.closed]), onError: onError });
       return 0;
     }
     const lines = await Promise.race([printPastEvents(printOptions), whenAborted(ended)]);

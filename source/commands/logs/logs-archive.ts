@@ -6,7 +6,7 @@ import { openArchiveWriter } from '../../logs/archive/archive-write.ts';
 import { createStackLogFollower } from '../../logs/follow/following.ts';
 import { compareTimestamps } from '../../logs/merge.ts';
 import type { LogLine, LogTimestamp } from '../../logs/types.ts';
-import { after } from '../after.ts';
+import { setCancellableTimeout } from '../after.ts';
 import { createLogSourceRegistry, type LogsCommandOptions, resolveLogSelection, whenAborted } from './logs-choice.ts';
 import { createLogErrorReporter } from './logs-errors.ts';
 import { parseSince } from './logs-flags.ts';
@@ -31,7 +31,7 @@ export async function archiveLogs(options: LogsCommandOptions): Promise<number> 
 }
 
 async function writeArchive(options: LogsCommandOptions, dir: string): Promise<number> {
-  const { flags, say, interrupted } = options;
+  const { flags, print, interrupted } = options;
   const selection = await Promise.race([resolveLogSelection(options), whenAborted(interrupted)]);
   if (selection === undefined) return 130;
   const writing = Promise.withResolvers<never>();
@@ -40,7 +40,7 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     dir,
     limit: flags.archiveSize,
     sourceOf: (number) => sources.get(number) ?? { service: 'unknown', container: 'unknown' },
-    say,
+    print,
   });
   const before = await endsOf(await openArchive(dir), interrupted);
   const numbers: number[] = [];
@@ -52,10 +52,10 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     if (source === null || number === undefined || before.get(source.container)?.has(line)) return;
     if (writer.add({ ...line, source: number }) || isPaused) return;
     isPaused = true;
-    for (let index = 0; index < numbers.length; index++) reading.hold(index, true);
+    for (let index = 0; index < numbers.length; index++) reading.setPaused(index, true);
     writer.written().then(() => {
       isPaused = false;
-      for (let index = 0; index < numbers.length; index++) reading.hold(index, false);
+      for (let index = 0; index < numbers.length; index++) reading.setPaused(index, false);
     }, writing.reject);
   }
 
@@ -64,27 +64,27 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     connect: selection.connect,
     project: () => selection.project,
     sink,
-    bound: Number.POSITIVE_INFINITY,
+    maxLines: Number.POSITIVE_INFINITY,
     since: (container) => laterOf(before.get(container)?.from, requestedSince),
     follow: flags.follow ?? true,
     ...(flags.tail === undefined ? {} : { tail: flags.tail }),
     now: Date.now,
-    after,
+    after: setCancellableTimeout,
   });
   reading.subscribe(() => {
     for (const { source } of reading.sources) numbers[source.index] = sources.numberOf(source);
   });
-  const errorReporter = createLogErrorReporter(say, flags.follow ?? true);
+  const errorReporter = createLogErrorReporter(print, flags.follow ?? true);
   errorReporter.watch(reading, selection.services);
   const flushing = setInterval(() => void writer.flush().catch(writing.reject), flushMs);
   const size = flags.archiveSize / 2 ** 20;
   const servicesText = selection.services?.join(', ') ?? `all services (${selection.containers.length})`;
   const limit = size >= 1_024 ? `${+(size / 1_024).toFixed(1)} GiB` : `${+size.toFixed(1)} MiB`;
-  say(`archiving the logs of ${servicesText} into ${dir} (size limit: ${limit})`);
-  reading.choose(selection.services);
+  print(`archiving the logs of ${servicesText} into ${dir} (size limit: ${limit})`);
+  reading.select(selection.services);
   try {
-    await Promise.race([reading.done, writing.promise, errorReporter.givenUp, whenAborted(interrupted)]);
-    const isComplete = reading.trouble === null;
+    await Promise.race([reading.done, writing.promise, errorReporter.timedOut, whenAborted(interrupted)]);
+    const isComplete = reading.error === null;
     await writer.close();
     if (interrupted.aborted) return 130;
     if (!isComplete) throw new StackError('rejected.logs-incomplete', 'some logs could not be read');
@@ -109,7 +109,7 @@ type ArchiveEnd = {
 async function endsOf(archive: LogArchive, signal: AbortSignal): Promise<ReadonlyMap<string, ArchiveEnd>> {
   const ends = new Map<string, ArchiveEnd>();
   for (const { container, files } of archive.sources) {
-    const range = { dir: archive.dir, tail: null, ready: async () => {}, say: () => {}, signal };
+    const range = { dir: archive.dir, tail: null, ready: async () => {}, print: () => {}, signal };
     let last: LogTimestamp | null = null;
     const newest = (at: LogTimestamp, kind: LogLine['kind']): void => {
       if (kind !== 'note' && (last === null || compareTimestamps(last, at) < 0)) last = at;

@@ -1,16 +1,16 @@
 import { type LogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
 import { createEntryTracker } from '../../logs/entries.ts';
-import { isSelected, nameReplicas } from '../../logs/source-names.ts';
+import { isLogSourceSelected, nameReplicas } from '../../logs/source-names.ts';
 import type { LogTimestamp } from '../../logs/types.ts';
 import type { LiveLogOptions, LiveLogReader } from './logs-live.ts';
 
 type ArchivedLogOptions = Omit<LiveLogOptions, 'connect' | 'project' | 'follow'> & { readonly archive: LogArchive };
 
 /** Reads log lines from an archive; the counterpart of `readLive`, which reads from an engine. */
-export function readArchive(options: ArchivedLogOptions): LiveLogReader {
+export function readArchivedLogs(options: ArchivedLogOptions): LiveLogReader {
   const { archive, services, printer, sourceOf } = options;
   const held = new Map<number, PromiseWithResolvers<void>>();
-  const chosen = nameReplicas(archive.sources).filter((source) => isSelected(source, services));
+  const chosen = nameReplicas(archive.sources).filter((source) => isLogSourceSelected(source, services));
   const numbered = chosen.map(({ files, ...origin }) => ({ files, number: sourceOf(origin) }));
   for (const { number } of numbered) printer.open(number);
 
@@ -36,7 +36,7 @@ export function readArchive(options: ArchivedLogOptions): LiveLogReader {
 
   return {
     done,
-    hold(source, on) {
+    setPaused(source, on) {
       if (on) held.set(source, held.get(source) ?? Promise.withResolvers());
       else {
         held.get(source)?.resolve();

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
-import { serviceAt, withoutHost } from '../../base/topology.ts';
+import { serviceWithHostSuffix, withoutHostSuffix } from '../../base/topology.ts';
 import type { Engine } from '../../engine/types.ts';
-import { isSelected, type LogOrigin, nameReplicas, sourceName } from '../../logs/source-names.ts';
+import { isLogSourceSelected, type LogOrigin, logSourceName, nameReplicas } from '../../logs/source-names.ts';
 import type { LogSource } from '../../logs/types.ts';
 import { chooseStack } from '../../systems/find/choose.ts';
 import type { Flags } from '../flags.ts';
@@ -13,7 +13,7 @@ export type LogsCommandOptions = {
   readonly connect: () => Promise<Engine>;
   readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean };
   readonly color: boolean;
-  readonly say: (line: string) => void;
+  readonly print: (line: string) => void;
   readonly interrupted: AbortSignal;
 };
 
@@ -24,7 +24,7 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
   const available = nameReplicas(
     containers.map(({ details: { container } }) => ({
       container: container.name,
-      service: serviceAt(container) ?? container.name,
+      service: serviceWithHostSuffix(container) ?? container.name,
     })),
   );
   if (available.length === 0) {
@@ -35,14 +35,14 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
   return {
     services: wanted,
     /** Container names of the selected services. */
-    containers: available.filter((origin) => isSelected(origin, wanted)).map(({ container }) => container),
+    containers: available.filter((origin) => isLogSourceSelected(origin, wanted)).map(({ container }) => container),
     project: name,
-    connect: reuseOnce(engine, connect),
+    connect: reuseFirstConnection(engine, connect),
   };
 }
 
 /** Wraps `connect` so that its first call returns an engine that is already connected. */
-export function reuseOnce(engine: Engine, connect: () => Promise<Engine>): () => Promise<Engine> {
+export function reuseFirstConnection(engine: Engine, connect: () => Promise<Engine>): () => Promise<Engine> {
   const unused = [engine];
   return async () => unused.pop() ?? connect();
 }
@@ -51,9 +51,10 @@ export function validateServiceNames(
   wanted: readonly string[],
   available: readonly LogOrigin[],
 ): readonly string[] | null {
-  const names = [...new Set(available.flatMap((origin) => [origin.service, sourceName(origin)]))].sort();
+  const names = [...new Set(available.flatMap((origin) => [origin.service, logSourceName(origin)]))].sort();
   // A name without `@host` selects that service on every host.
-  const matchingNames = (service: string) => names.filter((name) => name === service || withoutHost(name) === service);
+  const matchingNames = (service: string) =>
+    names.filter((name) => name === service || withoutHostSuffix(name) === service);
   const unknown = wanted.find((service) => matchingNames(service).length === 0);
   if (unknown !== undefined)
     throw new StackError('usage.unknown-service', `unknown service "${unknown}"; available: ${names.join(', ')}`);

@@ -1,13 +1,13 @@
 import { StackError } from '../../base/errors.ts';
 import type { HeadlessLogFollower } from '../../logs/follow/following.ts';
-import { isSelected } from '../../logs/source-names.ts';
+import { isLogSourceSelected } from '../../logs/source-names.ts';
 
 /** Reports each engine or log error once, however often reading is retried. */
 export type LogErrorReporter = {
   /** Reports a reader's errors whenever its state changes. Only these services count for the timeout. */
   watch(reading: HeadlessLogFollower, services: readonly string[] | null): void;
   /** Rejects with StackError `no-engine` if a one-off read makes no progress for too long. Never rejects when following. */
-  readonly givenUp: Promise<never>;
+  readonly timedOut: Promise<never>;
   stop(): void;
 };
 
@@ -21,10 +21,10 @@ export function createLogErrorReporter(say: (line: string) => void, follow: bool
   let giveUp: NodeJS.Timeout | null = null;
 
   /** Whether a lost source could still deliver lines. Sources that the engine refuses never will, so they do not count. */
-  function isStuck({ sources, refuses, trouble }: HeadlessLogFollower, services: readonly string[] | null): boolean {
-    const wanted = sources.filter(({ source }) => isSelected(source, services));
-    if (wanted.length === 0) return trouble !== null;
-    return wanted.some(({ source, state }) => state === 'lost' && !refuses(source.index));
+  function isStuck({ sources, isRejected, error }: HeadlessLogFollower, services: readonly string[] | null): boolean {
+    const wanted = sources.filter(({ source }) => isLogSourceSelected(source, services));
+    if (wanted.length === 0) return error !== null;
+    return wanted.some(({ source, state }) => state === 'lost' && !isRejected(source.index));
   }
 
   function updateTimeout(reading: HeadlessLogFollower, services: readonly string[] | null): void {
@@ -33,7 +33,7 @@ export function createLogErrorReporter(say: (line: string) => void, follow: bool
       giveUp = null;
     } else {
       giveUp ??= setTimeout(() => {
-        timeout.reject(new StackError('no-engine', reading.trouble ?? 'the container engine did not answer'));
+        timeout.reject(new StackError('no-engine', reading.error ?? 'the container engine did not answer'));
       }, engineTimeoutMs);
     }
   }
@@ -43,14 +43,14 @@ export function createLogErrorReporter(say: (line: string) => void, follow: bool
       let lastError: string | null = null;
       reading.subscribe(() => {
         updateTimeout(reading, services);
-        if (reading.trouble === lastError) return;
-        lastError = reading.trouble;
+        if (reading.error === lastError) return;
+        lastError = reading.error;
         if (lastError === lastReported) return;
         lastReported = lastError;
         say(lastReported ?? 'all logs can be read again');
       });
     },
-    givenUp: timeout.promise,
+    timedOut: timeout.promise,
     stop() {
       if (giveUp !== null) clearTimeout(giveUp);
     },

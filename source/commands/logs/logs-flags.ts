@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
 import { type LogLevel, type LogTimestamp, logLevels } from '../../logs/types.ts';
-import { conflictingFlags, type Flags, invalidValue } from '../flags.ts';
+import { conflictingFlagsError, type Flags, invalidValueError } from '../flags.ts';
 
 type RawLogFlags = Readonly<
   Partial<Record<'since' | 'tail' | 'level' | 'archive' | 'from' | 'grep', string | undefined>>
@@ -16,7 +16,7 @@ export function checkLogFlags(
 ): Pick<Flags, 'since' | 'tail' | 'level' | 'archiveSize' | 'logBytes'> {
   const conflicting = (['from', 'grep', 'level', 'json', 'timestamps'] as const).find((name) => typed[name]);
   if (typed.archive !== undefined && conflicting !== undefined)
-    throw conflictingFlags(`cannot use --${conflicting} with --archive, which saves all lines and prints none`);
+    throw conflictingFlagsError(`cannot use --${conflicting} with --archive, which saves all lines and prints none`);
   for (const name of ['archive', 'from'] as const) {
     const what = name === 'archive' || command === 'logs' ? 'a directory' : 'a recording file';
     if (typed[name] === '') throw new StackError('usage.missing-value', `--${name} requires ${what}`);
@@ -37,7 +37,7 @@ export function checkLogFlags(
 export function parseSince(text: string, now: number): LogTimestamp {
   const moment = parseTimeInput(text, now);
   if (moment !== null) return moment;
-  throw invalidValue(
+  throw invalidValueError(
     `invalid --since "${text}": expected a duration (10m, 1h30m), a time of day (21:10) or an ISO time`,
   );
 }
@@ -49,12 +49,12 @@ function parseSize(flag: string, text: string): number {
   const [, digits = '', unit = ''] = /^(\d+)([kmg]?)i?b?$/i.exec(text) ?? [];
   const bytes = Number(digits) * (factors[unit.toLowerCase()] ?? 1);
   if (digits !== '' && bytes >= 2 ** 20) return bytes;
-  throw invalidValue(`${flag} must be a size of at least 1M, such as 64M or 1G`);
+  throw invalidValueError(`${flag} must be a size of at least 1M, such as 64M or 1G`);
 }
 
 function parseTail(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text);
-  throw invalidValue('--tail must be a number of lines or "all"');
+  throw invalidValueError('--tail must be a number of lines or "all"');
 }
 
 const levelAliases: Readonly<Record<string, LogLevel>> = {
@@ -68,5 +68,5 @@ function parseLevel(text: string): LogLevel {
   const wanted = text.toLowerCase();
   const level = logLevels.find((name) => name === wanted) ?? levelAliases[wanted];
   if (level !== undefined) return level;
-  throw invalidValue(`--level must be one of: ${logLevels.join(', ')}`);
+  throw invalidValueError(`--level must be one of: ${logLevels.join(', ')}`);
 }

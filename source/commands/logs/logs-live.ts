@@ -1,9 +1,9 @@
 import type { Engine } from '../../engine/types.ts';
 import { createStackLogFollower, type HeadlessLogFollower } from '../../logs/follow/following.ts';
-import { isSelected, type LogOrigin } from '../../logs/source-names.ts';
+import { isLogSourceSelected, type LogOrigin } from '../../logs/source-names.ts';
 import type { LogTimestamp } from '../../logs/types.ts';
-import { after } from '../after.ts';
-import { reuseOnce } from './logs-choice.ts';
+import { setCancellableTimeout } from '../after.ts';
+import { reuseFirstConnection } from './logs-choice.ts';
 import { createLogErrorReporter, type LogErrorReporter } from './logs-errors.ts';
 import type { LogPrinter } from './logs-printer.ts';
 
@@ -20,14 +20,14 @@ export type LiveLogOptions = {
   /** Returns a container's source number, which is stable for the whole run. */
   readonly sourceOf: (origin: LogOrigin) => number;
   /** Prints a one-line message about the engine. */
-  readonly say: (line: string) => void;
+  readonly print: (line: string) => void;
   readonly signal: AbortSignal;
 };
 
 export type LiveLogReader = {
   /** Resolves at the end of the logs, with whether all of them could be read. Never resolves while following. */
   readonly done: Promise<boolean>;
-  hold(source: number, on: boolean): void;
+  setPaused(source: number, on: boolean): void;
 };
 
 /** Time after its timestamp by which a line is certain to be in the engine's log file. */
@@ -44,19 +44,19 @@ const epochStart: LogTimestamp = { ms: 0, ns: 0 };
  * Reads all past lines up to a boundary in exact order, then follows from that boundary, so no line is read twice. With
  * `tail` it follows immediately, since only the engine knows which lines are the last.
  */
-export async function readLive(options: LiveLogOptions): Promise<LiveLogReader> {
-  const { services, since, tail, follow, say, signal, connect } = options;
+export async function readLiveLogs(options: LiveLogOptions): Promise<LiveLogReader> {
+  const { services, since, tail, follow, print, signal, connect } = options;
   const engine = await connect();
   const { ms: aheadMs } = await engine.skew();
   const now = Math.round(Date.now() + aheadMs);
-  const reconnect = reuseOnce(engine, connect);
-  const errorReporter = createLogErrorReporter(say, follow);
+  const reconnect = reuseFirstConnection(engine, connect);
+  const errorReporter = createLogErrorReporter(print, follow);
   let current: Pass | null = null;
   const opened = performance.now();
-  const read = (range: Omit<ReadRange, 'began' | 'skippedMs'>): Promise<boolean> => {
-    const timing = { began: Date.now() + aheadMs, skippedMs: performance.now() - opened };
+  const read = (range: Omit<ReadRange, 'startedAt' | 'skippedMs'>): Promise<boolean> => {
+    const timing = { startedAt: Date.now() + aheadMs, skippedMs: performance.now() - opened };
     current = startPass(options, reconnect, { ...range, ...timing }, errorReporter);
-    current.reading.choose(services);
+    current.reading.select(services);
     return current.done;
   };
   signal.addEventListener('abort', () => current?.reading.stop(), { once: true });
@@ -71,8 +71,8 @@ export async function readLive(options: LiveLogOptions): Promise<LiveLogReader> 
     return signal.aborted ? all : read({ since: { ms: boundary.ms, ns: 1 }, follow: true });
   }
 
-  const done = Promise.race([errorReporter.givenUp, run()]).finally(errorReporter.stop);
-  return { done, hold: (source, on) => current?.hold(source, on) };
+  const done = Promise.race([errorReporter.timedOut, run()]).finally(errorReporter.stop);
+  return { done, setPaused: (source, on) => current?.setPaused(source, on) };
 }
 
 type ReadRange = {
@@ -81,7 +81,7 @@ type ReadRange = {
   readonly tail?: number;
   readonly follow: boolean;
   /** Start of this pass by the engine's clock, epoch ms. Newer lines are live, not backlog. */
-  readonly began: number;
+  readonly startedAt: number;
   /** How long the earlier lines took to read. The engine scans them again, without output, before sending newer lines. */
   readonly skippedMs: number;
 };
@@ -111,13 +111,13 @@ function startPass(
       printer.sink(source === line.source ? line : { ...line, source });
       if (catchingUp === undefined) return;
       active.add(source);
-      if (line.at.ms < range.began) pastAt = performance.now();
+      if (line.at.ms < range.startedAt) pastAt = performance.now();
       else if (line.kind !== 'note') markCaughtUp(source);
     },
-    bound: Number.POSITIVE_INFINITY,
+    maxLines: Number.POSITIVE_INFINITY,
     ...range,
     now: Date.now,
-    after,
+    after: setCancellableTimeout,
   });
   const markCaughtUp = (source: number): void => {
     if (states.get(source) === 'caught-up') return;
@@ -127,13 +127,13 @@ function startPass(
   };
   const syncSourceStates = (): void => {
     for (const { source, state } of reading.sources) {
-      if (!isSelected(source, services)) continue;
+      if (!isLogSourceSelected(source, services)) continue;
       const number = sourceOf(source);
       numbers[source.index] = number;
       if (!states.has(number)) {
         printer.open(number);
         if (state === 'reading') states.set(number, 'reading');
-      } else if (state === 'waiting' || reading.refuses(source.index)) markCaughtUp(number);
+      } else if (state === 'waiting' || reading.isRejected(source.index)) markCaughtUp(number);
       else if (state === 'following') followed.add(number);
     }
   };
@@ -158,7 +158,7 @@ function startPass(
   signal.addEventListener('abort', () => result.resolve(false), { once: true });
   void reading.done.then(() => {
     numbers.forEach(markCaughtUp);
-    result.resolve(reading.trouble === null);
+    result.resolve(reading.error === null);
   });
   const done = result.promise.finally(() => {
     stopCatchingUp();
@@ -167,10 +167,10 @@ function startPass(
   return {
     reading,
     done,
-    hold(source, on) {
+    setPaused(source, on) {
       if (on) held.add(source);
       else held.delete(source);
-      reading.hold(numbers.indexOf(source), on);
+      reading.setPaused(numbers.indexOf(source), on);
     },
   };
 }

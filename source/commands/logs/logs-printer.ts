@@ -1,7 +1,7 @@
 import { createLogMerge, type LogMerge, type LogMergeInput, type QueuedLogLine } from '../../logs/merge.ts';
 import type { LogLevel, LogSink } from '../../logs/types.ts';
 import type { PipeOutput } from './logs-output.ts';
-import type { LineSelection } from './logs-select.ts';
+import type { LogLineFilter } from './logs-select.ts';
 import type { LogFormatter } from './logs-text.ts';
 
 export type LogPrinter = {
@@ -15,16 +15,16 @@ export type LogPrinter = {
   stop(): void;
 };
 
-export type PrinterOptions = {
-  readonly selection: LineSelection;
+export type LogPrinterOptions = {
+  readonly selection: LogLineFilter;
   readonly format: LogFormatter;
   /** Returns the log level of each line, called in output order; null if levels are not needed. */
   readonly levelOf: ((line: QueuedLogLine) => LogLevel | null) | null;
   readonly output: PipeOutput;
   /** Pauses or resumes a source (backpressure). */
-  readonly hold: (source: number, on: boolean) => void;
+  readonly setPaused: (source: number, on: boolean) => void;
   /** Called on an error in the pipeline; nothing more is printed after that. */
-  readonly failed: (error: unknown) => void;
+  readonly onError: (error: unknown) => void;
 };
 
 /** Reordering window: how long a line waits for earlier lines from other sources. */
@@ -35,7 +35,14 @@ const batchBytes = 256 * 1024;
 const maxPendingBytes = 2 * 2 ** 20;
 
 /** Merges, filters and prints log lines, and pauses the sources while the output cannot keep up. */
-export function createLogPrinter({ selection, format, levelOf, output, hold, failed }: PrinterOptions): LogPrinter {
+export function createLogPrinter({
+  selection,
+  format,
+  levelOf,
+  output,
+  setPaused,
+  onError,
+}: LogPrinterOptions): LogPrinter {
   const inputs = new Map<number, LogMergeInput>();
   const merge: LogMerge = createLogMerge({ out, windowMs, clock: () => performance.now() });
   let batch: QueuedLogLine[] = [];
@@ -69,7 +76,7 @@ export function createLogPrinter({ selection, format, levelOf, output, hold, fai
       pendingBytes -= bytes;
       if (merge.size > 0) schedule();
     })();
-    printed.catch(failed);
+    printed.catch(onError);
   }
 
   /** Schedules one flush for a whole burst of lines instead of one per line. */
@@ -81,7 +88,7 @@ export function createLogPrinter({ selection, format, levelOf, output, hold, fai
 
   function flow(): void {
     scheduled = false;
-    if (pendingBytes < maxPendingBytes) merge.flow();
+    if (pendingBytes < maxPendingBytes) merge.emitReady();
     print();
     if (merge.size > 0) timer ??= setTimeout(later, flushIntervalMs);
   }
@@ -94,7 +101,7 @@ export function createLogPrinter({ selection, format, levelOf, output, hold, fai
   function open(source: number): LogMergeInput {
     const known = inputs.get(source);
     if (known !== undefined) return known;
-    const input = merge.open(source, (on) => hold(source, on));
+    const input = merge.open(source, (on) => setPaused(source, on));
     inputs.set(source, input);
     return input;
   }

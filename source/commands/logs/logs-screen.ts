@@ -1,10 +1,10 @@
 import { createLogPipeline } from '../../logs/logs.ts';
 import type { LogPipeline } from '../../logs/types.ts';
-import { after } from '../after.ts';
+import { setCancellableTimeout } from '../after.ts';
 import type { Flags } from '../flags.ts';
 
 /** Creates the log store for the terminal UI. It connects only when the logs are first viewed. */
-export function screenLogs(
+export function createScreenLogPipeline(
   { host, logLines, logBytes }: Flags,
   env: NodeJS.ProcessEnv,
   project: () => string | null,
@@ -14,6 +14,6 @@ export function screenLogs(
     project,
     bounds: { lines: logLines, bytes: logBytes },
     now: Date.now,
-    after,
+    after: setCancellableTimeout,
   });
 }

@@ -2,12 +2,12 @@ import { parseLogLevel } from '../../logs/levels.ts';
 import type { QueuedLogLine } from '../../logs/merge.ts';
 import { type LogLevel, logLevels } from '../../logs/types.ts';
 
-export type LineSelection = {
+export type LogLineFilter = {
   /** Filters a batch of ordered lines. Concurrent calls resolve in call order. */
   select(lines: readonly QueuedLogLine[]): Promise<readonly QueuedLogLine[]>;
 };
 
-export type SelectOptions = {
+export type LogFilterOptions = {
   /** The minimum log level; null for all. */
   readonly level: LogLevel | null;
   /** Returns for each text whether it matches; null matches everything. */
@@ -20,7 +20,7 @@ export type SelectOptions = {
  * Filters lines by `--level`, `--grep` and `--context`. Leading context is printed right before its match, even if that
  * breaks time order across sources: waiting for a possible match would delay every service.
  */
-export function createLogFilter({ level, test, context }: SelectOptions): LineSelection {
+export function createLogFilter({ level, test, context }: LogFilterOptions): LogLineFilter {
   const minLevel = level === null ? 0 : logLevels.indexOf(level);
   const around = contextOf(context);
   let last: Promise<unknown> = Promise.resolve();
@@ -35,7 +35,7 @@ export function createLogFilter({ level, test, context }: SelectOptions): LineSe
       const atLevel =
         level === null ? lines : lines.filter((line) => logLevels.indexOf(line.level ?? 'info') >= minLevel);
       if (test === null) return atLevel;
-      const matches = test(atLevel.map(textOf));
+      const matches = test(atLevel.map(decodeLogLine));
       const answer = last.then(() => match(atLevel, matches));
       last = answer.catch(() => {});
       return answer;
@@ -43,7 +43,7 @@ export function createLogFilter({ level, test, context }: SelectOptions): LineSe
   };
 }
 
-export const textOf = ({ chunk, start, end }: QueuedLogLine): string => chunk.toString('utf8', start, end);
+export const decodeLogLine = ({ chunk, start, end }: QueuedLogLine): string => chunk.toString('utf8', start, end);
 
 function contextOf(context: number) {
   const sources = new Map<number, { before: QueuedLogLine[]; after: number }>();

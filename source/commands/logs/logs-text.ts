@@ -1,15 +1,15 @@
-import { width } from '../../base/format.ts';
+import { displayWidth } from '../../base/format.ts';
 import { stripEscapeSequences } from '../../logs/ansi.ts';
-import { stampText } from '../../logs/archive/archive-format.ts';
+import { formatLogTimestamp } from '../../logs/archive/archive-format.ts';
 import { toJsonLogLine } from '../../logs/json-line.ts';
 import type { QueuedLogLine } from '../../logs/merge.ts';
 import { parseLogLine } from '../../logs/parse-line.ts';
-import { toSanitizedPieces } from '../../logs/sanitize.ts';
-import { sourceName } from '../../logs/source-names.ts';
+import { toSanitizedSpans } from '../../logs/sanitize.ts';
+import { logSourceName } from '../../logs/source-names.ts';
 import type { LogLevel } from '../../logs/types.ts';
-import { hueOf, serviceHues } from '../../text/service-hues.ts';
+import { serviceColourOf, serviceColours } from '../../text/service-hues.ts';
 import type { LogSourceRegistry } from './logs-choice.ts';
-import { textOf } from './logs-select.ts';
+import { decodeLogLine } from './logs-select.ts';
 
 /** Formats lines for output. The caller owns the returned buffer. */
 export type LogFormatter = (lines: readonly QueuedLogLine[]) => Buffer;
@@ -26,7 +26,7 @@ export type TextFormatOptions = {
 };
 
 /** Formats lines as `service | text`, with names padded to the longest one. */
-export function textFormat(options: TextFormatOptions): LogFormatter {
+export function createTextLogFormatter(options: TextFormatOptions): LogFormatter {
   const { sources, color, terminal, strip, timestamps } = options;
   const names = namesOf(sources, color);
   const asBytes = !terminal && !strip && !color;
@@ -34,15 +34,15 @@ export function textFormat(options: TextFormatOptions): LogFormatter {
   function painted(line: QueuedLogLine): string {
     const level = color ? line.level : null;
     const mark = paint('|', separatorStyleOf(level), color);
-    const stamp = timestamps ? `${paint(stampText(line.at), '2', color)} ` : '';
-    const text = line.kind === 'note' ? `-- ${textOf(line)}` : textOf(line);
+    const stamp = timestamps ? `${paint(formatLogTimestamp(line.at), '2', color)} ` : '';
+    const text = line.kind === 'note' ? `-- ${decodeLogLine(line)}` : decodeLogLine(line);
     const style = line.kind === 'note' ? '2' : textStyleOf(level);
     const body = terminal ? pieces(text, style) : strip ? stripEscapeSequences(text) : text;
     return `${names(line.source)} ${mark} ${stamp}${body}${cutNote(line.cut)}\n`;
   }
 
   function pieces(text: string, style: string): string {
-    return toSanitizedPieces(text, color, text.length)
+    return toSanitizedSpans(text, color, text.length)
       .map((piece) => paint(piece.text, piece.sgr === '' ? style : piece.sgr, color))
       .join('');
   }
@@ -61,7 +61,7 @@ export function textFormat(options: TextFormatOptions): LogFormatter {
         named = line.source;
         name = `${names(named)} | `;
       }
-      at += bytes.write(timestamps ? `${name}${stampText(line.at)} ` : name, at);
+      at += bytes.write(timestamps ? `${name}${formatLogTimestamp(line.at)} ` : name, at);
       if (line.kind === 'note') at += bytes.write('-- ', at);
       at += line.chunk.copy(bytes, at, line.start, line.end);
       if (line.cut > 0) at += bytes.write(cutNote(line.cut), at);
@@ -77,9 +77,9 @@ const fixedBytes = 100;
 const cutNote = (cut: number): string => (cut === 0 ? '' : ` … ${cut} bytes left out`);
 
 /** JSON Lines format, as in files saved from the UI, plus each line's parsed message and fields. */
-export function jsonFormat(sources: LogSourceRegistry): LogFormatter {
+export function createJsonLogFormatter(sources: LogSourceRegistry): LogFormatter {
   const toJson = (line: QueuedLogLine): string => {
-    const text = textOf(line);
+    const text = decodeLogLine(line);
     const { message, fields } = parseLogLine(text);
     const { at, kind, cut, level } = line;
     const object = toJsonLogLine({ at, kind, cut, text, level }, sources.get(line.source));
@@ -95,15 +95,15 @@ function namesOf(sources: LogSourceRegistry, color: boolean): (source: number) =
   return (source) => {
     if (sources.all !== measured) {
       measured = sources.all;
-      columns = Math.max(...sources.all.map((one) => width(sourceName(one))));
+      columns = Math.max(...sources.all.map((one) => displayWidth(logSourceName(one))));
       names.clear();
     }
     const known = names.get(source);
     if (known !== undefined) return known;
     const origin = sources.get(source);
-    const name = origin === null ? '' : sourceName(origin);
-    const padded = name + ' '.repeat(Math.max(0, columns - width(name)));
-    const shown = paint(padded, serviceHues[hueOf(name)], color);
+    const name = origin === null ? '' : logSourceName(origin);
+    const padded = name + ' '.repeat(Math.max(0, columns - displayWidth(name)));
+    const shown = paint(padded, serviceColours[serviceColourOf(name)], color);
     names.set(source, shown);
     return shown;
   };

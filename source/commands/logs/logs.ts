@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import { openArchive } from '../../logs/archive/archive-read.ts';
 import { createRegexMatcher } from '../../logs/finder/finder-matcher.ts';
 import { nameReplicas } from '../../logs/source-names.ts';
-import { readArchive } from './logs-archived.ts';
+import { readArchivedLogs } from './logs-archived.ts';
 import {
   createLogSourceRegistry,
   type LogsCommandOptions,
@@ -11,21 +11,21 @@ import {
   whenAborted,
 } from './logs-choice.ts';
 import { parseSince } from './logs-flags.ts';
-import { readLive } from './logs-live.ts';
+import { readLiveLogs } from './logs-live.ts';
 import { openPipeOutput } from './logs-output.ts';
 import { createLogPrinter } from './logs-printer.ts';
 import { createLevelTracker, createLogFilter } from './logs-select.ts';
-import { jsonFormat, textFormat } from './logs-text.ts';
+import { createJsonLogFormatter, createTextLogFormatter } from './logs-text.ts';
 
 /**
  * `paws-top logs`: prints service logs from the engine or an archive, sorted by time. Exits 0 at the end or when the
  * reader closes the pipe, 130 when interrupted, and 1 if a log could not be read or `--grep` takes too long on a line.
  */
-export async function logs(options: LogsCommandOptions): Promise<number> {
-  const { flags, stdout, color, say, interrupted } = options;
+export async function logsCommand(options: LogsCommandOptions): Promise<number> {
+  const { flags, stdout, color, print, interrupted } = options;
   const output = openPipeOutput(stdout);
   const failure = Promise.withResolvers<never>();
-  const ended = AbortSignal.any([interrupted, output.closed]);
+  const signal = AbortSignal.any([interrupted, output.closed]);
   const sources = createLogSourceRegistry();
   const matcher = flags.grep === undefined ? null : createRegexMatcher(flags.grep);
   const terminal = stdout.isTTY === true;
@@ -33,24 +33,24 @@ export async function logs(options: LogsCommandOptions): Promise<number> {
   const printer = createLogPrinter({
     selection: createLogFilter({ level: flags.level ?? null, test: matcher?.test ?? null, context: flags.context }),
     format: flags.json
-      ? jsonFormat(sources)
-      : textFormat({ sources, color, terminal, strip: !flags.color, timestamps: flags.timestamps }),
+      ? createJsonLogFormatter(sources)
+      : createTextLogFormatter({ sources, color, terminal, strip: !flags.color, timestamps: flags.timestamps }),
     levelOf: flags.level !== undefined || flags.json || color ? createLevelTracker() : null,
     output,
-    hold: (source, on) => hold(source, on),
-    failed: failure.reject,
+    setPaused: (source, on) => hold(source, on),
+    onError: failure.reject,
   });
   const common = {
     since: flags.since === undefined ? null : parseSince(flags.since, Date.now()),
     tail: flags.tail ?? null,
     printer,
     sourceOf: sources.numberOf,
-    say,
-    signal: ended,
+    print,
+    signal,
   };
   try {
-    await Promise.race([output.failed, read(), failure.promise, whenAborted(ended)]);
-    if (!ended.aborted) await Promise.race([output.failed, output.flushed(), whenAborted(ended)]);
+    await Promise.race([output.failed, read(), failure.promise, whenAborted(signal)]);
+    if (!signal.aborted) await Promise.race([output.failed, output.flushed(), whenAborted(signal)]);
     return interrupted.aborted ? 130 : 0;
   } finally {
     printer.stop();
@@ -60,23 +60,23 @@ export async function logs(options: LogsCommandOptions): Promise<number> {
   async function read(): Promise<void> {
     const reading =
       flags.from === undefined
-        ? await readLive({ ...common, ...(await resolveLogSelection(options)), follow: flags.follow ?? true })
+        ? await readLiveLogs({ ...common, ...(await resolveLogSelection(options)), follow: flags.follow ?? true })
         : await fromArchive(flags.from);
-    hold = reading.hold;
+    hold = reading.setPaused;
     const isComplete = await reading.done;
-    if (ended.aborted) return;
+    if (signal.aborted) return;
     await printer.finish();
     if (!isComplete) throw new StackError('rejected.logs-incomplete', 'some logs could not be read');
   }
 
-  async function fromArchive(dir: string): Promise<ReturnType<typeof readArchive>> {
+  async function fromArchive(dir: string): Promise<ReturnType<typeof readArchivedLogs>> {
     const archive = await openArchive(dir);
-    const { foreign } = archive;
-    if (foreign.length > 0) say(`skipping files that are not log archives: ${listed(foreign)}`);
+    const { otherFiles } = archive;
+    if (otherFiles.length > 0) print(`skipping files that are not log archives: ${listed(otherFiles)}`);
     if (archive.sources.length === 0)
       throw new StackError('precondition.empty-archive', `no archived logs found in ${dir}`);
     const services = validateServiceNames(options.services, nameReplicas(archive.sources));
-    return readArchive({ ...common, archive, services });
+    return readArchivedLogs({ ...common, archive, services });
   }
 }
 

@@ -1,8 +1,8 @@
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { holdYoungGeneration } from '../../base/young-generation.ts';
+import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import { createMetricCounters } from '../../metrics/counters.ts';
-import { gaugesOf } from '../../metrics/gauges.ts';
+import { stackGaugesOf } from '../../metrics/gauges.ts';
 import { serveMetrics } from '../../metrics/server.ts';
 import { isFirstPollComplete } from '../../monitor/settled.ts';
 import type { Level } from '../../stack/report.ts';
@@ -10,41 +10,48 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import { openMonitor } from '../open-monitor.ts';
 import { watchDrillReports } from '../recording/recording-drills.ts';
-import { loadReceivers, notifyAll } from './notifying.ts';
-import { becomeWatcher } from './watcher.ts';
+import { loadReceivers, runAlertNotifiers } from './notifying.ts';
+import { lockMetricsProcess } from './watcher.ts';
 
 /**
  * `paws-top metrics`: monitors without a UI until interrupted, serves Prometheus metrics and sends alerts. An
  * unreachable engine is reported like any other problem. Exits 0. @throws StackError `usage`, `precondition`
  */
-export async function metrics({ flags, env, stderr, ended }: CommandDependencies): Promise<number> {
+export async function metricsCommand({
+  flags,
+  env,
+  stderr,
+  createInterruptSignal,
+}: CommandDependencies): Promise<number> {
   const receivers = await loadReceivers({ flags, env });
   if (flags.listen === 'none' && receivers.length === 0)
     throw new StackError('usage.missing-flag', 'nothing to do: --listen none requires --notify');
-  const say = (text: string): void => void stderr.write(`${new Date().toISOString()} ${sanitizeLine(text)}\n`);
-  const monitor = openMonitor({ flags, env, whole: true, keepsFigures: false });
+  const log = (text: string): void => void stderr.write(`${new Date().toISOString()} ${sanitizeLine(text)}\n`);
+  const monitor = openMonitor({ flags, env, isContinuous: true, keepsMetrics: false });
   const { store } = monitor;
   const counters = createMetricCounters();
   const read = () => {
     const view = store.get();
-    return isFirstPollComplete(view) ? [...gaugesOf(view), ...counters.families()] : null;
+    return isFirstPollComplete(view) ? [...stackGaugesOf(view), ...counters.families()] : null;
   };
   const server = flags.listen === 'none' ? null : await serveMetrics(flags.listen, read);
-  if (server !== null) say(`serving metrics at ${server.url}`);
-  const signal = flags.observe ? AbortSignal.any([ended(), await becomeWatcher(store, env, flags.project)]) : ended();
+  if (server !== null) log(`serving metrics at ${server.url}`);
+  const signal = flags.observe
+    ? AbortSignal.any([createInterruptSignal(), await lockMetricsProcess(store, env, flags.project)])
+    : createInterruptSignal();
   let level: Level | null = null;
   store.subscribe(() => {
     const view = store.get();
     if (!isFirstPollComplete(view)) return;
-    counters.see(view, performance.now());
+    counters.observe(view, performance.now());
     const { stack, verdict } = view.report;
-    if (verdict.level !== level) say([stack, verdict.level, verdict.reasons[0]?.text].filter(Boolean).join(': '));
+    if (verdict.level !== level) log([stack, verdict.level, verdict.reasons[0]?.text].filter(Boolean).join(': '));
     const isFirst = level === null;
     level = verdict.level;
     // A `bad` event speeds up polling, so that the end of an incident that is already open is also timed precisely.
     if (!isFirst || level === 'ok') return;
     const text = `the stack was already ${level} when monitoring started`;
-    monitor.tell({
+    monitor.addEvent({
       at: Date.now(),
       source: 'paws-top',
       subject: null,
@@ -53,12 +60,12 @@ export async function metrics({ flags, env, stderr, ended }: CommandDependencies
       text,
     });
   });
-  const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.drilled);
-  holdYoungGeneration(); // as in the UI: this process runs for days
+  const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.recordDrill);
+  limitYoungGenerationSize(); // as in the UI: this process runs for days
   monitor.sampleOnly(new Set());
   monitor.start();
   try {
-    await Promise.all([notifyAll(receivers, { flags, env, store, signal, say }), whenAborted(signal)]);
+    await Promise.all([runAlertNotifiers(receivers, { flags, env, store, signal, log }), whenAborted(signal)]);
     return 0;
   } finally {
     server?.close();

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { lockHolderOf, tryLock } from '../../drills/journal/lock.ts';
-import { isAlive } from '../../drills/journal/owner.ts';
-import { stackDir, stateDir, withStateDir } from '../../engine/state-dir.ts';
+import { isProcessAlive } from '../../drills/journal/owner.ts';
+import { stackStateDir, stateDir, withStateDir } from '../../engine/state-dir.ts';
 import type { MonitorStore } from '../../monitor/types.ts';
 
 /** Must match compose/observe/prometheus.yml. */
@@ -16,10 +16,10 @@ const orphanedMs = 60_000;
 const timeoutMs = { start: 30_000, stop: 5_000 };
 const pollIntervalMs = 50;
 
-const lockOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackDir(env, project), 'watcher');
+const lockOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackStateDir(env, project), 'watcher');
 
 /** Takes the watcher lock. The returned signal aborts if the observe containers disappear. @throws StackError */
-export async function becomeWatcher(
+export async function lockMetricsProcess(
   store: MonitorStore,
   env: NodeJS.ProcessEnv,
   project: string | undefined,
@@ -37,17 +37,17 @@ export async function becomeWatcher(
 }
 
 /** Starts the watcher, replacing a running (possibly older) one, and returns its pid. @throws StackError `rejected` */
-export async function startWatcher(options: {
+export async function startMetricsProcess(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: string;
   readonly host: string;
   readonly address: string;
 }): Promise<number> {
   const { env, project, host, address } = options;
-  await stopWatcher(env, project);
+  await stopMetricsProcess(env, project);
   // Version 0.1.0 kept its lock here.
   await stopHolder(join(stateDir(env, project), 'watcher'));
-  const folder = stackDir(env, project);
+  const folder = stackStateDir(env, project);
   const path = join(folder, 'watcher.log');
   const log = await withStateDir(folder, () => open(path, 'w', 0o600));
   const args = ['metrics', '--observe', '--no-heal', '--project', project, '--listen', `${address}:${port}`];
@@ -68,13 +68,14 @@ export async function startWatcher(options: {
   throw new StackError('rejected.metrics-not-started', `paws-top metrics did not start: ${output}`);
 }
 
-export const stopWatcher = (env: NodeJS.ProcessEnv, project: string): Promise<void> => stopHolder(lockOf(env, project));
+export const stopMetricsProcess = (env: NodeJS.ProcessEnv, project: string): Promise<void> =>
+  stopHolder(lockOf(env, project));
 
 async function stopHolder(lock: string): Promise<void> {
   const holder = await lockHolderOf(lock);
   if (holder === null) return;
   process.kill(holder.pid, 'SIGTERM');
-  for (const end = performance.now() + timeoutMs.stop; await isAlive(holder); await sleep(pollIntervalMs)) {
+  for (const end = performance.now() + timeoutMs.stop; await isProcessAlive(holder); await sleep(pollIntervalMs)) {
     if (performance.now() > end) return void process.kill(holder.pid, 'SIGKILL');
   }
 }

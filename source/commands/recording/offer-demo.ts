@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises';
 
 /** Prompts whether to show the bundled demo recording. Enter means yes; Ctrl+C and Ctrl+D mean no. */
-export async function wantsDemo(input: NodeJS.ReadableStream, output: NodeJS.WritableStream): Promise<boolean> {
+export async function promptForDemo(input: NodeJS.ReadableStream, output: NodeJS.WritableStream): Promise<boolean> {
   const lines = createInterface({ input, output });
   const closed = new AbortController();
   lines.once('close', () => closed.abort());

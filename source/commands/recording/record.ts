@@ -1,10 +1,10 @@
 import { StackError } from '../../base/errors.ts';
-import { bytes, clip } from '../../base/format.ts';
-import { holdYoungGeneration } from '../../base/young-generation.ts';
+import { clip, formatBytes } from '../../base/format.ts';
+import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
-import { checkNewRecording } from '../recording-path.ts';
+import { validateNewRecordingName } from '../recording-path.ts';
 import { formatElapsed } from '../stack/progress.ts';
 import { watchDrillReports } from './recording-drills.ts';
 
@@ -14,12 +14,12 @@ const progressIntervalMs = 1_000;
  * `paws-top record FILE`: records the stack's state to a new file until interrupted, even while the engine is
  * unreachable. Exits 0. @throws StackError `usage` if the file exists, `precondition` if writing to the disk fails
  */
-export async function record(dependencies: CommandDependencies): Promise<number> {
-  const { flags, words, env, version, openMonitor, stderr, ended } = dependencies;
-  const [path] = words;
+export async function recordCommand(dependencies: CommandDependencies): Promise<number> {
+  const { flags, args, env, version, openMonitor, stderr, createInterruptSignal } = dependencies;
+  const [path] = args;
   if (!path) throw new StackError('usage.missing-argument', 'record requires the name of a new FILE to write');
-  checkNewRecording(path);
-  const interrupted = ended();
+  validateNewRecordingName(path);
+  const interrupted = createInterruptSignal();
   const monitor = await openMonitor(true);
   const { store } = monitor;
   const failed = Promise.withResolvers<void>();
@@ -35,11 +35,12 @@ export async function record(dependencies: CommandDependencies): Promise<number>
       failed.resolve();
     },
   });
-  holdYoungGeneration(); // long-running process, like the TUI
+  limitYoungGenerationSize(); // long-running process, like the TUI
   monitor.start();
 
   const isInPlace = stderr.isTTY === true && env.TERM !== 'dumb';
-  const summary = () => `recorded ${formatElapsed(Date.now() - recorder.since)} to ${path} (${bytes(recorder.bytes)})`;
+  const summary = () =>
+    `recorded ${formatElapsed(Date.now() - recorder.since)} to ${path} (${formatBytes(recorder.bytes)})`;
   let printedLevel: string | null = null;
   const printProgress = (): void => {
     const level = store.get()?.report.verdict.level ?? 'unknown';

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
-import { invalidValue } from '../flags.ts';
+import { invalidValueError } from '../flags.ts';
 
 /** A time up to this long before the first snapshot still selects it, because typed times have no milliseconds. */
 const startToleranceMs = 1_000;
@@ -9,12 +9,12 @@ const startToleranceMs = 1_000;
  * Parses `--at` into epoch ms: `+90s` (after the recording's start), `21:04:11`, an ISO time, or `5m` (before its end).
  * @throws StackError `usage` if the format is invalid or the time is outside the recording
  */
-export function parseAt(typed: string, range: { readonly from: number; readonly to: number }): number {
+export function parseRecordingTime(typed: string, range: { readonly from: number; readonly to: number }): number {
   const offset = /^\+((?:\d+[dhms])+)$/.exec(typed.trim())?.[1];
   const moment = parseTimeInput(offset ?? typed, range.to);
   if (moment === null) {
     const expected = '+90s (after the start), 5m (before the end), 21:04:11 or an ISO time';
-    throw invalidValue(`invalid --at "${typed}": expected ${expected}`);
+    throw invalidValueError(`invalid --at "${typed}": expected ${expected}`);
   }
   const at = offset === undefined ? moment.ms : range.from + (range.to - moment.ms);
   if (at >= range.from - startToleranceMs && at <= range.to) return Math.max(at, range.from);

@@ -2,7 +2,7 @@ import { isDrillReport } from '../../drills/report/history.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
-import { historyText } from '../drill/drill-runs-text.ts';
+import { formatDrillHistory } from '../drill/drill-runs-text.ts';
 import { recordingPath } from '../recording-path.ts';
 
 const exit = { done: 0, notRun: 2 } as const;
@@ -14,9 +14,9 @@ const exit = { done: 0, notRun: 2 } as const;
  */
 export async function printRecordedDrills(
   path: string,
-  { flags, words, stdout, stderr }: CommandDependencies,
+  { flags, args, stdout, stderr }: CommandDependencies,
 ): Promise<number> {
-  const [drill] = words;
+  const [drill] = args;
   const recording = openRecording(recordingPath(path));
   recording.close();
   for (const note of recording.notes) stderr.write(`paws-top: ${note}\n`);
@@ -29,11 +29,11 @@ export async function printRecordedDrills(
   }
   if (!flags.history) {
     const name = drill ?? runs[0]?.drill ?? '';
-    return printDrillResults({ name, runs, broken: [], runnable: true, stopped: false }, flags, stdout);
+    return printDrillResults({ name, runs, stepFailures: [], runnable: true, stopped: false }, flags, stdout);
   }
   const sorted = runs.toSorted((a, b) => a.startedAt.localeCompare(b.startedAt));
   const runsByDrill = Map.groupBy(sorted, (report) => report.drill);
-  const texts = [...runsByDrill].map(([id, reports]) => historyText(id, { reports, notes: [] }, stdout));
+  const texts = [...runsByDrill].map(([id, reports]) => formatDrillHistory(id, { reports, notes: [] }, stdout));
   await stdout.write(`${texts.join('\n\n')}\n`);
   return exit.done;
 }

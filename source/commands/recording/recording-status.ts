@@ -1,11 +1,11 @@
 import { StackError } from '../../base/errors.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import { isSnapshotGap } from '../../monitor/time-steps.ts';
-import { report as assess } from '../../stack/assess.ts';
-import { conflictingFlags, type Flags } from '../flags.ts';
+import { assessSnapshot as assess } from '../../stack/assess.ts';
+import { conflictingFlagsError, type Flags } from '../flags.ts';
 import { recordingPath } from '../recording-path.ts';
 import { printReport, type ReportOptions } from '../status/status.ts';
-import { parseAt } from './recording-at.ts';
+import { parseRecordingTime } from './recording-at.ts';
 
 /**
  * `status --from FILE [--at T]`: prints the recorded status at time T (default: the end), with the same output and exit
@@ -14,17 +14,17 @@ import { parseAt } from './recording-at.ts';
 export async function printRecordedStatus(
   path: string,
   flags: Pick<Flags, 'at' | 'wait'>,
-  options: ReportOptions & { readonly say: (line: string) => void },
+  options: ReportOptions & { readonly print: (line: string) => void },
 ): Promise<number> {
-  if (flags.wait) throw conflictingFlags('cannot use --wait with --from: a recording does not change');
+  if (flags.wait) throw conflictingFlagsError('cannot use --wait with --from: a recording does not change');
   const { past, notes, close } = openRecording(recordingPath(path));
   try {
-    for (const note of notes) options.say(note);
+    for (const note of notes) options.print(note);
     const { range } = past;
-    const at = range === null ? 0 : flags.at === undefined ? range.to : parseAt(flags.at, range);
+    const at = range === null ? 0 : flags.at === undefined ? range.to : parseRecordingTime(flags.at, range);
     const snapshot = past.snapshotAt(at);
     if (snapshot === null) throw new StackError('precondition.empty-recording', `${path} contains no snapshots`);
-    if (isSnapshotGap(snapshot, at)) options.say(formatGapNotice(snapshot.at, past.beside(at, 1)));
+    if (isSnapshotGap(snapshot, at)) options.print(formatGapNotice(snapshot.at, past.adjacentTime(at, 1)));
     return await printReport(assess(snapshot), options);
   } finally {
     close();

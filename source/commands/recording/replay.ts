@@ -6,14 +6,14 @@ import type { Monitor, TimeTravel } from '../../monitor/types.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { recordingPath } from '../recording-path.ts';
-import { parseAt } from './recording-at.ts';
+import { parseRecordingTime } from './recording-at.ts';
 
 export type Replay = {
   /** A stand-in monitor that serves the recording and polls nothing. */
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
-  readonly travel: TimeTravel;
+  readonly timeTravel: TimeTravel;
   /** The message that explains why changes are disabled. */
-  readonly frozen: string;
+  readonly readOnlyReason: string;
   /** Returns the report of the last drill that had ended by `at`, else the first report. Null if none was recorded. */
   readonly reportAt: ((at: number) => DrillReport | null) | null;
   /** Warnings about parts of the recording that could not be read. */
@@ -36,14 +36,14 @@ export function openReplay(
   const reports = recording.drills.filter(isDrillReport).toSorted((a, b) => a.endedAt.localeCompare(b.endedAt));
   try {
     const firstEventAt = events.find(({ id }) => id > 0)?.at ?? null;
-    const from = at === undefined || past.range === null ? firstEventAt : parseAt(at, past.range);
-    const [trouble] = notes;
-    const player = createPlayer({ name: basename(name), past, events, historyAt, at: from, speed, clock, trouble });
+    const from = at === undefined || past.range === null ? firstEventAt : parseRecordingTime(at, past.range);
+    const [warning] = notes;
+    const player = createPlayer({ name: basename(name), past, events, historyAt, at: from, speed, clock, warning });
     player.start();
     return {
       monitor: { store: player.store, start() {}, refresh: async () => {}, sampleOnly() {} },
-      travel: player,
-      frozen: 'cannot change the stack in a recording',
+      timeTravel: player,
+      readOnlyReason: 'cannot change the stack in a recording',
       reportAt:
         reports.length === 0
           ? null

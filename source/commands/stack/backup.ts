@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
-import { bytes } from '../../base/format.ts';
+import { formatBytes } from '../../base/format.ts';
 import { checkOutputPath, resolveUserPath } from '../../systems/kit/atomic-file.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
@@ -12,15 +12,15 @@ import { withProject } from './with-project.ts';
  * `paws-top backup FILE`: dumps all data of the Patroni leader to FILE, which is written atomically. Exits 0 on
  * success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
-export async function backup(context: CommandDependencies): Promise<number> {
-  const { flags, words, stdout, stderr, env, color } = context;
-  const [file] = words;
+export async function backupCommand(context: CommandDependencies): Promise<number> {
+  const { flags, args, stdout, stderr, env, color } = context;
+  const [file] = args;
   if (file === undefined) throw new StackError('usage.missing-argument', 'backup requires a FILE to write');
   const path = resolveUserPath(file);
   const { exists, obstacle } = await checkOutputPath(path);
   if (obstacle !== null) throw new StackError('precondition.cannot-write-file', obstacle);
   // A backup only reads, so --read-only allows it.
-  const signal = context.ended();
+  const signal = context.createInterruptSignal();
   if (exists && !flags.yes) {
     const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
     if (confirm === null)
@@ -32,12 +32,12 @@ export async function backup(context: CommandDependencies): Promise<number> {
     }
   }
   return withProject(context, signal, async (dependencies) => {
-    const { member, write } = await (await loadDumpOperations()).from(dependencies);
+    const { member, write } = await (await loadDumpOperations()).selectSource(dependencies);
     const progress = createProgress({ output: stderr, env, color });
     progress.step('backup');
     progress.detail(`from ${member}`);
     try {
-      const onBytes = (size: number) => progress.detail(`from ${member}, ${bytes(size)}`);
+      const onBytes = (size: number) => progress.detail(`from ${member}, ${formatBytes(size)}`);
       const written = await write(path, { signal, onBytes });
       progress.done(`from ${member}`);
       progress.close('done');

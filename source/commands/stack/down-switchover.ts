@@ -1,11 +1,11 @@
-import { loadOperableSystems } from '../../actions/operable-systems.ts';
+import { loadSystemOperations } from '../../actions/operable-systems.ts';
 import { coreServicesOf, nonCoreContainers } from '../../actions/stack-core.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
-import { recognise } from '../../systems/find/recognise.ts';
+import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import type { Progress } from './progress.ts';
 import type { LeadershipMover } from './up-move.ts';
 
@@ -13,7 +13,7 @@ import type { LeadershipMover } from './up-move.ts';
  * Before shutdown, moves leadership to the core members (those in every profile) and stops the others, so that any
  * profile can start from the data. If the move fails, prints a note; `up` then starts the extra members it needs.
  */
-export async function moveLeadersToCore(options: {
+export async function moveLeadersToCoreMembers(options: {
   readonly project: Pick<ComposeProject, 'name' | 'file'>;
   readonly containers: readonly ContainerDetails[];
   readonly mover: LeadershipMover;
@@ -24,8 +24,12 @@ export async function moveLeadersToCore(options: {
   const { project, containers, mover, progress, cli, signal } = options;
   const core = coreServicesOf(project);
   const nonCore = nonCoreContainers(containers, core);
-  const movableSystems = (await loadOperableSystems()).filter(({ leaving }) => leaving?.move !== undefined);
-  const hasNonCoreMember = nonCore.map(recognise).some((role) => movableSystems.some(({ system }) => system === role));
+  const movableSystems = (await loadSystemOperations()).filter(
+    ({ scaleDown }) => scaleDown?.planSwitchover !== undefined,
+  );
+  const hasNonCoreMember = nonCore
+    .map(recogniseContainerRole)
+    .some((role) => movableSystems.some(({ system }) => system === role));
   if (!hasNonCoreMember) return;
   progress.step('leaders');
   try {

@@ -2,24 +2,24 @@ import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import {
   type ComposeProject,
-  composeStep,
   createComposeRunner,
   findCompose,
   openComposeProject,
+  parseComposeProgressLine,
   requireSuccess,
 } from '../../engine/compose/compose.ts';
 import { profilesOf } from '../../engine/compose/compose-file.ts';
 import { ensureSecrets, removeSecrets } from '../../engine/compose/secrets.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import { lastLines, type RunSubprocess } from '../../engine/run.ts';
-import { engineTools } from '../../engine/setup/setup.ts';
+import { createEngineCliRunners } from '../../engine/setup/setup.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
-import { observeProjectOf, observerLabel } from '../../systems/find/graphs.ts';
+import { observabilityProjectLabel, observabilityProjectName } from '../../systems/find/graphs.ts';
 import { resolveComposeProject } from '../action-dependencies.ts';
-import { stopWatcher } from '../metrics/watcher.ts';
+import { stopMetricsProcess } from '../metrics/watcher.ts';
 import { rejectSwarmStack } from '../swarm/down.ts';
 import { untilAborted } from '../until-aborted.ts';
-import { moveLeadersToCore } from './down-switchover.ts';
+import { moveLeadersToCoreMembers } from './down-switchover.ts';
 import { createProgress, type Progress } from './progress.ts';
 import type { StackCommandOptions } from './up.ts';
 import { createLeadershipMover, type LeadershipMover } from './up-move.ts';
@@ -67,9 +67,9 @@ async function takeDown(
   progress: Progress,
 ): Promise<number> {
   const { env, stderr } = options;
-  const tools = engineTools(engine, options);
+  const tools = createEngineCliRunners(engine, options);
   const target = await openComposeProject(options);
-  if (target.own) await removeObservability(options, target.name, tools.cli, progress);
+  if (target.isShipped) await removeObservability(options, target.name, tools.cli, progress);
   if (engine.swarm !== undefined) await rejectSwarmStack(tools.cli, target.name, options.volumes);
   const remaining = () => listResources(tools.cli, target.name);
   const before = await remaining();
@@ -84,8 +84,8 @@ async function takeDown(
   const project = await resolveComposeProject({ ...options, project: target.name }, containers).catch(() => null);
   // Leadership does not matter if the data is being deleted.
   if (project !== null && !options.volumes) {
-    if (project.own) await saveSecrets(env, engine, project, containers, before.volumes);
-    await moveLeadersToCore({ project, containers, mover, progress, cli: tools.cli, signal: options.signal });
+    if (project.isShipped) await saveSecrets(env, engine, project, containers, before.volumes);
+    await moveLeadersToCoreMembers({ project, containers, mover, progress, cli: tools.cli, signal: options.signal });
   }
   progress.step('down');
   const done = project !== null && (await removeWithCompose(options, project, tools.run, progress));
@@ -103,8 +103,8 @@ async function removeObservability(
   cli: RunSubprocess,
   progress: Progress,
 ): Promise<void> {
-  await stopWatcher(options.env, stack);
-  const found = await listResources(cli, observeProjectOf(stack), `label=${observerLabel}`);
+  await stopMetricsProcess(options.env, stack);
+  const found = await listResources(cli, observabilityProjectName(stack), `label=${observabilityProjectLabel}`);
   if (countResources(found, options.volumes) === 0) return;
   progress.step('observe');
   await removeByLabels(options, cli, found, progress);
@@ -115,11 +115,11 @@ async function removeObservability(
 async function saveSecrets(
   env: NodeJS.ProcessEnv,
   engine: Engine,
-  { file, name: project, variables: given }: ComposeProject,
+  { file, name: project, variables: userVariables }: ComposeProject,
   containers: readonly ContainerDetails[],
   volumes: readonly string[],
 ): Promise<void> {
-  await ensureSecrets({ file, project, env, engine, given, containers, volumes: async () => volumes }).catch(
+  await ensureSecrets({ file, project, env, engine, userVariables, containers, volumes: async () => volumes }).catch(
     (error) => {
       if (!(error instanceof StackError)) throw error; // a StackError means they are already lost; `up` reports that
     },
@@ -166,7 +166,7 @@ async function removeWithCompose(
   const compose = createComposeRunner(run, { command: found.command, project, env: options.env, profiles });
   const result = await compose(['down', '--remove-orphans', ...(options.volumes ? ['--volumes'] : [])], {
     signal: options.signal,
-    onLine: (line) => progress.detail(composeStep(line, project.name) ?? ''),
+    onLine: (line) => progress.detail(parseComposeProgressLine(line, project.name) ?? ''),
   });
   if (result.exitCode !== 0) progress.note(`Compose failed (${lastLines(result, 1)}); removing by label instead`);
   return result.exitCode === 0;

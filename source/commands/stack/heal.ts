@@ -1,10 +1,10 @@
 import { StackError, toProblem } from '../../base/errors.ts';
-import { type HealOptions, healJournals, isLeftBehind } from '../../drills/journal/heal.ts';
+import { type HealOptions, healJournals, isAbandonedEntry } from '../../drills/journal/heal.ts';
 import { takeHealedRecords } from '../../drills/journal/healed-log.ts';
 import { type Journal, listAllJournals } from '../../drills/journal/journal.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
-export type HealCommandOptions = Pick<HealOptions, 'env' | 'connect' | 'mend'> & {
+export type HealCommandOptions = Pick<HealOptions, 'env' | 'connect' | 'applyUndo'> & {
   /** Null selects every project that has a journal. */
   readonly project: string | null;
 };
@@ -13,7 +13,7 @@ export type HealCommandOptions = Pick<HealOptions, 'env' | 'connect' | 'mend'> &
  * `paws-top heal`: undoes every fault still in the journal, including those of a running drill, and prints what it did.
  * Exits 0 on success, 1 if a fault could not be undone, 69 if there is no engine.
  */
-export async function heal(
+export async function healCommand(
   options: HealCommandOptions & {
     readonly write: (text: string) => Promise<void>;
     readonly stderr: { write(text: string): unknown };
@@ -23,15 +23,15 @@ export async function heal(
   const journals = journalsOf(options);
   for (const message of await takeWatchdogMessages(options, journals)) stderr.write(`${message}\n`);
   const writing: Promise<void>[] = [];
-  const say = (message: string) => writing.push(write(`${message}\n`));
+  const print = (message: string) => writing.push(write(`${message}\n`));
   try {
     const onWait = (entry: JournalEntry, until: number): void => {
       const seconds = Math.ceil((until - Date.now()) / 1000);
       stderr.write(`the fault "${entry.what}" may not have taken effect yet; waiting up to ${seconds} s\n`);
     };
-    const done = await healJournals({ ...options, journals, which: 'all', now: Date.now, say, onWait });
-    if (done === 0) say('nothing to heal');
-    else if (writing.length === 0) say(`nothing left to undo; removed ${formatEntryCount(done)} from the journal`);
+    const done = await healJournals({ ...options, journals, selection: 'all', now: Date.now, print, onWait });
+    if (done === 0) print('nothing to heal');
+    else if (writing.length === 0) print(`nothing left to undo; removed ${formatEntryCount(done)} from the journal`);
     return 0;
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
@@ -47,24 +47,24 @@ export async function heal(
  * other processes left behind. Never throws. Resolves with the entries that remain.
  */
 export async function healAtStart(
-  options: HealCommandOptions & { readonly heal: boolean; readonly say: (line: string) => void },
+  options: HealCommandOptions & { readonly heal: boolean; readonly print: (line: string) => void },
 ): Promise<readonly JournalEntry[]> {
-  const { say } = options;
+  const { print } = options;
   const journals = journalsOf(options);
   try {
-    for (const message of await takeWatchdogMessages(options, journals)) say(message);
+    for (const message of await takeWatchdogMessages(options, journals)) print(message);
     if (options.heal) {
       await healJournals({
         ...options,
         journals,
-        which: 'left-behind',
-        hurried: true,
+        selection: 'left-behind',
+        noWait: true,
         now: Date.now,
-        say: (message, { project }) => say(`healed in "${project}": ${message}`),
+        print: (message, { project }) => print(`healed in "${project}": ${message}`),
       });
     }
   } catch (error) {
-    for (const line of toProblem(error).message.split('\n')) say(line);
+    for (const line of toProblem(error).message.split('\n')) print(line);
   }
   return listLeftBehind(journals);
 }
@@ -73,7 +73,7 @@ async function listLeftBehind(journals: readonly Journal[]): Promise<readonly Jo
   const left: JournalEntry[] = [];
   for (const journal of journals) {
     const { entries } = await journal.list().catch(() => ({ entries: [] })); // the error was already reported
-    for (const entry of entries) if (await isLeftBehind(entry, Date.now())) left.push(entry);
+    for (const entry of entries) if (await isAbandonedEntry(entry, Date.now())) left.push(entry);
   }
   return left;
 }

@@ -11,16 +11,16 @@ import {
   projectFileName,
   usesCurrentFolder,
 } from '../../systems/find/project-config.ts';
-import { survey } from '../../systems/find/survey.ts';
+import { runStackDiscovery } from '../../systems/find/survey.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 
 /** `paws-top init`: writes the discovered services to a project file for the user to correct. */
-export async function init({ flags, env, stdout }: CommandDependencies): Promise<number> {
+export async function initCommand({ flags, env, stdout }: CommandDependencies): Promise<number> {
   const engine = await connectEngine({ host: flags.host ?? null, env });
   try {
     const all = await engine.list();
     const project = flags.project ?? null;
-    const { topology } = await survey(engine, all, { project });
+    const { topology } = await runStackDiscovery(engine, all, { project });
     if (topology.containers.length === 0)
       throw new StackError('precondition.no-stack', 'no stack found: start the stack, then run init again');
     const { path, text } = buildProjectFile(topology, all);

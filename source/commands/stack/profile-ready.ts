@@ -1,27 +1,30 @@
-import { isSettling, readProfileFacts } from '../../actions/profile/facts.ts';
-import { planProfile } from '../../actions/profile/plan.ts';
+import { isChangeStillSettling, readProfilePlanInput } from '../../actions/profile/facts.ts';
+import { planProfileChange } from '../../actions/profile/plan.ts';
 import type { ProfilePlan } from '../../actions/profile/types.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 
-/** Returns the profile plan as soon as nothing blocks it, or the latest plan once `patienceMs` has elapsed. */
+/** Returns the profile plan as soon as nothing blocks it, or the latest plan once `timeoutMs` has elapsed. */
 export async function waitForReadyPlan(
   dependencies: ActionDependencies,
   wanted: string,
-  options: { readonly patienceMs: number; readonly signal: AbortSignal; readonly say: (reason: string) => void },
+  options: { readonly timeoutMs: number; readonly signal: AbortSignal; readonly print: (reason: string) => void },
 ): Promise<ProfilePlan> {
-  const { patienceMs, signal, say } = options;
+  const { timeoutMs, signal, print } = options;
   let hasPrintedReason = false;
-  const deadline = performance.now() + patienceMs;
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const facts = await readProfileFacts(dependencies, wanted);
-    const plan = planProfile(facts, wanted);
-    const settled = plan.missing.length === 0 && facts.seen?.report.verdict.level !== 'unknown' && !isSettling(facts);
+    const facts = await readProfilePlanInput(dependencies, wanted);
+    const plan = planProfileChange(facts, wanted);
+    const settled =
+      plan.missing.length === 0 &&
+      facts.stackState?.report.verdict.level !== 'unknown' &&
+      !isChangeStillSettling(facts);
     if (settled || performance.now() > deadline || signal.aborted) return plan;
     if (!hasPrintedReason && plan.missing[0] !== undefined)
-      say(`waiting up to ${patienceMs / 1_000} s: ${plan.missing[0]}`);
+      print(`waiting up to ${timeoutMs / 1_000} s: ${plan.missing[0]}`);
     hasPrintedReason ||= plan.missing.length > 0;
-    const before = dependencies.seen();
-    const nextPoll = { deadlineMs: 2_000, what: 'the next poll completes', signal };
-    await dependencies.until((state) => state !== before, nextPoll).catch(() => {});
+    const before = dependencies.stackState();
+    const nextPoll = { timeoutMs: 2_000, what: 'the next poll completes', signal };
+    await dependencies.waitUntil((state) => state !== before, nextPoll).catch(() => {});
   }
 }

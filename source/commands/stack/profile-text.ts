@@ -1,5 +1,5 @@
 import type { ProfilePlan } from '../../actions/profile/types.ts';
-import { bytes } from '../../base/format.ts';
+import { formatBytes } from '../../base/format.ts';
 import { hangingIndent, joinBlocks, type TextOptions } from '../../text/plain-table.ts';
 
 /** Formats a profile change: its effects, then each step with its exact request or command. Ends with a newline. */
@@ -25,9 +25,9 @@ export function formatProfilePlan(plan: ProfilePlan, options: TextOptions): stri
 
 function formatMemory({ needsBytes, freesBytes, measured, availableBytes }: ProfilePlan['memory']): string {
   const parts = [
-    ...(needsBytes > 0 ? [`needs ${bytes(needsBytes)}${measured ? ', as measured here' : ' at most'}`] : []),
-    ...(freesBytes > 0 ? [`frees ${bytes(freesBytes)}`] : []),
+    ...(needsBytes > 0 ? [`needs ${formatBytes(needsBytes)}${measured ? ', as measured here' : ' at most'}`] : []),
+    ...(freesBytes > 0 ? [`frees ${formatBytes(freesBytes)}`] : []),
   ];
   if (parts.length === 0) return '';
-  return `memory: ${parts.join(', ')}${availableBytes === null ? '' : `; this machine has ${bytes(availableBytes)} available`}`;
+  return `memory: ${parts.join(', ')}${availableBytes === null ? '' : `; this machine has ${formatBytes(availableBytes)} available`}`;
 }

@@ -1,5 +1,5 @@
 import process from 'node:process';
-import { runProfile } from '../../actions/profile/run.ts';
+import { runProfileChange } from '../../actions/profile/run.ts';
 import type { ProfilePlan } from '../../actions/profile/types.ts';
 import { type ErrorCode, StackError } from '../../base/errors.ts';
 import { profilesOf } from '../../engine/compose/compose-file.ts';
@@ -7,7 +7,7 @@ import { requireProfile } from '../../engine/compose/compose-roster.ts';
 import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { type Confirm, createTerminalPrompt } from '../drill/drill-confirm.ts';
+import { createTerminalPrompt, type TerminalPrompt } from '../drill/drill-confirm.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { waitForReadyPlan } from './profile-ready.ts';
 import { formatProfilePlan } from './profile-text.ts';
@@ -21,23 +21,23 @@ const readyTimeoutMs = 10_000;
  * `paws-top profile NAME`: prints the plan, asks for confirmation, and switches profile with live progress on stderr.
  * Exits 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
-export async function profile(context: CommandDependencies): Promise<number> {
-  const { flags, words, stdout } = context;
+export async function profileCommand(context: CommandDependencies): Promise<number> {
+  const { flags, args, stdout } = context;
   // A dry run changes nothing, so --read-only allows it.
-  const signal = flags.dryRun ? new AbortController().signal : context.interrupted();
+  const signal = flags.dryRun ? new AbortController().signal : context.createMutationSignal();
   let close: () => unknown = () => {};
   try {
     const opened = await untilAborted(signal, () => openProjectDependencies(context));
     close = opened.close;
-    const { means } = opened;
-    const { file } = (await means.compose()).project;
-    const [wanted] = words;
+    const { dependencies } = opened;
+    const { file } = (await dependencies.compose()).project;
+    const [wanted] = args;
     if (wanted === undefined)
       throw new StackError('usage.missing-argument', `profile requires a NAME: ${profilesOf(file).join(', ')}`);
     requireProfile(file, wanted);
-    const say = (text: string) => void context.stderr.write(`${text}\n`);
+    const print = (text: string) => void context.stderr.write(`${text}\n`);
     const makePlan = () =>
-      untilAborted(signal, () => waitForReadyPlan(means, wanted, { patienceMs: readyTimeoutMs, signal, say }));
+      untilAborted(signal, () => waitForReadyPlan(dependencies, wanted, { timeoutMs: readyTimeoutMs, signal, print }));
     const plan = await makePlan();
     // Outside a dry run, blockers are reported as an error instead of as part of the plan.
     if (!flags.json) await stdout.write(formatProfilePlan(flags.dryRun ? plan : { ...plan, missing: [] }, stdout));
@@ -46,7 +46,7 @@ export async function profile(context: CommandDependencies): Promise<number> {
       return plan.missing.length === 0 ? 0 : 1;
     }
     const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
-    return await applyProfileChange({ ...context, confirm, means, plan, makePlan, signal });
+    return await applyProfileChange({ ...context, confirm, dependencies, plan, makePlan, signal });
   } catch (error) {
     if (!signal.aborted) throw error;
     context.stderr.write('interrupted; nothing was changed\n');
@@ -57,10 +57,10 @@ export async function profile(context: CommandDependencies): Promise<number> {
 }
 
 type ProfileChangeContext = CommandDependencies & {
-  readonly means: ActionDependencies;
+  readonly dependencies: ActionDependencies;
   readonly plan: ProfilePlan;
   readonly makePlan: () => Promise<ProfilePlan>;
-  readonly confirm: Confirm;
+  readonly confirm: TerminalPrompt;
   readonly signal: AbortSignal;
 };
 type StepTiming = Pick<ProfileStep, 'kind' | 'names' | 'text'> & { readonly ms: number };
@@ -104,9 +104,9 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     step = null;
   };
   try {
-    await runProfile({
+    await runProfileChange({
       ...context,
-      say: progress.note,
+      log: progress.note,
       onDetail: progress.detail,
       onStep(now) {
         finish();

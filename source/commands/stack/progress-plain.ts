@@ -4,9 +4,9 @@ export type ProgressOutput = {
   readonly columns?: number | undefined;
 };
 
-export type Tone = 'good' | 'busy' | 'bad';
+export type ProgressTone = 'good' | 'busy' | 'bad';
 /** The status of one of several items that a step waits for. */
-export type ProgressRow = { readonly name: string; readonly state: string; readonly tone: Tone };
+export type ProgressRow = { readonly name: string; readonly state: string; readonly tone: ProgressTone };
 
 /** Shows the progress of a long-running command. Each step ends when the next one begins. */
 export type Progress = {
@@ -20,7 +20,7 @@ export type Progress = {
   /** Ends the step and prints its result. */
   done(text: string): void;
   /** Starts a background task that runs alongside the steps and has its own line until it is done. */
-  beside(name: string): BackgroundProgress;
+  startBackgroundTask(name: string): BackgroundProgress;
   /** Ends any open step with the given outcome, and stops drawing. */
   close(outcome: 'done' | 'failed'): void;
 };
@@ -77,7 +77,7 @@ export function createPlainProgress({ output, now = () => performance.now() }: P
       states = new Map(rows.map(({ name, state }) => [name, state]));
     },
     done: end,
-    beside: begin,
+    startBackgroundTask: begin,
     close: (outcome) => end(outcome === 'failed' ? 'failed' : ''),
   };
 }

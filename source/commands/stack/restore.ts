@@ -13,15 +13,15 @@ import { withProject } from './with-project.ts';
  * `paws-top restore FILE`: prints what will be replaced, asks for confirmation, and restores the backup. Exits 0 on
  * success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
-export async function restore(context: CommandDependencies): Promise<number> {
-  const { flags, words, stdout, stderr, env, color } = context;
-  const [file] = words;
+export async function restoreCommand(context: CommandDependencies): Promise<number> {
+  const { flags, args, stdout, stderr, env, color } = context;
+  const [file] = args;
   if (file === undefined) throw new StackError('usage.missing-argument', 'restore requires a backup FILE to read');
-  const signal = context.interrupted();
+  const signal = context.createMutationSignal();
   const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
   if (confirm === null && !flags.yes)
     throw new StackError('usage.confirmation-required', 'restoring without a terminal requires --yes');
-  const { system, from, check, restore: createAction } = await loadDumpOperations();
+  const { system, selectSource, check, restore: createAction } = await loadDumpOperations();
   try {
     await untilAborted(signal, () => check(file, signal));
   } catch (error) {
@@ -30,13 +30,13 @@ export async function restore(context: CommandDependencies): Promise<number> {
     return 130;
   }
   const restoreAction = createAction(flags.inPlace);
-  return withProject(context, signal, async (means) => {
-    await from(means);
-    const seen = means.seen();
-    if (seen === null) throw new StackError('precondition.no-stack', `stack "${means.project}" not found`);
+  return withProject(context, signal, async (dependencies) => {
+    await selectSource(dependencies);
+    const stackState = dependencies.stackState();
+    if (stackState === null) throw new StackError('precondition.no-stack', `stack "${dependencies.project}" not found`);
     const target = { name: system, system, member: null, container: null };
-    const actionInput: ActionContext = { targets: [target], input: file, seen, means };
-    const obstacle = restoreAction.unavailable(target, seen);
+    const actionInput: ActionContext = { targets: [target], input: file, stackState, dependencies };
+    const obstacle = restoreAction.unavailable(target, stackState);
     if (obstacle !== null) throw new StackError('precondition.action-unavailable', `cannot restore now: ${obstacle}`);
     const { effects, refused, choices } = await untilAborted(signal, () => restoreAction.preview(actionInput));
     if (refused !== null) throw new StackError('precondition.action-refused', refused);
@@ -47,8 +47,8 @@ export async function restore(context: CommandDependencies): Promise<number> {
       throw new StackError('precondition.in-place-required', message);
     }
     if (!flags.yes && confirm !== null) {
-      const typed = await confirm(`Type ${means.project} to ${isInPlace ? inPlaceChoice.label : 'confirm'}: `);
-      if (typed.trim() !== means.project) {
+      const typed = await confirm(`Type ${dependencies.project} to ${isInPlace ? inPlaceChoice.label : 'confirm'}: `);
+      if (typed.trim() !== dependencies.project) {
         stderr.write('cancelled; nothing was changed\n');
         return signal.aborted ? 130 : 1;
       }
@@ -57,7 +57,7 @@ export async function restore(context: CommandDependencies): Promise<number> {
     progress.step('restore');
     try {
       const choice = isInPlace ? inPlaceChoice.id : (choices[0]?.id ?? '');
-      const result = await restoreAction.run({ ...actionInput, choice, signal, say: progress.detail });
+      const result = await restoreAction.run({ ...actionInput, choice, signal, log: progress.detail });
       progress.done(file);
       progress.close('done');
       await stdout.write(`${result}\n`);

@@ -1,8 +1,8 @@
-import { loadOperableSystems, type OperableSystem } from '../../actions/operable-systems.ts';
-import { rosterFrom, volumesOf } from '../../actions/profile/roster.ts';
-import { list } from '../../base/format.ts';
+import { loadSystemOperations, type SystemWithOperations } from '../../actions/operable-systems.ts';
+import { listDeclaredMembers, listProjectVolumes } from '../../actions/profile/roster.ts';
+import { formatList } from '../../base/format.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
-import { survey } from '../../systems/find/survey.ts';
+import { runStackDiscovery } from '../../systems/find/survey.ts';
 import type { RequiredMembers } from '../../systems/kit/actions/needed.ts';
 import { retryOnce } from '../../systems/kit/until.ts';
 import type { UpContext } from './up-prepare.ts';
@@ -24,11 +24,11 @@ export async function createExtraServiceFinder(
   services: readonly ComposeService[],
 ): Promise<ExtraServiceFinder | null> {
   const { project, progress, setup, signal } = prepared;
-  const volumes = await volumesOf(setup.cli, project.name);
-  const roster = rosterFrom(project, services, volumes);
-  const absent = roster.filter(({ stays, hasData }) => !stays && hasData);
+  const volumes = await listProjectVolumes(setup.cli, project.name);
+  const declaredMembers = listDeclaredMembers(project, services, volumes);
+  const absent = declaredMembers.filter(({ isInProfile, hasData }) => !isInProfile && hasData);
   if (absent.length === 0) return null;
-  let systemsToQuery: readonly OperableSystem[] = (await loadOperableSystems()).filter(({ system }) =>
+  let systemsToQuery: readonly SystemWithOperations[] = (await loadSystemOperations()).filter(({ system }) =>
     absent.some(({ role }) => role === system),
   );
 
@@ -37,13 +37,13 @@ export async function createExtraServiceFinder(
     return new Set(ours.filter(({ container }) => container.state === 'running').map((each) => each.container.service));
   };
   const buildContext = async () => ({
-    roster,
+    declaredMembers,
     services: project.file.services,
     running: await running(),
     volumes,
     cli: setup.cli,
     signal,
-    deadlineMs: responseTimeoutMs,
+    timeoutMs: responseTimeoutMs,
   });
 
   async function announceMissing(needed: RequiredMembers | null): Promise<readonly string[]> {
@@ -51,7 +51,7 @@ export async function createExtraServiceFinder(
     const runningServices = await running();
     const missing = needed.services.filter((service) => !runningServices.has(service));
     if (needed.why !== null && needed.services.length === 0) progress.note(needed.why);
-    if (missing.length > 0) progress.note(`${needed.why}; temporarily starting ${list(missing)} as well`);
+    if (missing.length > 0) progress.note(`${needed.why}; temporarily starting ${formatList(missing)} as well`);
     return missing;
   }
 
@@ -59,15 +59,20 @@ export async function createExtraServiceFinder(
     async before() {
       const context = await buildContext();
       const answers = await Promise.all(
-        systemsToQuery.map(async (one) => ({ one, needed: (await one.needed?.byData?.(context)) ?? null })),
+        systemsToQuery.map(async (one) => ({
+          one,
+          needed: (await one.restartRequirements?.fromStoredData?.(context)) ?? null,
+        })),
       );
       systemsToQuery = answers.flatMap(({ one, needed }) => (needed === null ? [one] : []));
       return (await Promise.all(answers.map(({ needed }) => announceMissing(needed)))).flat();
     },
     async after() {
-      const { access } = await survey(setup.engine, await setup.engine.list(), { project: project.name });
+      const { access } = await runStackDiscovery(setup.engine, await setup.engine.list(), { project: project.name });
       const context = { ...(await buildContext()), access };
-      const all = systemsToQuery.map(async ({ needed }) => announceMissing((await needed?.byMembers(context)) ?? null));
+      const all = systemsToQuery.map(async ({ restartRequirements }) =>
+        announceMissing((await restartRequirements?.fromRunningMembers(context)) ?? null),
+      );
       return (await Promise.all(all)).flat();
     },
   };

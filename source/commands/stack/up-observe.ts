@@ -10,11 +10,11 @@ import { imageStates } from '../../engine/compose/images.ts';
 import { findPortConflicts } from '../../engine/compose/preflight.ts';
 import { secretsFile } from '../../engine/compose/secrets.ts';
 import { lastLines, type RunSubprocess } from '../../engine/run.ts';
-import { observeProjectOf } from '../../systems/find/graphs.ts';
+import { observabilityProjectName } from '../../systems/find/graphs.ts';
 import { retryOnce } from '../../systems/kit/until.ts';
-import { startWatcher } from '../metrics/watcher.ts';
+import { startMetricsProcess } from '../metrics/watcher.ts';
 import { buildStackImages, type UpContext } from './up-prepare.ts';
-import { awaitHealth } from './up-wait.ts';
+import { waitUntilHealthy } from './up-wait.ts';
 
 const pullTimeoutMs = 300_000;
 
@@ -47,9 +47,10 @@ export async function startObservability(prepared: UpContext): Promise<boolean> 
   const onDetail = progress.detail;
   await startContainers(compose, ['up', '--detach', '--no-build'], { project: project.name, signal, onDetail });
   const address = isLocalGateway ? gateway : '127.0.0.1';
-  const pid = await startWatcher({ env, project: stack.name, host: engine.address, address });
+  const pid = await startMetricsProcess({ env, project: stack.name, host: engine.address, address });
   progress.done(`${services.length} containers, and paws-top metrics as process ${pid}`);
-  if (!(await awaitHealth({ engine, cli, project, services, progress, stderr: prepared.stderr, signal }))) return false;
+  if (!(await waitUntilHealthy({ engine, cli, project, services, progress, stderr: prepared.stderr, signal })))
+    return false;
 
   const own = (await retryOnce(engine.list)).filter(({ container }) => container.project === project.name);
   const usage = await engine.usage().sample(own.map(({ container, pid }) => ({ id: container.id, pid })));
@@ -72,7 +73,7 @@ function openObserverProject(stack: ComposeProject, env: NodeJS.ProcessEnv): Pro
   const { name, folder } = stack;
   const envFiles = [...stack.envFiles, secretsFile(env, name)].filter(existsSync);
   const composeFile = { path: join(folder, 'observe.yaml'), folder, overrides: [], envFiles };
-  return openComposeProject({ project: observeProjectOf(name), composeFile, env });
+  return openComposeProject({ project: observabilityProjectName(name), composeFile, env });
 }
 
 async function hasGrafana({ project, setup: { cli }, progress, signal }: UpContext): Promise<boolean> {

@@ -1,24 +1,24 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { volumesOf } from '../../actions/profile/roster.ts';
+import { listProjectVolumes } from '../../actions/profile/roster.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import {
+  baseImageCacheKey,
   baseImagePackages,
-  baseKind,
   ensureBaseImage,
   type RootfsBuild,
   startRootfsBuild,
 } from '../../engine/compose/base-image.ts';
-import type { Compose, ComposeProject } from '../../engine/compose/compose.ts';
+import type { ComposeProject, RunCompose } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import { buildImages, type ImageState } from '../../engine/compose/images.ts';
-import { preflight } from '../../engine/compose/preflight.ts';
+import { runPreflightChecks } from '../../engine/compose/preflight.ts';
 import { type EngineNetwork, parseNetworks } from '../../engine/compose/preflight-network.ts';
 import { ensureSecrets, type SecretsSource } from '../../engine/compose/secrets.ts';
 import { createRun, type RunSubprocess } from '../../engine/run.ts';
 import type { EngineSetup } from '../../engine/setup/setup.ts';
-import { readMachine, withSystemPath } from '../../engine/setup/setup-machine.ts';
-import { readStaleRules, removeStaleRules } from '../../engine/stale-rules.ts';
+import { readMachineInfo, withSystemPath } from '../../engine/setup/setup-machine.ts';
+import { readStaleNatRules, removeStaleNatRules } from '../../engine/stale-rules.ts';
 import { stateDir } from '../../engine/state-dir.ts';
 import { retryOnce } from '../../systems/kit/until.ts';
 import type { Progress, ProgressOutput } from './progress.ts';
@@ -48,22 +48,22 @@ export async function runUpPreflight(
   if (containers.some(({ container }) => container.project === project.name && setup.engine.swarm?.has(container.id))) {
     throw new StackError('precondition.swarm-stack', `"${project.name}" is a Swarm stack: add --swarm`);
   }
-  if (project.own) {
+  if (project.isShipped) {
     const source = await ensureSecrets({
       file: project.file,
       project: project.name,
       env: context.env,
       engine: setup.engine,
-      given: project.variables,
+      userVariables: project.variables,
       containers: containers.filter(({ container }) => container.project === project.name),
-      volumes: async () => [...(await volumesOf(setup.cli, project.name)).values()],
+      volumes: async () => [...(await listProjectVolumes(setup.cli, project.name)).values()],
     });
     if (source !== 'kept') progress.note(secretsNote(source, stateDir(context.env, project.name)));
   }
   const rootDirQuery = ['info', '--format', '{{.DockerRootDir}}'];
   const [networks, info] = await Promise.all([networksOf(setup), setup.cli(rootDirQuery)]);
   const runChecks = (currentContainers: typeof containers) =>
-    preflight({
+    runPreflightChecks({
       project,
       profile: context.profile,
       services,
@@ -76,7 +76,7 @@ export async function runUpPreflight(
     });
   let findings = await runChecks(containers);
   const deadline = performance.now() + proxiedPortTimeoutMs;
-  while (findings.some(({ proxied }) => proxied) && performance.now() < deadline) {
+  while (findings.some(({ isHeldByDockerProxy }) => isHeldByDockerProxy) && performance.now() < deadline) {
     await sleep(500, undefined, { signal: context.signal });
     findings = await runChecks(await setup.engine.list());
   }
@@ -103,9 +103,9 @@ function secretsNote(source: Exclude<SecretsSource, 'kept'>, folder: string): st
 /** Removes stale NAT rules. Failure is only reported: the stack still runs with them, though less well. */
 async function clearStaleRules({ project, progress, setup }: UpContext): Promise<void> {
   const subnets = project.file.subnets.map(({ cidr }) => cidr);
-  const rules = await readStaleRules(setup.run, subnets);
+  const rules = await readStaleNatRules(setup.run, subnets);
   if (rules === null || rules.length === 0) return;
-  const failure = await removeStaleRules(setup.run, rules);
+  const failure = await removeStaleNatRules(setup.run, rules);
   const what = `${plural(rules.length, 'NAT rule')} left by deleted networks`;
   progress.note(failure === null ? `removed ${what}` : `cannot remove ${what}: ${failure}`);
 }
@@ -114,17 +114,19 @@ async function clearStaleRules({ project, progress, setup }: UpContext): Promise
  * Builds the base image's root filesystem while a missing engine is installed: no engine means no images either.
  * Returns null if the tree is not needed or must wait for the engine. Call `end` to clean up.
  */
-export function prepareBaseTreeEarly(options: Omit<UpContext, 'profile' | 'setup'> & { readonly run?: RunSubprocess }) {
+export function createEarlyRootfsBuild(
+  options: Omit<UpContext, 'profile' | 'setup'> & { readonly run?: RunSubprocess },
+) {
   const { env, project, progress, signal, run = createRun(withSystemPath(env)) } = options;
-  if (!project.own || baseKind(project.variables.PAWS_BASE_IMAGE) !== '') return null;
+  if (!project.isShipped || baseImageCacheKey(project.variables.PAWS_BASE_IMAGE) !== '') return null;
   let tree: RootfsBuild | null = null;
   return {
     packages: baseImagePackages,
     begin() {
-      const line = progress.beside('debian');
+      const line = progress.startBackgroundTask('debian');
       const workFolder = stateDir(env, project.name);
-      const { note: say, detail: onDetail } = line;
-      tree = startRootfsBuild({ run, machine: readMachine(env), workFolder, say, onDetail, signal });
+      const { note: log, detail: onDetail } = line;
+      tree = startRootfsBuild({ run, machine: readMachineInfo(env), workFolder, log, onDetail, signal });
       tree.archive.then(
         () => line.done('built a minimal Debian system for the images'),
         () => line.done(''), // the error is reported where the archive is awaited
@@ -138,33 +140,34 @@ export function prepareBaseTreeEarly(options: Omit<UpContext, 'profile' | 'setup
 /** Builds the base image, then the images that are missing or stale. */
 export async function buildStackImages(
   context: UpContext,
-  compose: Compose,
+  compose: RunCompose,
   images: readonly ImageState[],
-  tree: RootfsBuild | null,
+  rootfsBuild: RootfsBuild | null,
 ): Promise<void> {
   const { project, progress, setup, env, signal } = context;
   progress.step('base');
   const baseImage = await ensureBaseImage({
-    wanted: project.variables.PAWS_BASE_IMAGE,
+    configuredImage: project.variables.PAWS_BASE_IMAGE,
     cli: setup.cli,
     run: setup.run,
-    machine: readMachine(env),
+    machine: readMachineInfo(env),
     workFolder: stateDir(env, project.name),
-    say: progress.note,
+    log: progress.note,
     onDetail: progress.detail,
-    tree,
+    rootfsBuild,
     signal,
   });
   progress.done(baseImage);
-  const removed = tree?.end(); // delete the large tree early
+  const removed = rootfsBuild?.end(); // delete the large tree early
   progress.step('images');
   for (const state of ['stale', 'missing'] as const) {
     const names = images.filter((image) => image.state === state).map(({ name }) => name);
     const reason = state === 'stale' ? 'source files have changed' : 'missing';
     if (names.length > 0) progress.note(`building ${names.join(', ')} (${reason})`);
   }
-  const atOnce = !/^(0|false)$/i.test(env.DOCKER_BUILDKIT ?? '') && (await setup.engine.version()).startsWith('Docker');
-  await buildImages({ project, images, compose, baseImage, atOnce, env, signal, onStep: progress.detail });
+  const inParallel =
+    !/^(0|false)$/i.test(env.DOCKER_BUILDKIT ?? '') && (await setup.engine.version()).startsWith('Docker');
+  await buildImages({ project, images, compose, baseImage, inParallel, env, signal, onStep: progress.detail });
   await removed;
   progress.done(`built ${plural(images.length, 'image')}`);
 }

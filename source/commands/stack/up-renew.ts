@@ -1,9 +1,9 @@
-import { loadOperableSystems } from '../../actions/operable-systems.ts';
+import { loadSystemOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
-import { list } from '../../base/format.ts';
-import type { Compose } from '../../engine/compose/compose.ts';
-import { wouldRecreate } from '../../engine/compose/compose-drift.ts';
-import { recognise } from '../../systems/find/recognise.ts';
+import { formatList } from '../../base/format.ts';
+import type { RunCompose } from '../../engine/compose/compose.ts';
+import { findContainersToRecreate } from '../../engine/compose/compose-drift.ts';
+import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { retryOnce } from '../../systems/kit/until.ts';
 import type { LeadershipMover } from './up-move.ts';
 import type { UpContext } from './up-prepare.ts';
@@ -14,31 +14,33 @@ import type { UpContext } from './up-prepare.ts';
  */
 export async function moveLeadersBeforeRecreate(
   { setup, project, progress, mover }: UpContext & { readonly mover: LeadershipMover },
-  compose: Compose,
+  compose: RunCompose,
   starting: readonly string[],
 ): Promise<void> {
   const running = (await retryOnce(setup.engine.list)).flatMap((details) => {
     const { name, service, state, project: of } = details.container;
     const ours = of === project.name && state === 'running' && service !== null && starting.includes(service);
-    return ours ? [{ name, service, role: recognise(details) }] : [];
+    return ours ? [{ name, service, role: recogniseContainerRole(details) }] : [];
   });
   const services = [...new Set(running.map(({ service }) => service))];
-  const names = await wouldRecreate(compose, services).catch((error: unknown): readonly string[] => {
+  const names = await findContainersToRecreate(compose, services).catch((error: unknown): readonly string[] => {
     if (error instanceof StackError) return []; // older Compose versions cannot report this
     throw error;
   });
   const recreated = running.filter(({ name }) => names.includes(name));
   if (recreated.length === 0) return;
-  const serviceList = list(recreated.map(({ service }) => service));
+  const serviceList = formatList(recreated.map(({ service }) => service));
   progress.note(`recreating ${serviceList}: the compose file or the image has changed`);
   const staying = running.filter((each) => !recreated.includes(each));
-  const movableSystems = (await loadOperableSystems()).filter(({ leaving }) => leaving?.move !== undefined);
+  const movableSystems = (await loadSystemOperations()).filter(
+    ({ scaleDown }) => scaleDown?.planSwitchover !== undefined,
+  );
   const roles = movableSystems
     .map(({ system }) => system)
     .filter((role) => recreated.some((each) => each.role === role));
   const rolesWithoutCandidate = roles.filter((role) => !staying.some((each) => each.role === role));
   if (rolesWithoutCandidate.length > 0)
-    progress.note(`expect downtime for ${list(rolesWithoutCandidate)}: all running members are being recreated`);
+    progress.note(`expect downtime for ${formatList(rolesWithoutCandidate)}: all running members are being recreated`);
   if (rolesWithoutCandidate.length === roles.length) return;
   await mover.move(project.name, new Set(staying.map(({ service }) => service))).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;

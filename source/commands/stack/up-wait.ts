@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { byName } from '../../base/topology.ts';
+import { compareByName } from '../../base/topology.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import { createLogRedactor } from '../../engine/compose/masker.ts';
@@ -23,7 +23,7 @@ export async function checkReadiness(monitor: Monitor): ReturnType<ReadinessChec
   // Waiting does not correct a mistake in the user's file.
   requireValidFiles(view.snapshot);
   // A failed test write keeps the verdict from being ok until another one succeeds.
-  if (view.report.verdict.level === 'ok' || view.snapshot.heartbeat !== undefined) await monitor.prove();
+  if (view.report.verdict.level === 'ok' || view.snapshot.heartbeat !== undefined) await monitor.sendTestWrites();
   const { report } = monitor.store.get() ?? view;
   return { done: report.verdict.level === 'ok', lines: report.verdict.reasons.map(({ text }) => text) };
 }
@@ -36,16 +36,16 @@ export type HealthWaitOptions = {
   readonly progress: Progress;
   readonly stderr: ProgressOutput;
   readonly ready?: ReadinessCheck | undefined;
-  readonly deadlineMs?: number | undefined;
+  readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly intervalMs?: number;
 };
 
 /** Waits until the stack is ready, showing each service's state. On timeout, prints the reasons and returns false. */
-export async function awaitHealth(options: HealthWaitOptions): Promise<boolean> {
-  const { engine, project, services, progress, ready, signal, deadlineMs = 180_000, intervalMs = 400 } = options;
+export async function waitUntilHealthy(options: HealthWaitOptions): Promise<boolean> {
+  const { engine, project, services, progress, ready, signal, timeoutMs = 180_000, intervalMs = 400 } = options;
   const startedAt = performance.now();
-  const hasTimedOut = () => performance.now() - startedAt > deadlineMs;
+  const hasTimedOut = () => performance.now() - startedAt > timeoutMs;
   progress.step('health');
   for (;;) {
     signal?.throwIfAborted();
@@ -70,7 +70,7 @@ export async function awaitHealth(options: HealthWaitOptions): Promise<boolean> 
     if (hasTimedOut()) {
       progress.close('failed');
       const reasons = lines.map((line) => `  ${line}\n`).join('');
-      options.stderr.write(`the stack is not healthy after ${formatElapsed(deadlineMs)}\n${reasons}`);
+      options.stderr.write(`the stack is not healthy after ${formatElapsed(timeoutMs)}\n${reasons}`);
       await printUnhealthyLogs(options, rows, containers);
       return false;
     }
@@ -87,12 +87,12 @@ function serviceRowsOf(service: ComposeService, containers: readonly ContainerDe
   const replicas = containers.filter(
     ({ container }) => container.service === service.name && container.replica !== undefined,
   );
-  if (replicas.length === 0) return [serviceRowOf(service, containers)];
-  return replicas.map((replica) => serviceRowOf(service, [replica])).sort(byName);
+  if (replicas.length === 0) return [serviceProgressRow(service, containers)];
+  return replicas.map((replica) => serviceProgressRow(service, [replica])).sort(compareByName);
 }
 
 /** Returns a service's progress row, with a state such as `healthy`, `starting`, `exited (1)` or `missing`. */
-export function serviceRowOf(service: ComposeService, containers: readonly ContainerDetails[]): ProgressRow {
+export function serviceProgressRow(service: ComposeService, containers: readonly ContainerDetails[]): ProgressRow {
   const container = containers.find((each) => each.container.service === service.name)?.container;
   const name = container?.replica ?? service.name;
   if (container === undefined) return { name, state: 'missing', tone: 'bad' };

@@ -1,8 +1,13 @@
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
-import { type Compose, createComposeRunner, openComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
-import { type ComposeService, profilesOf, servicesOf } from '../../engine/compose/compose-file.ts';
+import {
+  createComposeRunner,
+  openComposeProject,
+  type RunCompose,
+  requireSuccess,
+} from '../../engine/compose/compose.ts';
+import { type ComposeService, profilesOf, servicesInProfile } from '../../engine/compose/compose-file.ts';
 import { requireProfile } from '../../engine/compose/compose-roster.ts';
 import { startContainers } from '../../engine/compose/compose-start.ts';
 import { imageStates, pruneReplacedImages } from '../../engine/compose/images.ts';
@@ -11,15 +16,15 @@ import { withReplicaNames } from '../../engine/replicas.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { type EngineSetup, ensureEngine } from '../../engine/setup/setup.ts';
 import { retryOnce } from '../../systems/kit/until.ts';
-import { conflictingFlags } from '../flags.ts';
+import { conflictingFlagsError } from '../flags.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
-import { findLeavingContainers, removeLeavingContainers } from './up-leave.ts';
+import { findContainersOutsideProfile, removeContainersOutsideProfile } from './up-leave.ts';
 import { createLeadershipMover, type LeadershipMover, type OpenActionDependencies } from './up-move.ts';
 import { createExtraServiceFinder } from './up-needed.ts';
-import { buildStackImages, prepareBaseTreeEarly, runUpPreflight, type UpContext } from './up-prepare.ts';
+import { buildStackImages, createEarlyRootfsBuild, runUpPreflight, type UpContext } from './up-prepare.ts';
 import { moveLeadersBeforeRecreate } from './up-renew.ts';
-import { awaitHealth, projectContainersOf, type ReadinessCheck } from './up-wait.ts';
+import { projectContainersOf, type ReadinessCheck, waitUntilHealthy } from './up-wait.ts';
 
 /** The options that `up` and `down` share. */
 export type StackCommandOptions = {
@@ -32,7 +37,7 @@ export type StackCommandOptions = {
   /** Aborted by Ctrl+C. The command then ends within a second, and the next run resumes the work. */
   readonly signal?: AbortSignal | undefined;
   /** Opens the dependencies needed to move leadership to the remaining members. */
-  readonly openMeans: OpenActionDependencies;
+  readonly openDependencies: OpenActionDependencies;
   /** Overrides for tests. */
   readonly connect?: typeof connectEngine;
   readonly run?: RunSubprocess;
@@ -48,7 +53,7 @@ export type UpOptions = StackCommandOptions & {
   /** Decides when the stack is ready. Default: when every container is healthy. */
   readonly ready?: ReadinessCheck | undefined;
   /** How long to wait for readiness. */
-  readonly deadlineMs?: number | undefined;
+  readonly timeoutMs?: number | undefined;
 };
 
 /**
@@ -57,14 +62,16 @@ export type UpOptions = StackCommandOptions & {
  */
 export async function up(options: UpOptions): Promise<number> {
   const project = await openComposeProject(options);
-  const profile = options.profile ?? (project.own ? 'full' : null);
+  const profile = options.profile ?? (project.isShipped ? 'full' : null);
   if (profile !== null) requireProfile(project.file, profile);
-  if (options.observe && !project.own)
-    throw conflictingFlags('--observe works only with the shipped stack; for your own stack, use `paws-top metrics`');
+  if (options.observe && !project.isShipped)
+    throw conflictingFlagsError(
+      '--observe works only with the shipped stack; for your own stack, use `paws-top metrics`',
+    );
   const progress = createProgress({ output: options.stderr, env: options.env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
   let engine: EngineSetup | null = null;
-  const early = prepareBaseTreeEarly({ ...options, project, progress });
+  const early = createEarlyRootfsBuild({ ...options, project, progress });
   try {
     return await untilAborted(options.signal, async () => {
       engine = await setUpEngine(options, progress, early);
@@ -96,7 +103,7 @@ async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyB
   progress.step('engine');
   const setup = await ensureEngine({
     ...options,
-    say: progress.note,
+    log: progress.note,
     onDetail: progress.detail,
     early: early ?? undefined,
     connect: options.connect ?? connectEngine,
@@ -105,15 +112,15 @@ async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyB
   return setup;
 }
 
-type EarlyBaseTree = ReturnType<typeof prepareBaseTreeEarly>;
+type EarlyBaseTree = ReturnType<typeof createEarlyRootfsBuild>;
 type BringUpContext = UpContext &
-  Pick<UpOptions, 'ready' | 'deadlineMs'> & { readonly mover: LeadershipMover; readonly early: EarlyBaseTree };
+  Pick<UpOptions, 'ready' | 'timeoutMs'> & { readonly mover: LeadershipMover; readonly early: EarlyBaseTree };
 
 async function bringUp(context: BringUpContext): Promise<number> {
   const { project, profile, progress, setup, signal } = context;
-  const services = servicesOf(project.file, profile);
+  const services = servicesInProfile(project.file, profile);
   progress.step('check');
-  const images = project.own ? await imageStates({ project, services, cli: setup.cli }) : [];
+  const images = project.isShipped ? await imageStates({ project, services, cli: setup.cli }) : [];
   const outdated = images.filter(({ state }) => state !== 'current');
   if (!(await runUpPreflight(context, services, outdated.length > 0))) return 1;
 
@@ -132,13 +139,13 @@ async function bringUp(context: BringUpContext): Promise<number> {
   if (laterServices.length > 0)
     await startServices(context, composeAllProfiles, services, [...temporaryServices, ...laterServices]);
   const waitOptions = { ...context, engine: setup.engine, cli: setup.cli, services };
-  const leaving = findLeavingContainers(project, services, await retryOnce(setup.engine.list));
+  const leaving = findContainersOutsideProfile(project, services, await retryOnce(setup.engine.list));
   if (leaving.length > 0) {
     // `ready` checks all containers, so skip it until the extra ones are removed: an unhealthy stack can shrink too.
-    if (!(await awaitHealth({ ...waitOptions, ready: undefined }))) return 1;
-    await removeLeavingContainers({ ...context, leaving });
+    if (!(await waitUntilHealthy({ ...waitOptions, ready: undefined }))) return 1;
+    await removeContainersOutsideProfile({ ...context, leaving });
   }
-  if (!(await awaitHealth(waitOptions))) return 1;
+  if (!(await waitUntilHealthy(waitOptions))) return 1;
   if (outdated.length > 0) await pruneReplacedImages(setup.cli, signal);
   const names = services.map(({ name }) => name);
   const amount = await countContainers(context, names);
@@ -148,7 +155,7 @@ async function bringUp(context: BringUpContext): Promise<number> {
 
 async function startServices(
   context: BringUpContext,
-  compose: Compose,
+  compose: RunCompose,
   services: readonly ComposeService[],
   temporaryServices: readonly string[],
 ): Promise<void> {
@@ -166,12 +173,12 @@ async function startServices(
   }
   await moveLeadersBeforeRecreate(context, compose, names);
   // The shipped stack's images are already built. For a custom stack, Compose builds any missing images.
-  const shippedStackFlags = project.own ? ['--no-build', '--remove-orphans'] : [];
+  const shippedStackFlags = project.isShipped ? ['--no-build', '--remove-orphans'] : [];
   // Temporary services belong to other profiles. List services by name so that the rest of those profiles stays down.
   const named = temporaryServices.length === 0 ? [] : names;
   await startContainers(compose, ['up', '--detach', ...shippedStackFlags, ...named], {
     project: project.name,
-    deadlineMs: startTimeoutMs,
+    timeoutMs: startTimeoutMs,
     signal,
     onDetail: progress.detail,
   });

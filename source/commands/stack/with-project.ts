@@ -21,12 +21,12 @@ export async function withProject(
   try {
     const opened = await untilAborted(signal, () => openProjectDependencies(context));
     close = opened.close;
-    const state = opened.means.seen();
+    const state = opened.dependencies.stackState();
     if (state !== null) requireValidFiles(state.snapshot);
     const ambiguity =
       state === null ? null : ambiguousClusterMessage(state.report, [(await loadDumpOperations()).system]);
     if (ambiguity !== null) throw new StackError('precondition.ambiguous-cluster', ambiguity);
-    return await use(opened.means);
+    return await use(opened.dependencies);
   } catch (error) {
     if (!signal.aborted) throw error;
     context.stderr.write(`${error instanceof StackError ? error.message : 'interrupted'}\n`);
@@ -41,22 +41,22 @@ export async function openProjectDependencies(context: CommandDependencies): Ret
   const { flags, env, program } = context;
   const { host = null, cluster = null, composeFile = null } = flags;
   const project = await resolveProjectName(context);
-  const openWatch = async () => {
-    const watch = await context.openWatch(project);
+  const openDrillMonitor = async () => {
+    const watch = await context.openDrillMonitor(project);
     await watch.refresh();
     return watch;
   };
-  return openActionDependencies({ host, env, project, cluster, composeFile, program, openWatch });
+  return openActionDependencies({ host, env, project, cluster, composeFile, program, openDrillMonitor });
 }
 
 /** Returns the project named by flags or environment, else the monitored stack (the one with the most members). */
-async function resolveProjectName({ flags, env, openWatch }: CommandDependencies): Promise<string> {
+async function resolveProjectName({ flags, env, openDrillMonitor }: CommandDependencies): Promise<string> {
   if (flags.project !== undefined) return flags.project;
   if (flags.composeFile !== undefined) {
     return (await openComposeProject({ project: null, composeFile: flags.composeFile, env })).name;
   }
   if (env.PAWS_PROJECT) return env.PAWS_PROJECT;
-  const watch = await openWatch();
+  const watch = await openDrillMonitor();
   await watch.refresh();
   const stack = watch.latest()?.snapshot.stack;
   await watch.stop();

@@ -1,15 +1,19 @@
 import { StackError } from '../../base/errors.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { status } from './status.ts';
+import { printLiveStatus } from './status.ts';
 
 /** `paws-top status`, or `paws-top` without a terminal: prints one report of the stack or, with `--from`, of a recording. */
 export async function statusCommand({ flags, stdout, stderr, openMonitor }: CommandDependencies): Promise<number> {
   const printOptions = { ...stdout, json: flags.json };
   if (flags.from !== undefined) {
     const { printRecordedStatus } = await import('../recording/recording-status.ts');
-    const say = (line: string) => void stderr.write(`paws-top: ${line}\n`);
-    return printRecordedStatus(flags.from, flags, { ...printOptions, say });
+    const print = (line: string) => void stderr.write(`paws-top: ${line}\n`);
+    return printRecordedStatus(flags.from, flags, { ...printOptions, print });
   }
   if (flags.at !== undefined) throw new StackError('usage.missing-flag', '--at requires a recording: add --from FILE');
-  return status({ ...printOptions, monitor: await openMonitor(false), waitMs: flags.wait ? flags.timeout : null });
+  return printLiveStatus({
+    ...printOptions,
+    monitor: await openMonitor(false),
+    waitMs: flags.wait ? flags.timeout : null,
+  });
 }

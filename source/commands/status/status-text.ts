@@ -10,14 +10,14 @@ import type { System } from '../../systems/system.ts';
 import { type ReportsBySystem, systems } from '../../systems/systems.ts';
 import {
   cell,
-  heading,
+  colourize,
+  formatHeading,
+  formatTable,
   joinBlocks,
   levelColours,
-  paint,
   rightCell,
   type TextOptions,
-  table,
-  wrap,
+  wrapWords,
 } from '../../text/plain-table.ts';
 
 /**
@@ -49,8 +49,8 @@ async function systemLines(
   const { facts, columns, cells }: StatusTableSpec = await systems[name].status();
   const rows = report.members.map((row) => cells(row, report));
   return [
-    heading([name, cluster].filter(Boolean).join(' '), report.verdict, facts(report), opts),
-    ...table(columns, rows, opts),
+    formatHeading([name, cluster].filter(Boolean).join(' '), report.verdict, facts(report), opts),
+    ...formatTable(columns, rows, opts),
   ];
 }
 
@@ -64,15 +64,15 @@ function verdictLines(report: Report, { color, width }: TextOptions): string[] {
   );
   const hosts = describeHostTolerance(report);
   const titleParts = [report.stack, report.profile ?? '', describeStackSize(report)];
-  const verdict = paint(level.toUpperCase(), levelColours[level], color);
+  const verdict = colourize(level.toUpperCase(), levelColours[level], color);
   const title = titleParts.filter((part) => part !== '').join(' · ');
   return [
     `${verdict}  ${format.clip(title, width - level.length - 2)}`,
     ...(canLose.length === 0 ? [] : [format.clip(`  can lose  ${canLose.join(' · ')}`, width)]),
     ...(hosts === null ? [] : [format.clip(`  ${hosts}`, width)]),
     ...reasons.flatMap((reason) => {
-      const mark = paint(reason.level.padEnd(8), levelColours[reason.level], color);
-      const lines = wrap(reason.text, width - 12);
+      const mark = colourize(reason.level.padEnd(8), levelColours[reason.level], color);
+      const lines = wrapWords(reason.text, width - 12);
       return lines.map((line, index) => (index === 0 ? `  ${mark}  ${line}` : `${' '.repeat(12)}${line}`));
     }),
   ];
@@ -83,8 +83,8 @@ function containerLines(containers: readonly ContainerRow[], opts: TextOptions):
   const hasHosts = containers.some(({ host }) => host !== undefined);
   const numberColumns = ['CPU%', 'MEM', 'LIMIT', 'NET/s', 'UP'].map((title) => rightCell(title));
   return [
-    heading('containers', null, [`${running}/${containers.length} running`], opts),
-    ...table(
+    formatHeading('containers', null, [`${running}/${containers.length} running`], opts),
+    ...formatTable(
       ['CONTAINER', ...(hasHosts ? ['HOST'] : []), 'STATE', 'HEALTH', ...numberColumns, 'NOTE'],
       containers.map((row) => {
         const net =
@@ -93,14 +93,17 @@ function containerLines(containers: readonly ContainerRow[], opts: TextOptions):
         const restarts = row.restarts > 0 ? format.plural(row.restarts, 'restart') : '';
         return [
           cell(containerLabelOf(row)),
-          ...(hasHosts ? [cell(format.sanitizeLine(row.host ?? format.none))] : []),
+          ...(hasHosts ? [cell(format.sanitizeLine(row.host ?? format.missingValue))] : []),
           cell(row.state, isAbnormal ? 'red' : undefined),
-          cell(row.health === 'none' ? format.none : row.health, row.health === 'unhealthy' ? 'red' : undefined),
-          rightCell(format.percent(row.cpuPercent)),
-          rightCell(format.bytes(row.memoryBytes)),
-          rightCell(format.bytes(row.memoryLimitBytes)),
-          rightCell(format.bytes(net)),
-          rightCell(format.age(row.uptimeMs)),
+          cell(
+            row.health === 'none' ? format.missingValue : row.health,
+            row.health === 'unhealthy' ? 'red' : undefined,
+          ),
+          rightCell(format.formatPercent(row.cpuPercent)),
+          rightCell(format.formatBytes(row.memoryBytes)),
+          rightCell(format.formatBytes(row.memoryLimitBytes)),
+          rightCell(format.formatBytes(net)),
+          rightCell(format.formatAge(row.uptimeMs)),
           cell(row.state === 'running' ? restarts : (row.error ?? ''), 'red'),
         ];
       }),

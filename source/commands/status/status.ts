@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { report as assess } from '../../stack/assess.ts';
+import { assessSnapshot as assess } from '../../stack/assess.ts';
 import type { Level, Report } from '../../stack/report.ts';
-import { bySystem } from '../../systems/by-system.ts';
+import { buildRecordBySystem } from '../../systems/by-system.ts';
 import type { MembersBySystem } from '../../systems/systems.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import { formatStatusReport } from './status-text.ts';
 
-/** `status` uses the exit codes of a monitoring plugin. */
+/** `printLiveStatus` uses the exit codes of a monitoring plugin. */
 const exitCodes: Record<Level, number> = { ok: 0, degraded: 1, down: 2, unknown: 3 };
 
 export type ReportOptions = TextOptions & {
@@ -24,7 +24,7 @@ export type StatusOptions = ReportOptions & {
 };
 
 /** Prints one report and returns the exit code of its verdict. */
-export async function status({ monitor, waitMs, ...options }: StatusOptions): Promise<number> {
+export async function printLiveStatus({ monitor, waitMs, ...options }: StatusOptions): Promise<number> {
   const report = waitMs === null ? await sampleReport(monitor) : await waitForOkReport(monitor, waitMs);
   await monitor.stop();
   return printReport(report, options);
@@ -40,7 +40,7 @@ export async function printReport(report: Report, { json, write, ...options }: R
 async function sampleReport(monitor: Monitor): Promise<Report> {
   await monitor.refresh();
   if (latestReport(monitor).verdict.level !== 'unknown') {
-    await Promise.all([sleep(rateSampleMs), monitor.prove()]);
+    await Promise.all([sleep(rateSampleMs), monitor.sendTestWrites()]);
     // Do not wait again for members that already timed out.
     const timeoutMs = secondPollTimeoutMs * latencyMultiplier();
     await Promise.race([monitor.refresh(), sleep(timeoutMs, undefined, { ref: false })]);
@@ -72,7 +72,7 @@ async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report
   await waitForOk(waitMs);
   if (!isOk()) return monitor.store.get()?.report ?? engineTimeoutReport(waitMs);
   // A failed test write keeps the verdict from being ok until another one succeeds.
-  for (await monitor.prove(); !isOk() && performance.now() < deadline; await monitor.prove()) {
+  for (await monitor.sendTestWrites(); !isOk() && performance.now() < deadline; await monitor.sendTestWrites()) {
     await waitForOk(Math.min(retryMs, deadline - performance.now()));
   }
   return latestReport(monitor);
@@ -93,7 +93,7 @@ function engineTimeoutReport(waitMs: number): Report {
     stack: '',
     profile: null,
     containers: [],
-    ...bySystem<MembersBySystem>(() => null),
+    ...buildRecordBySystem<MembersBySystem>(() => null),
   });
 }
 

@@ -1,6 +1,6 @@
-import { volumesOf } from '../../actions/profile/roster.ts';
+import { listProjectVolumes } from '../../actions/profile/roster.ts';
 import { StackError } from '../../base/errors.ts';
-import { list, plural } from '../../base/format.ts';
+import { formatList, plural } from '../../base/format.ts';
 import { removeSecrets } from '../../engine/compose/secrets.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { nodeName } from '../../engine/swarm/task.ts';
@@ -22,8 +22,8 @@ export const down = (options: SwarmOptions & { readonly volumes: boolean }): Pro
     if (services.length > 0) await manager.docker('stack', 'rm', project.name);
     // Until the tasks end, their volumes are in use, and a new deployment would reuse a network that is being removed.
     await pollUntil(async () => ((await countRemaining()) === 0 ? true : null), {
-      everyMs: 1_000,
-      deadlineMs: 120_000,
+      intervalMs: 1_000,
+      timeoutMs: 120_000,
       what: 'all tasks have stopped',
     });
     const data = options.volumes ? `, ${plural(await removeData(options, context), 'volume')}` : '; kept the volumes';
@@ -39,7 +39,7 @@ function requireAllNodes({ nodes, connected }: SwarmContext): void {
       !connected.some(({ engine }) => engine.node?.id === node.ID),
   );
   if (unconnected.length === 0) return;
-  const message = `cannot remove the volumes on ${list(unconnected.map(nodeName))}: pass one --host for each node`;
+  const message = `cannot remove the volumes on ${formatList(unconnected.map(nodeName))}: pass one --host for each node`;
   throw new StackError('precondition.node-not-connected', message);
 }
 
@@ -51,7 +51,8 @@ async function removeData({ env }: SwarmOptions, { project, manager, connected }
     removed += volumes.length;
   }
   // Keep the secrets if a Compose project of the same name still has volumes: it shares the passwords.
-  if ((await volumesOf(manager.cli, project.name)).size === 0) await removeSecrets(env, project.name, manager.engine);
+  if ((await listProjectVolumes(manager.cli, project.name)).size === 0)
+    await removeSecrets(env, project.name, manager.engine);
   return removed;
 }
 

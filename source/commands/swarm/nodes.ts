@@ -2,10 +2,10 @@ import { StackError } from '../../base/errors.ts';
 import { type ComposeProject, openComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
-import { engineTools } from '../../engine/setup/setup.ts';
+import { createEngineCliRunners } from '../../engine/setup/setup.ts';
 import type { SwarmNode } from '../../engine/swarm/manager.ts';
 import type { Engine } from '../../engine/types.ts';
-import { conflictingFlags } from '../flags.ts';
+import { conflictingFlagsError } from '../flags.ts';
 import { createProgress, type Progress } from '../stack/progress.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { untilAborted } from '../until-aborted.ts';
@@ -47,11 +47,11 @@ export async function runOnSwarm(
 ): Promise<number> {
   const { env, stderr, signal, color } = options;
   if (options.composeFile !== null)
-    throw conflictingFlags('--swarm works only with the shipped stack; deploy your own with docker stack deploy');
+    throw conflictingFlagsError('--swarm works only with the shipped stack; deploy your own with docker stack deploy');
   const project = await openComposeProject(options);
   const progress = createProgress({ output: stderr, env, color });
   const connect = (engine: Engine): ConnectedNode => {
-    const { cli } = engineTools(engine, { env });
+    const { cli } = createEngineCliRunners(engine, { env });
     const docker = async (...argv: readonly string[]) =>
       requireSuccess(await cli(argv, { signal, timeoutMs: 600_000 }), `docker ${argv.slice(0, 2).join(' ')}`)
         .stdout.split('\n')
@@ -63,7 +63,7 @@ export async function runOnSwarm(
     return await untilAborted(signal, async () => {
       engine = await connectEngine(options);
       const connected = ((await engine.hosts?.all()) ?? [engine]).map(connect);
-      const manager = connected.find((one) => one.engine.node?.manages);
+      const manager = connected.find((one) => one.engine.node?.isManager);
       if (manager === undefined) {
         const message = 'this engine is not a swarm manager: run docker swarm init, or select a manager with --host';
         throw new StackError('precondition.no-swarm-manager', message);

@@ -2,28 +2,29 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { list, plural } from '../../base/format.ts';
+import { formatList, plural } from '../../base/format.ts';
 import { createComposeRunner, requireSuccess } from '../../engine/compose/compose.ts';
-import { servicesOf } from '../../engine/compose/compose-file.ts';
+import { servicesInProfile } from '../../engine/compose/compose-file.ts';
 import { imageStates } from '../../engine/compose/images.ts';
 import { ensureSecrets, secretsFile } from '../../engine/compose/secrets.ts';
 import { readEnvFile } from '../../engine/env-file.ts';
 import { ensureEngine } from '../../engine/setup/setup.ts';
 import type { SwarmNode } from '../../engine/swarm/manager.ts';
-import { isTask } from '../../engine/swarm/slots.ts';
+import { isSwarmTask } from '../../engine/swarm/slots.ts';
 import { nodeName } from '../../engine/swarm/task.ts';
-import { conflictingFlags, invalidValue } from '../flags.ts';
+import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { buildStackImages } from '../stack/up-prepare.ts';
-import { awaitHealth } from '../stack/up-wait.ts';
+import { waitUntilHealthy } from '../stack/up-wait.ts';
 import { hasLabel, placementLabels, runOnSwarm, type SwarmContext, stackListArgs } from './nodes.ts';
 
 const profile = 'full';
 
 /** `up --swarm`: prepares secrets and images, assigns members to nodes, deploys swarm.yaml, and waits until healthy. */
 export function up(options: UpOptions): Promise<number> {
-  if ((options.profile ?? profile) !== profile) throw invalidValue(`--swarm supports only the profile "${profile}"`);
-  if (options.observe) throw conflictingFlags('cannot use --observe with --swarm; use `paws-top metrics` instead');
+  if ((options.profile ?? profile) !== profile)
+    throw invalidValueError(`--swarm supports only the profile "${profile}"`);
+  if (options.observe) throw conflictingFlagsError('cannot use --observe with --swarm; use `paws-top metrics` instead');
   return runOnSwarm(options, async (context) => {
     const { project, progress, manager } = context;
     const secrets = await loadSecrets(options, context);
@@ -37,34 +38,34 @@ export function up(options: UpOptions): Promise<number> {
     const deploy = ['stack', 'deploy', '--resolve-image', 'never', '--compose-file', file, project.name];
     const result = await manager.cli(deploy, { env, signal: options.signal, timeoutMs: 300_000 });
     requireSuccess(result, 'docker stack deploy');
-    const services = servicesOf(project.file, profile);
+    const services = servicesInProfile(project.file, profile);
     progress.done(plural(services.length, 'service'));
-    if (!(await awaitHealth({ ...options, ...context, cli: manager.cli, services }))) return 1;
+    if (!(await waitUntilHealthy({ ...options, ...context, cli: manager.cli, services }))) return 1;
     options.stderr.write(`${project.name} is up: ${services.length} tasks\n`);
     return 0;
   });
 }
 
 async function loadSecrets({ env }: UpOptions, { project, engine, manager }: SwarmContext): Promise<object> {
-  const { name, file, variables: given } = project;
+  const { name, file, variables: userVariables } = project;
   const containers = (await engine.list()).filter(({ container }) => container.project === name);
-  if (!containers.every(isTask)) {
+  if (!containers.every(isSwarmTask)) {
     const message = `"${name}" is running under Compose: run paws-top down first, or choose another --project`;
     throw new StackError('precondition.compose-stack', message);
   }
   const volumes = () => manager.docker(...stackListArgs('volume', name));
-  await ensureSecrets({ file, project: name, env, engine: manager.engine, given, containers, volumes });
-  return file.requiredVariables.every((one) => one in given) ? {} : readEnvFile(secretsFile(env, name), env);
+  await ensureSecrets({ file, project: name, env, engine: manager.engine, userVariables, containers, volumes });
+  return file.requiredVariables.every((one) => one in userVariables) ? {} : readEnvFile(secretsFile(env, name), env);
 }
 
 type Images = readonly { readonly name: string; readonly id: string }[];
 
 /** Returns the images on the manager, after building any that are missing or stale. */
 async function ensureImages(options: UpOptions, { project, progress, manager }: SwarmContext): Promise<Images> {
-  const images = await imageStates({ project, services: servicesOf(project.file, profile), cli: manager.cli });
+  const images = await imageStates({ project, services: servicesInProfile(project.file, profile), cli: manager.cli });
   const outdated = images.filter(({ state }) => state !== 'current');
   if (outdated.length > 0) {
-    const setup = await ensureEngine({ ...options, say: progress.note, connect: async () => manager.engine });
+    const setup = await ensureEngine({ ...options, log: progress.note, connect: async () => manager.engine });
     const { env } = options;
     const compose = createComposeRunner(setup.run, { ...setup.compose, project, env, profiles: [profile] });
     await buildStackImages({ ...options, project, profile, progress, setup }, compose, outdated, null);
@@ -112,7 +113,7 @@ async function assignPlacementLabels(images: Images, context: SwarmContext): Pro
   const unconnected = nodes.filter((node) => load(node) > 0 && rank(node) > nodes.length).map(nodeName);
   if (unconnected.length > 0) {
     const hint = 'pass one --host for each node to copy them';
-    progress.note(`${list(unconnected)} must have the manager's ${images.length} images; ${hint}`);
+    progress.note(`${formatList(unconnected)} must have the manager's ${images.length} images; ${hint}`);
   }
   progress.done(places.map((node) => node && nodeName(node)).join(', '));
 }

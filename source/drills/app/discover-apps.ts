@@ -1,5 +1,5 @@
 import type { App } from '../../base/app.ts';
-import { memberAt } from '../../base/members.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
 import { systemNames } from '../../systems/by-system.ts';
@@ -19,7 +19,7 @@ export async function findApps({ snapshot }: StackState, engine: Engine): Promis
     snapshot.containers.flatMap(({ id, role }) => (role === null || role === 'backend' ? [id] : [])),
   );
   const isMember = (address: string): boolean =>
-    systemNames.some((name) => memberAt<ProbedMember<unknown>>(snapshot[name] ?? [], address) !== null);
+    systemNames.some((name) => findMemberByAddress<ProbedMember<unknown>>(snapshot[name] ?? [], address) !== null);
   const each = (await engine.list()).map(async (details): Promise<readonly App[]> => {
     const { container, pid, ports } = details;
     if (!clients.has(container.id) || pid === null) return [];
@@ -39,7 +39,7 @@ const withBrackets = (host: string): string => (host.includes(':') ? `[${host}]`
 
 async function findHealthUrl(origin: string): Promise<App | null> {
   for (const path of healthPaths) {
-    const app = { url: `${origin}${path}`, found: true } as const;
+    const app = { url: `${origin}${path}`, isDiscovered: true } as const;
     let body = '';
     const failure = await checkApp(app, requestTimeoutMs, (responseBody) => {
       body = responseBody;

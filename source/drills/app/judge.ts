@@ -1,23 +1,23 @@
-import { none } from '../../base/format.ts';
-import type { AppResult, DrillReport } from '../../systems/kit/drills/types.ts';
+import { missingValue } from '../../base/format.ts';
+import type { AppDrillResult, DrillReport } from '../../systems/kit/drills/types.ts';
 import { formatDrillDuration } from '../format-durations.ts';
 
 /** Whether the application was failing when the drill ended. Older reports lack `failingSinceMs`. */
-export const isFailing = ({ backMs, failingSinceMs }: AppResult): boolean =>
+export const isAppFailing = ({ backMs, failingSinceMs }: AppDrillResult): boolean =>
   backMs === null || failingSinceMs !== undefined;
 
-const isAtFault = (app: AppResult): boolean => isFailing(app) && app.excused === undefined;
+const isAtFault = (app: AppDrillResult): boolean => isAppFailing(app) && app.excused === undefined;
 
 /** Returns the reasons why an application fails the drill, as sentences. Empty if it does not fail the drill. */
-export const appFailures = (app: AppResult): readonly string[] => [
+export const appFailures = (app: AppDrillResult): readonly string[] => [
   ...(isAtFault(app) ? [describeAppResult(app)] : []),
   ...(app.brokenLimits ?? []).map((text) => `${text}.`),
 ];
 
 /** Adds application results. One that is still failing fails the drill, or makes it inconclusive if it is excused. */
-export function withApps(report: DrillReport, apps: readonly AppResult[]): DrillReport {
+export function withAppResults(report: DrillReport, apps: readonly AppDrillResult[]): DrillReport {
   if (apps.length === 0) return report;
-  const failing = apps.filter(isFailing);
+  const failing = apps.filter(isAppFailing);
   if (failing.length === 0 || report.verdict === 'not-run')
     return { ...report, apps, why: [report.why, ...apps.map(describeAppResult)].join(' ') };
   const verdict = report.verdict === 'failed' || failing.some(isAtFault) ? 'failed' : 'inconclusive';
@@ -34,9 +34,9 @@ const excuses = {
 } as const;
 
 /** Returns a sentence such as `http://… recovered after 34.2 s, 12.3 s later than its databases.` */
-export function describeAppResult(result: AppResult): string {
+export function describeAppResult(result: AppDrillResult): string {
   const { app, outageMs, backMs, ownMs, why, failingSinceMs, excused } = result;
-  if (isFailing(result)) {
+  if (isAppFailing(result)) {
     const when = `${formatDrillDuration(failingSinceMs ?? null)} after the fault`;
     const down = excused === undefined ? 'did not recover' : `began failing ${when}`;
     const state = backMs === null ? down : `recovered after ${formatDrillDuration(backMs)}, but failed again ${when}`;
@@ -48,8 +48,8 @@ export function describeAppResult(result: AppResult): string {
 }
 
 /** Formats the "back after" table cell. */
-export const formatAppRecovery = ({ backMs, excused }: AppResult): string =>
-  backMs !== null ? formatDrillDuration(backMs) : excused === undefined ? 'never' : none;
+export const formatAppRecovery = ({ backMs, excused }: AppDrillResult): string =>
+  backMs !== null ? formatDrillDuration(backMs) : excused === undefined ? 'never' : missingValue;
 
 /** Formats each remedy with its source. */
 export const formatRemedies = ({ cures = [] }: DrillReport): readonly string[] =>

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { App } from '../../base/app.ts';
-import type { AppResult, DrillReason } from '../../systems/kit/drills/types.ts';
+import type { AppDrillResult, DrillReason } from '../../systems/kit/drills/types.ts';
 import { median } from '../format-durations.ts';
 import { type CheckApp, checkApp, redactedAppName } from './app.ts';
 
@@ -35,10 +35,10 @@ export function probeApp(app: App, check: CheckApp = checkApp) {
   void checkLoop();
   return {
     name: redactedAppName(app),
-    isFound: 'found' in app,
-    answers: (): readonly AppCheckSample[] => answers,
+    isDiscovered: 'isDiscovered' in app,
+    samples: (): readonly AppCheckSample[] => answers,
     /** Returns the failure reason of the latest check, or null if it succeeded. */
-    trouble: (): string | null => (answers.length === 0 ? 'no answer yet' : (latest(answers).failure?.text ?? null)),
+    error: (): string | null => (answers.length === 0 ? 'no answer yet' : (latest(answers).failure?.text ?? null)),
     stop: () => stopping.abort(),
   };
 }
@@ -50,7 +50,7 @@ const maxRecoveryMs = 60_000;
 /** Waits until all applications are healthy, for at most a minute. */
 export async function waitForAppRecovery(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
   const deadline = performance.now() + maxRecoveryMs;
-  while (!signal.aborted && performance.now() < deadline && probes.some((probe) => probe.trouble() !== null)) {
+  while (!signal.aborted && performance.now() < deadline && probes.some((probe) => probe.error() !== null)) {
     await sleep(probeIntervalMs, undefined, { signal }).catch(() => {});
   }
 }
@@ -58,7 +58,7 @@ export async function waitForAppRecovery(probes: readonly AppProbe[], signal: Ab
 const latest = (samples: readonly AppCheckSample[]) => samples.reduce((last, one) => (one.at >= last.at ? one : last));
 
 /** Monotonic ms. */
-export type Interval = { readonly start: number; readonly end: number };
+export type TimeInterval = { readonly start: number; readonly end: number };
 
 /** How long, in total, an application that failed with its database may keep failing while the database accepts writes. */
 const recoveryGraceMs = 10_000;
@@ -68,17 +68,17 @@ type DrillTimes = {
   /** When the application's databases accepted writes again. Null if unknown. */
   readonly writableAt: number | null;
   /** The intervals in which at least one of its databases acknowledged no writes. */
-  readonly databaseOutages?: readonly Interval[];
+  readonly databaseOutages?: readonly TimeInterval[];
   readonly isStopped?: boolean;
 };
 
 /** Measures an application's longest downtime, its recovery time, and whether it is still failing at the end. */
-export function measureApp({ name, answers }: Pick<AppProbe, 'name' | 'answers'>, times: DrillTimes): AppResult {
+export function measureApp({ name, samples }: Pick<AppProbe, 'name' | 'samples'>, times: DrillTimes): AppDrillResult {
   const { injectedAt, writableAt, databaseOutages = [], isStopped = false } = times;
-  const all = answers().toSorted((a, b) => a.endedAt - b.endedAt);
+  const all = samples().toSorted((a, b) => a.endedAt - b.endedAt);
   const good = all.filter(({ failure }) => failure === null);
   const lastFailure = all.findLast(({ failure }) => failure !== null)?.failure;
-  const gaps = good.flatMap(({ endedAt: end }, index): Interval[] => {
+  const gaps = good.flatMap(({ endedAt: end }, index): TimeInterval[] => {
     const start = good[index - 1]?.endedAt;
     return start === undefined || end < injectedAt ? [] : [{ start, end }];
   });
@@ -89,9 +89,9 @@ export function measureApp({ name, answers }: Pick<AppProbe, 'name' | 'answers'>
   const medianMs = median(durations) ?? 0;
   const last = gaps.findLast((gap) => lengthOf(gap) > outageThresholdMs + medianMs);
   const hasMetrics = !isFailing || last !== undefined;
-  const outagesDuring = (gap: Interval) =>
+  const outagesDuring = (gap: TimeInterval) =>
     databaseOutages.filter(({ start, end }) => start < gap.end && end > gap.start);
-  const ownMs = (gap: Interval, since: number): number =>
+  const ownMs = (gap: TimeInterval, since: number): number =>
     Math.max(0, gap.end - Math.max(since, ...outagesDuring(gap).map(({ end }) => end)));
   const withDatabase = outagesDuring(tail).length > 0 && uncoveredMs(tail, outagesDuring(tail)) < recoveryGraceMs;
   const excused = isStopped ? 'stopped' : withDatabase ? 'database' : null;
@@ -110,11 +110,11 @@ export function measureApp({ name, answers }: Pick<AppProbe, 'name' | 'answers'>
   };
 }
 
-const lengthOf = ({ start, end }: Interval): number => end - start;
+const lengthOf = ({ start, end }: TimeInterval): number => end - start;
 const longest = (values: readonly number[]): number => values.reduce((max, ms) => Math.max(max, ms), 0);
 
 /** Returns the length of `whole` that none of `others` covers. Each of `others` must overlap `whole`. */
-function uncoveredMs(whole: Interval, others: readonly Interval[]): number {
+function uncoveredMs(whole: TimeInterval, others: readonly TimeInterval[]): number {
   let reached = whole.start;
   let sum = 0;
   for (const { start, end } of others.toSorted((a, b) => a.start - b.start)) {

@@ -3,7 +3,7 @@ import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import type { ClientRuntime } from '../../systems/kit/sessions.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
-import { isFailing } from './judge.ts';
+import { isAppFailing } from './judge.ts';
 
 /** An application that recovers at least this long after its databases has a problem of its own. */
 const slowRecoveryMs = 2_000;
@@ -24,7 +24,7 @@ function runtimeOf(client: string): ClientRuntime {
 /** Adds the known remedies for the observed client problems to the report, for each system that was measured. */
 export async function withRemedies(report: DrillReport): Promise<DrillReport> {
   const { apps = [], stranded = [] } = report;
-  const failing = apps.filter((app) => isFailing(app) && app.excused === undefined);
+  const failing = apps.filter((app) => isAppFailing(app) && app.excused === undefined);
   const late = apps.filter((app) => failing.includes(app) || (app.ownMs ?? 0) >= slowRecoveryMs);
   if (late.length + stranded.length === 0) return report;
   const measured = systemNames.filter((name) => report.systems.some(({ system }) => system === name));
@@ -39,7 +39,7 @@ export async function withRemedies(report: DrillReport): Promise<DrillReport> {
     const runtimes = systemStranded.map(({ client }) => runtimeOf(client));
     // Only an application's URL is known, so a slow one that is not a stranded client may use any runtime.
     if (late.length > systemStranded.length) runtimes.push('unknown');
-    return ((await clients?.())?.cures ?? []).flatMap(({ runtimes: affected, ...remedy }) =>
+    return ((await clients?.())?.remedies ?? []).flatMap(({ runtimes: affected, ...remedy }) =>
       symptoms[remedy.of] && (affected?.some((runtime) => runtimes.includes(runtime)) ?? true) ? [remedy] : [],
     );
   });

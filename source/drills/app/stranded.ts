@@ -1,15 +1,20 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../../base/errors.ts';
-import type { Access, Engine } from '../../engine/types.ts';
-import { burstMs, burstPauseMs, createSightings, isConnectedToLeader } from '../../monitor/clients/sightings.ts';
+import type { Engine, MemberAccess } from '../../engine/types.ts';
+import {
+  createIntermittentClientDetector,
+  isConnectedToLeader,
+  rapidSamplingMs,
+  rapidSamplingPauseMs,
+} from '../../monitor/clients/sightings.ts';
 import { createStrandedClientFinder, type LocatedClients } from '../../monitor/clients/stranded-client-finder.ts';
 import type { StrandedClient } from '../../stack/snapshot.ts';
-import { describeStrandedClients, strandedKey } from '../../stack/stranded.ts';
+import { describeStrandedClients, strandedClientKey } from '../../stack/stranded.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { DrillReport, StackState } from '../../systems/kit/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
-import { isFailing } from './judge.ts';
+import { isAppFailing } from './judge.ts';
 
 /** A client that simply tries each member in turn has found the new leader within this time. */
 const graceMs = 2_500;
@@ -18,9 +23,9 @@ const reconnectMs = 1_000;
 
 type StrandedClientDependencies = {
   readonly engine: Engine;
-  readonly survey: () => Promise<readonly Access[]>;
+  readonly survey: () => Promise<readonly MemberAccess[]>;
   /** The member connections from before the fault. */
-  readonly ways: readonly Access[];
+  readonly connections: readonly MemberAccess[];
   readonly signal: AbortSignal;
   readonly note: (source: string, text: string) => void;
 };
@@ -29,11 +34,15 @@ type StrandedClientDependencies = {
 export async function withStrandedClients(
   report: DrillReport,
   after: StackState | null,
-  { engine, survey, ways, signal, note }: StrandedClientDependencies,
+  { engine, survey, connections, signal, note }: StrandedClientDependencies,
 ): Promise<DrillReport> {
   const moved = report.systems.flatMap(({ system: measured, leaderBefore: from, leaderAfter: to }) => {
-    const system = systemNames.find((name) => name === measured && (systems[name] as System).hasMoved !== undefined);
-    return system === undefined || from === null || to === null || from === to ? [] : [{ system, from, to, ways }];
+    const system = systemNames.find(
+      (name) => name === measured && (systems[name] as System).hasLeaderChanged !== undefined,
+    );
+    return system === undefined || from === null || to === null || from === to
+      ? []
+      : [{ system, from, to, connections }];
   });
   if (after === null || moved.length === 0) return report;
   try {
@@ -43,12 +52,12 @@ export async function withStrandedClients(
     await reconnectDelay;
     const locate = () => finder.locate(moved, context);
     // Rapid sampling is cheap only on a local engine, and worth the wait only if an application is still failing.
-    const isWorthBurst = engine.local && report.apps?.some(isFailing) === true;
+    const isWorthBurst = engine.local && report.apps?.some(isAppFailing) === true;
     const [lasting, brief] = await Promise.all([
       findStillConnected(locate),
       isWorthBurst ? findReconnecting(locate, signal) : [],
     ]);
-    const strandedClients = [...new Map([...brief, ...lasting].map((one) => [strandedKey(one), one])).values()];
+    const strandedClients = [...new Map([...brief, ...lasting].map((one) => [strandedClientKey(one), one])).values()];
     if (strandedClients.length === 0) return report;
     const stranded = await finder.withWrites(strandedClients, context);
     return { ...report, stranded, why: `${report.why} ${describeStrandedClients(stranded).join('. ')}.` };
@@ -60,10 +69,10 @@ export async function withStrandedClients(
 
 /** Returns the clients that are connected to a former leader both now and after the grace period. */
 async function findStillConnected(locate: () => Promise<LocatedClients>): Promise<readonly StrandedClient[]> {
-  const first = (await locate()).stranded.map(strandedKey);
+  const first = (await locate()).stranded.map(strandedClientKey);
   if (first.length === 0) return [];
   await sleep(graceMs);
-  return (await locate()).stranded.filter((one) => first.includes(strandedKey(one)));
+  return (await locate()).stranded.filter((one) => first.includes(strandedClientKey(one)));
 }
 
 /** Lower than the monitor's threshold, as an application is known to be failing. Only 3 to 5 % of samples catch a `pg.Pool`. */
@@ -74,17 +83,17 @@ async function findReconnecting(
   locate: () => Promise<LocatedClients>,
   signal: AbortSignal,
 ): Promise<readonly StrandedClient[]> {
-  const sightings = createSightings(minSightings);
+  const sightings = createIntermittentClientDetector(minSightings);
   const start = performance.now();
   let found: readonly StrandedClient[] = [];
   const bursts = (): number => (sightings.unconfirmed().length > 0 ? 4 : found.length === 0 ? 2 : 1);
-  const isOver = (): boolean => performance.now() - start >= bursts() * burstMs;
+  const isOver = (): boolean => performance.now() - start >= bursts() * rapidSamplingMs;
   while (!signal.aborted && !isOver()) {
     const located = await locate();
     found = [...found, ...sightings.add(located, performance.now())].filter(
-      (one) => !isConnectedToLeader(one, located.following),
+      (one) => !isConnectedToLeader(one, located.connectedToLeader),
     );
-    await sleep(burstPauseMs());
+    await sleep(rapidSamplingPauseMs());
   }
   return found;
 }

@@ -1,8 +1,12 @@
 import { isIP } from 'node:net';
 import { StackError } from '../../base/errors.ts';
 import type { Engine } from '../../engine/types.ts';
-import { clearHostScript, effectTime, hostCutScript } from '../../systems/kit/drills/network-rules.ts';
-import type { DrillTarget, Fault, Undo } from '../../systems/kit/drills/types.ts';
+import {
+  clearHostFirewallScript,
+  hostPartitionScript,
+  parseInjectionTime,
+} from '../../systems/kit/drills/network-rules.ts';
+import type { DrillTarget, Fault, UndoStep } from '../../systems/kit/drills/types.ts';
 import { runSidecarScript } from './fault-network.ts';
 import type { FaultContext, PreparedFault } from './faults.ts';
 
@@ -30,26 +34,26 @@ export async function prepareHostPartition(
     const message = `the IP address of ${machine.name} is unknown; specify the host as ssh://HOST or tcp://HOST`;
     throw new StackError('precondition.unknown-host-address', message);
   });
-  if (!hostEngine.local && hostEngine.machine.door === null) {
+  if (!hostEngine.local && hostEngine.machine.controlPort === null) {
     const message = `the partition might cut paws-top's own connection to ${name}; specify the host as ssh://HOST`;
     throw new StackError('precondition.unknown-host-port', message);
   }
-  const enginePorts = all.flatMap(({ machine }) => machine.door ?? []);
-  const script = hostCutScript(addresses, enginePorts);
+  const enginePorts = all.flatMap(({ machine }) => machine.controlPort ?? []);
+  const script = hostPartitionScript(addresses, enginePorts);
   return {
     undo: [{ op: 'clear-host', engine: hostEngine.address, name }],
-    inject: async () => ({ at: effectTime(await runOnHost(hostEngine, name, script, project)) ?? Date.now() }),
+    inject: async () => ({ at: parseInjectionTime(await runOnHost(hostEngine, name, script, project)) ?? Date.now() }),
   };
 }
 
 /** Removes a host partition's rules. Returns a description of what was done, or null if there was nothing to remove. */
 export async function clearHostPartition(
-  { engine: address, name }: Extract<Undo, { op: 'clear-host' }>,
+  { engine: address, name }: Extract<UndoStep, { op: 'clear-host' }>,
   { engine, project }: Pick<FaultContext, 'engine' | 'project'>,
 ): Promise<string | null> {
   const hostEngine = await engine.hosts?.at(address);
   if (hostEngine == null) throw new StackError('no-engine.unknown-host', `${address} is not a host of this stack`);
-  const output = await runOnHost(hostEngine, name, clearHostScript, project);
+  const output = await runOnHost(hostEngine, name, clearHostFirewallScript, project);
   return /^cleared$/m.test(output) ? `${name}: firewall rules removed` : null;
 }
 

@@ -3,24 +3,24 @@ import type { Member } from '../../base/topology.ts';
 import { nettoolsImage } from '../../engine/nettools.ts';
 import type { ContainerControl, ContainerDetails } from '../../engine/types.ts';
 import {
-  clearScript,
-  cutScript,
-  delayScript,
-  effectTime,
-  lossScript,
-  netemScript,
-  rateScript,
+  clearNetworkRulesScript,
+  netemCheckScript,
+  packetDelayScript,
+  packetLossScript,
+  parseInjectionTime,
+  partitionScript,
+  rateLimitScript,
 } from '../../systems/kit/drills/network-rules.ts';
 import type { DrillTarget, Fault } from '../../systems/kit/drills/types.ts';
 
 /** A fault that is injected in a member's network namespace, and therefore needs the helper image. */
 export type NetworkFault = Extract<Fault, { kind: 'partition' | 'delay' | 'loss' | 'rate' }>;
 
-export const changesNetwork = (fault: Fault): fault is NetworkFault =>
+export const needsNetworkHelper = (fault: Fault): fault is NetworkFault =>
   ['partition', 'delay', 'loss', 'rate'].includes(fault.kind);
 
 /** Returns the fault's script. Rejects a member without its own network, as the rules would affect the whole host. */
-export function networkScript(
+export function networkFaultScript(
   fault: NetworkFault,
   target: DrillTarget,
   all: readonly ContainerDetails[],
@@ -30,9 +30,9 @@ export function networkScript(
   if (targetNetworks.length === 0 || targetNetworks.some(({ name }) => name === 'host' || name === 'none')) {
     throw new StackError('precondition.no-own-network', `${target.name} has no network of its own`);
   }
-  if (fault.kind === 'delay') return delayScript(fault.ms, fault.jitterMs);
-  if (fault.kind === 'loss') return lossScript(fault.percent);
-  if (fault.kind === 'rate') return rateScript(fault.kbit);
+  if (fault.kind === 'delay') return packetDelayScript(fault.ms, fault.jitterMs);
+  if (fault.kind === 'loss') return packetLossScript(fault.percent);
+  if (fault.kind === 'rate') return rateLimitScript(fault.kbit);
   const cutFrom = peersOf(fault, target, members);
   const others = all.filter(({ container }) => cutFrom.has(container.name) && container.id !== target.containerId);
   const peerAddresses = others.flatMap(({ networks }) =>
@@ -43,7 +43,7 @@ export function networkScript(
   const distinct = [...new Map(peerAddresses.map((peer) => [peer.address, peer])).values()];
   if (distinct.length === 0)
     throw new StackError('precondition.no-peers', `${target.name} has no peers to be partitioned from`);
-  return cutScript(distinct);
+  return partitionScript(distinct);
 }
 
 function peersOf({ from }: Extract<Fault, { kind: 'partition' }>, target: DrillTarget, members: readonly Member[]) {
@@ -52,14 +52,14 @@ function peersOf({ from }: Extract<Fault, { kind: 'partition' }>, target: DrillT
 }
 
 /** Runs the script in a sidecar of the member. Resolves with the time it took effect, in epoch ms by the engine's clock. */
-export async function injectNetwork(
+export async function injectNetworkFault(
   control: ContainerControl,
   script: string,
   target: DrillTarget,
   project: string,
 ): Promise<number> {
   const { exitCode, output } = await runSidecarScript(control, target.containerId, script, project);
-  const at = effectTime(output);
+  const at = parseInjectionTime(output);
   if (exitCode === 0 && at !== null) return at;
   if (/qdisc kind is unknown/i.test(output))
     throw new StackError('precondition.no-netem', `the engine's kernel cannot delay packets: it has no sch_netem`);
@@ -68,8 +68,12 @@ export async function injectNetwork(
 }
 
 /** Removes the rules of network faults. Returns whether there were any. */
-export async function clearNetwork(control: ContainerControl, containerId: string, project: string): Promise<boolean> {
-  const { exitCode, output } = await runSidecarScript(control, containerId, clearScript, project);
+export async function clearNetworkFaults(
+  control: ContainerControl,
+  containerId: string,
+  project: string,
+): Promise<boolean> {
+  const { exitCode, output } = await runSidecarScript(control, containerId, clearNetworkRulesScript, project);
   if (exitCode === 0) return /^cleared$/m.test(output);
   const errors = output.replaceAll(/^cleared$/gm, '').trim();
   const detail = errors.replaceAll(/\s*\n\s*/g, '; ') || `exit code ${exitCode}`;
@@ -79,9 +83,9 @@ export async function clearNetwork(control: ContainerControl, containerId: strin
 /** Tests harmlessly, in a running container's namespace, whether the kernel can delay packets. Needs the helper image. */
 export async function hasNetem(control: ContainerControl, containerId: string, project: string): Promise<boolean> {
   if ((await control.networksOf(containerId)).length === 0) return false; // it may use the host's network
-  return (await runSidecarScript(control, containerId, netemScript, project)).exitCode === 0;
+  return (await runSidecarScript(control, containerId, netemCheckScript, project)).exitCode === 0;
 }
 
 /** Runs a shell script from the helper image in the network namespace of a container, or of `host`. */
 export const runSidecarScript = (control: ContainerControl, containerId: string, script: string, project: string) =>
-  control.runBeside(containerId, { image: nettoolsImage, argv: ['sh', '-c', script], project });
+  control.runSidecar(containerId, { image: nettoolsImage, argv: ['sh', '-c', script], project });

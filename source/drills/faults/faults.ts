@@ -1,26 +1,26 @@
 import { StackError } from '../../base/errors.ts';
-import type { Access, Engine } from '../../engine/types.ts';
-import type { DrillTarget, Fault, Undo } from '../../systems/kit/drills/types.ts';
+import type { Engine, MemberAccess } from '../../engine/types.ts';
+import type { DrillTarget, Fault, UndoStep } from '../../systems/kit/drills/types.ts';
 import { partitionedHostOf, prepareHostPartition } from './fault-host.ts';
-import { changesNetwork, injectNetwork, networkScript } from './fault-network.ts';
+import { injectNetworkFault, needsNetworkHelper, networkFaultScript } from './fault-network.ts';
 
 type RequestFault = {
   run(target: DrillTarget): Promise<unknown>;
-  undo?(target: DrillTarget): Promise<readonly Undo[]>;
+  undo?(target: DrillTarget): Promise<readonly UndoStep[]>;
 };
 
 export type FaultContext = {
   readonly engine: Engine;
   readonly project: string;
   /** All members that a partition could separate the target from. */
-  readonly access: readonly Pick<Access, 'member'>[];
+  readonly access: readonly Pick<MemberAccess, 'member'>[];
   /** The faults that are requests to the systems themselves, by fault kind. */
   readonly requests: Readonly<Record<string, RequestFault>>;
 };
 
 export type PreparedFault = {
   /** Computed before the fault is injected, so that it can be written to the journal first. */
-  readonly undo: readonly Undo[];
+  readonly undo: readonly UndoStep[];
   /**
    * Injects the fault. `at` (epoch ms) is when a network fault or crash took effect, by the engine's clock. For other
    * faults it is the time just before the call; the engine's event gives the exact time of a container fault. Throws
@@ -45,15 +45,15 @@ export async function prepareFault(fault: Fault, target: DrillTarget, context: F
   if (refusal != null) throw new StackError('precondition.swarm-unsupported', refusal);
   const host = partitionedHostOf(fault);
   if (host !== null) return prepareHostPartition(host, target, context);
-  if (changesNetwork(fault)) {
+  if (needsNetworkHelper(fault)) {
     const members = context.access.map(({ member }) => member);
-    const script = networkScript(fault, target, await engine.list(), members);
+    const script = networkFaultScript(fault, target, await engine.list(), members);
     return {
       undo: [{ op: 'clear-network', container, name }],
-      inject: async () => ({ at: await injectNetwork(control, script, target, context.project) }),
+      inject: async () => ({ at: await injectNetworkFault(control, script, target, context.project) }),
     };
   }
-  const undo: readonly Undo[] = [{ op: 'start', container, name }];
+  const undo: readonly UndoStep[] = [{ op: 'start', container, name }];
   switch (fault.kind) {
     case 'kill':
     case 'stop':

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
-import type { Access, Engine } from '../../engine/types.ts';
+import type { Engine, MemberAccess } from '../../engine/types.ts';
 import { watchdogDelayMs } from '../../systems/kit/drills/durations.ts';
 import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
 import type {
@@ -14,27 +14,27 @@ import type {
 import { type InjectionWatch, toMonotonicMs, watchInjection } from '../clock.ts';
 import type { DrillSafetyNet } from '../journal/safety.ts';
 import type { DrillRecorder } from '../recorder.ts';
-import { leaderOf, leavesOldPrimary } from '../recovery.ts';
+import { canCauseSplitBrain, leaderOf } from '../recovery.ts';
 import { bindRequestFaults, findRequestFault } from '../requests.ts';
 import { partitionedHostOf } from './fault-host.ts';
-import { changesNetwork } from './fault-network.ts';
+import { needsNetworkHelper } from './fault-network.ts';
 import { type PreparedFault, prepareFault } from './faults.ts';
 
 /**
- * Injects all faults of the plan, writing each to the journal first. `mends` is true if there is something to undo.
+ * Injects all faults of the plan, writing each to the journal first. `hasUndo` is true if there is something to undo.
  * @throws StackError after undoing as much as possible; faults that could not be undone stay in the journal
  */
 export async function injectFaults(options: {
   readonly plan: DrillPlan;
-  readonly ground: DrillContext;
-  readonly access: readonly Access[];
+  readonly context: DrillContext;
+  readonly access: readonly MemberAccess[];
   readonly ledgers: readonly Ledger[];
   readonly safety: DrillSafetyNet;
   readonly recorder: DrillRecorder;
-  readonly seen: StackState;
+  readonly stackState: StackState;
   readonly signal: AbortSignal;
-}): Promise<{ readonly mends: boolean; readonly injectedAt: number }> {
-  const { plan, ground, access, ledgers, safety, recorder, seen, signal } = options;
+}): Promise<{ readonly hasUndo: boolean; readonly injectedAt: number }> {
+  const { plan, context, access, ledgers, safety, recorder, stackState, signal } = options;
   const targetedFaults = plan.breaks.flatMap(({ fault, targets, afterMs = 0 }) =>
     targets.map((target) => ({ fault, target, afterMs })),
   );
@@ -43,21 +43,21 @@ export async function injectFaults(options: {
   // Each engine timestamps its faults with its own clock.
   const watches = new Map<Engine, InjectionWatch>();
   const injectionWatchFor = ({ containerId }: DrillTarget): InjectionWatch => {
-    const engine = ground.engine.hosts?.of(containerId) ?? ground.engine;
+    const engine = context.engine.hosts?.of(containerId) ?? context.engine;
     const watch = watches.get(engine) ?? watchInjection(engine);
     watches.set(engine, watch);
     return watch;
   };
   const note = ({ what, undo }: PlannedInjection) =>
-    undo.length === 0 ? null : safety.note(what, undo, watchdogDelayMs(plan));
+    undo.length === 0 ? null : safety.recordFault(what, undo, watchdogDelayMs(plan));
   let unanswered = false;
   try {
     await Promise.all(distinct.map(({ target }) => injectionWatchFor(target).ready));
     const faultContext = {
-      engine: ground.engine,
-      project: ground.project,
+      engine: context.engine,
+      project: context.project,
       access,
-      requests: bindRequestFaults({ engine: ground.engine, access, seen, note: recorder.note }),
+      requests: bindRequestFaults({ engine: context.engine, access, stackState, note: recorder.note }),
     };
     const prepared: PlannedInjection[] = [];
     for (const { fault, target, afterMs } of distinct) {
@@ -68,7 +68,7 @@ export async function injectFaults(options: {
     // Journal immediate faults before injecting any, and delayed ones when due, since healing waits on recent entries.
     for (const one of prepared) if (one.afterMs === 0) await note(one);
     signal.throwIfAborted();
-    for (const { fault, target } of targetedFaults) keepWritingToOldPrimary(ledgers, fault, target, seen);
+    for (const { fault, target } of targetedFaults) keepWritingToOldPrimary(ledgers, fault, target, stackState);
     const times: number[] = [];
     const failures: unknown[] = [];
     const giveUp = new AbortController();
@@ -93,7 +93,7 @@ export async function injectFaults(options: {
     await Promise.all(injected);
     unanswered = failures.some(isUnanswered);
     if (failures.length > 0) throw failures[0];
-    return { mends: prepared.some(({ undo }) => undo.length > 0), injectedAt: Math.min(...times) };
+    return { hasUndo: prepared.some(({ undo }) => undo.length > 0), injectedAt: Math.min(...times) };
   } catch (error) {
     await safety.heal({ unanswered }).catch((reason: unknown) => recorder.note('paws-top', toProblem(reason).message));
     throw error;
@@ -124,7 +124,7 @@ async function inject(
   const done = inject();
   done.catch(() => {}); // the caller awaits `done`
   const request = findRequestFault(fault.kind)?.request;
-  if (request !== undefined && request.dated === undefined) {
+  if (request !== undefined && request.timestampClock === undefined) {
     note('paws-top', what, requestedAt);
     return { at: requestedAt, done };
   }
@@ -132,7 +132,7 @@ async function inject(
   const names = eventNames[fault.kind];
   const event = names === undefined ? null : injections.timeOf(target.containerId, names, since, eventWaitMs);
   const eventAt = await Promise.race([event, done.then(never)]);
-  const usesEngineClock = eventAt !== null || changesNetwork(fault) || request?.dated === 'engine';
+  const usesEngineClock = eventAt !== null || needsNetworkHelper(fault) || request?.timestampClock === 'engine';
   const at = toMonotonicMs(eventAt ?? (await done).at, usesEngineClock ? injections.skewMs() : 0);
   note(eventAt === null ? 'paws-top' : 'docker', what, at);
   return { at, done };
@@ -141,9 +141,9 @@ const never = (): Promise<never> => new Promise(() => {});
 
 /** Keeps writing to the old primary, whatever role it reports, if the fault may leave it unaware of the failover. */
 function keepWritingToOldPrimary(ledgers: readonly Ledger[], fault: Fault, target: DrillTarget, state: StackState) {
-  if (!leavesOldPrimary(fault)) return;
+  if (!canCauseSplitBrain(fault)) return;
   const ledger = ledgers.find(({ system }) => system === target.system);
-  if (ledger !== undefined && leaderOf(state.report, ledger.system) === target.name) ledger.insist(target.name);
+  if (ledger !== undefined && leaderOf(state.report, ledger.system) === target.name) ledger.forceWrites(target.name);
 }
 
 /** The engine events emitted for each fault that the engine itself performs. Other faults have no entry. */

@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import { appsSchema } from '../../engine/files/app-schema.ts';
 import { isMapping } from '../../engine/files/document.ts';
-import { choice } from '../../engine/files/validate.ts';
+import { unionChosenBy } from '../../engine/files/validate.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { Fault, LimitsBySystem, MeasuredSystem } from '../../systems/kit/drills/types.ts';
 import { drillCatalogue } from '../catalogue.ts';
-import { measuredSystems, proxyWritesOf } from '../measured.ts';
+import { measuredSystems, proxyWriteSupportOf } from '../measured.ts';
 import { requestFaultNames } from '../requests.ts';
 import { roleSelectors } from '../targets.ts';
 
@@ -39,7 +39,7 @@ const duration = durationSchema();
 const percentError = 'must be a percentage such as 5%';
 const percentText = z.string().regex(/^\d+(\.\d+)?\s*%$/, percentError);
 const percentNumber = between(0, 100, percentError);
-const percent = choice([percentText.transform((typed) => Number.parseFloat(typed)), percentNumber], (value) =>
+const percent = unionChosenBy([percentText.transform((typed) => Number.parseFloat(typed)), percentNumber], (value) =>
   typeof value === 'string' ? percentText : percentNumber,
 );
 
@@ -77,7 +77,7 @@ const faultKind = keyword([
 const [everySystem, someSystems] = [keyword(['all']), list(keyword(systemNames))];
 const faultOptions = {
   target: text.meta({ description: 'A role, or the name of a member.', examples: [...roleSelectors()] }),
-  from: choice([everySystem, someSystems], (value) => (Array.isArray(value) ? someSystems : everySystem))
+  from: unionChosenBy([everySystem, someSystems], (value) => (Array.isArray(value) ? someSystems : everySystem))
     .optional()
     .describe('For partition: "all", or a list of systems to cut the target off from.'),
   delay: duration.optional().describe('For delay: latency to add.'),
@@ -90,12 +90,14 @@ const fault = z.strictObject({
   after: duration.optional().describe('Time from the start of the step to this fault.'),
   ...faultOptions,
 });
-export type FaultEntry = z.output<typeof fault>;
+export type DrillFileFault = z.output<typeof fault>;
 
 const holdKeyword = keyword(['recovered', 'none']);
 const holdTime = durationSchema('must be recovered, none or a duration such as 30s');
 const breakOptions = {
-  hold: choice([holdKeyword, holdTime], (value) => (holdKeyword.safeParse(value).success ? holdKeyword : holdTime))
+  hold: unionChosenBy([holdKeyword, holdTime], (value) =>
+    holdKeyword.safeParse(value).success ? holdKeyword : holdTime,
+  )
     .optional()
     .describe('How long the fault stays in place.'),
   expect,
@@ -104,7 +106,9 @@ const breakOptions = {
 
 const conditions: readonly WaitCondition[] = [
   'ok',
-  ...measuredSystems().flatMap((system) => (proxyWritesOf(system) === null ? [`${system}.writable` as const] : [])),
+  ...measuredSystems().flatMap((system) =>
+    proxyWriteSupportOf(system) === null ? [`${system}.writable` as const] : [],
+  ),
 ];
 const stepKinds = {
   drill: z.strictObject({
@@ -134,13 +138,16 @@ const invalidStep = z
   )
   .refine(() => false, `a step must have exactly one of the keys ${Object.keys(stepKinds).join(', ')}`);
 
-const step = choice([stepKinds.drill, stepKinds.break, severalFaults, stepKinds.wait, stepKinds.until], (value) => {
-  if (!isMapping(value)) return invalidStep;
-  const [kind, other] = Object.entries(stepKinds).filter(([key]) => key in value);
-  if (kind === undefined || other !== undefined) return invalidStep;
-  return Array.isArray(value.break) ? severalFaults : kind[1];
-});
-export type StepEntry = z.output<typeof step>;
+const step = unionChosenBy(
+  [stepKinds.drill, stepKinds.break, severalFaults, stepKinds.wait, stepKinds.until],
+  (value) => {
+    if (!isMapping(value)) return invalidStep;
+    const [kind, other] = Object.entries(stepKinds).filter(([key]) => key in value);
+    if (kind === undefined || other !== undefined) return invalidStep;
+    return Array.isArray(value.break) ? severalFaults : kind[1];
+  },
+);
+export type DrillFileStep = z.output<typeof step>;
 
 export const drillFileSchema = z
   .strictObject({

@@ -19,9 +19,9 @@ export function createEventAttributor(log: FaultLog) {
   const restored = new WeakMap<TrackedFault, Set<string>>();
 
   return (container: { readonly id: string; readonly action: string } | null, at: number): string | null => {
-    const before = log.look().filter(({ entry }) => entry.createdAt <= at + clockToleranceMs);
+    const before = log.poll().filter(({ entry }) => entry.createdAt <= at + clockToleranceMs);
     if (container === null) {
-      const found = before.findLast(({ goneAt }) => goneAt === null || at <= goneAt + effectDelayMs);
+      const found = before.findLast(({ endedAt }) => endedAt === null || at <= endedAt + effectDelayMs);
       return found === undefined ? null : describeInitiator(found.entry);
     }
     const { id, action } = container;
@@ -29,9 +29,9 @@ export function createEventAttributor(log: FaultLog) {
     const found = before.findLast((one) => {
       const { undo, drill } = one.entry;
       // A profile change only journals that it is in progress, without undo steps.
-      if (drill === 'action' && undo.length === 0) return one.goneAt === null || at <= one.goneAt;
+      if (drill === 'action' && undo.length === 0) return one.endedAt === null || at <= one.endedAt;
       if (!undo.some((step) => 'container' in step && step.container === id)) return false;
-      if (faultEvents.has(action)) return one.goneAt === null || at <= one.goneAt;
+      if (faultEvents.has(action)) return one.endedAt === null || at <= one.endedAt;
       const done = restored.get(one) ?? new Set();
       return !done.has(id);
     });

@@ -1,17 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isRunning } from '../../engine/is-running.ts';
+import { isProcessRunning } from '../../engine/is-running.ts';
 import { stateDir } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
-import { isOnEngine } from './journal.ts';
+import { isEntryOnEngine } from './journal.ts';
 import { parseJournalEntry } from './journal-entry.ts';
 import { readDirOrEmpty } from './left-behind.ts';
 
 /**
- * A fault journal entry and the time it ended (`goneAt`, epoch ms; null while active). An entry with nothing to undo
+ * A fault journal entry and the time it ended (`endedAt`, epoch ms; null while active). An entry with nothing to undo
  * also ends when its process exits, since a killed process leaves the file for the next change to remove.
  */
-export type TrackedFault = { readonly entry: JournalEntry; goneAt: number | null };
+export type TrackedFault = { readonly entry: JournalEntry; endedAt: number | null };
 
 /** How long ended entries are remembered, in ms, because the events of an undo arrive slightly later. */
 const retentionMs = 60_000;
@@ -27,7 +27,7 @@ export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now:
 
   return {
     /** Returns the active entries and those that ended in the last minute, oldest first. */
-    look(): readonly TrackedFault[] {
+    poll(): readonly TrackedFault[] {
       const name = project();
       if (name !== trackedProject) tracked.clear();
       trackedProject = name;
@@ -38,19 +38,19 @@ export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now:
         if (tracked.has(file)) continue;
         const entry = parseJournalEntry(readTextOrEmpty(join(folder, file)));
         // Partly written files have another name, so an unreadable file was probably just removed.
-        if (typeof entry !== 'string') tracked.set(file, { entry, goneAt: null });
+        if (typeof entry !== 'string') tracked.set(file, { entry, endedAt: null });
       }
       for (const [file, one] of tracked) {
         if (files.has(file)) {
-          if (one.entry.undo.length === 0 && !isRunning(one.entry.owner.pid)) one.goneAt ??= polledAt;
+          if (one.entry.undo.length === 0 && !isProcessRunning(one.entry.owner.pid)) one.endedAt ??= polledAt;
           continue;
         }
-        one.goneAt ??= now();
-        if (now() - one.goneAt > retentionMs) tracked.delete(file);
+        one.endedAt ??= now();
+        if (now() - one.endedAt > retentionMs) tracked.delete(file);
       }
       polledAt = now();
       return [...tracked.values()]
-        .filter(({ entry }) => isOnEngine(env, entry))
+        .filter(({ entry }) => isEntryOnEngine(env, entry))
         .sort((a, b) => a.entry.createdAt - b.entry.createdAt);
     },
   };

@@ -19,11 +19,11 @@ export function followDrills(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: () => string;
   readonly log: FaultLog;
-  readonly tell: (event: EventInput) => void;
+  readonly emit: (event: EventInput) => void;
   readonly systemOf: (member: string) => SystemName | null;
-  readonly everyMs?: number;
+  readonly intervalMs?: number;
 }): { close(): void } {
-  const { env, project, log, tell, systemOf, everyMs = pollIntervalMs } = options;
+  const { env, project, log, emit, systemOf, intervalMs = pollIntervalMs } = options;
   const since = Date.now();
   const known = new Set<string>();
   const ended = new Set<string>();
@@ -32,14 +32,14 @@ export function followDrills(options: {
   let reading = false;
 
   function poll(): void {
-    for (const { entry, goneAt } of log.look()) {
+    for (const { entry, endedAt } of log.poll()) {
       const shown = entry.createdAt >= since;
-      if (shown && !known.has(entry.id)) for (const event of startEventsOf(entry, systemOf)) tell(event);
+      if (shown && !known.has(entry.id)) for (const event of startEventsOf(entry, systemOf)) emit(event);
       known.add(entry.id);
-      if (goneAt === null || ended.has(entry.id)) continue;
+      if (endedAt === null || ended.has(entry.id)) continue;
       ended.add(entry.id);
-      if (entry.drill !== 'action') reportsUntil = goneAt + reportTimeoutMs;
-      else if (shown && !isOwn(entry)) tell(actionEndedEvent(entry, goneAt));
+      if (entry.drill !== 'action') reportsUntil = endedAt + reportTimeoutMs;
+      else if (shown && !isOwn(entry)) emit(actionEndedEvent(entry, endedAt));
     }
     if (Date.now() < reportsUntil && !reading) void readReports();
   }
@@ -51,12 +51,12 @@ export function followDrills(options: {
     reading = false;
     for (const report of reports) {
       const key = `${report.drill} ${report.startedAt}`;
-      if (!reported.has(key)) tell(drillOutcomeEvent(report));
+      if (!reported.has(key)) emit(drillOutcomeEvent(report));
       reported.add(key);
     }
   }
 
-  const timer = setInterval(poll, everyMs);
+  const timer = setInterval(poll, intervalMs);
   timer.unref();
   return { close: () => clearInterval(timer) };
 }

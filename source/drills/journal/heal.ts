@@ -1,36 +1,36 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProblemKind, StackError, toProblem } from '../../base/errors.ts';
-import { stackDir } from '../../engine/state-dir.ts';
+import { stackStateDir } from '../../engine/state-dir.ts';
 import type { Engine } from '../../engine/types.ts';
 import { isSystemUndoStep } from '../../systems/kit/drills/fault-kinds.ts';
-import type { JournalEntry, Undo } from '../../systems/kit/drills/types.ts';
-import { isOnEngine, type Journal } from './journal.ts';
+import type { JournalEntry, UndoStep } from '../../systems/kit/drills/types.ts';
+import { isEntryOnEngine, type Journal } from './journal.ts';
 import { withLock } from './lock.ts';
-import { isAlive } from './owner.ts';
+import { isProcessAlive } from './owner.ts';
 
 /** Applies one undo step. Resolves with a description, or null if there was nothing to do. @throws StackError */
-export type ApplyUndo = (undo: Undo, entry: JournalEntry, engine: Engine) => Promise<string | null>;
+export type ApplyUndo = (undo: UndoStep, entry: JournalEntry, engine: Engine) => Promise<string | null>;
 
 /**
  * `left-behind`: entries that their owner will no longer undo, because it is dead or the deadline has passed.
  * `all`: those, plus the faults of a drill running on this engine, but not its ledgers, which would fake data loss.
  */
-export type EntrySelection = 'all' | 'left-behind' | ((entry: JournalEntry) => boolean);
+export type JournalEntrySelection = 'all' | 'left-behind' | ((entry: JournalEntry) => boolean);
 
 export type HealOptions = {
   readonly env: NodeJS.ProcessEnv;
   readonly journals: readonly Journal[];
-  readonly which: EntrySelection;
+  readonly selection: JournalEntrySelection;
   /** Called at most once per host, and only if that host has something to undo. */
   readonly connect: (host: string | null) => Promise<Engine>;
-  readonly mend: ApplyUndo;
+  readonly applyUndo: ApplyUndo;
   /** Epoch ms. */
   readonly now: () => number;
   /** Called after each undo step with a message such as `patroni2 unpaused`. */
-  readonly say: (message: string, entry: JournalEntry) => void;
+  readonly print: (message: string, entry: JournalEntry) => void;
   /** Do not wait: report entries that another process is healing, and leave pending faults to their watchdog. */
-  readonly hurried?: boolean;
+  readonly noWait?: boolean;
   /** The injection request got no response, so a fault may still take effect even though its owner is alive. */
   readonly unanswered?: boolean;
   /** Called once for each entry whose fault may still take effect. Healing waits for it until `until` (epoch ms). */
@@ -38,7 +38,7 @@ export type HealOptions = {
 };
 
 /** An undo takes seconds at most, so a lock that is held for longer means that its holder hangs. */
-const lockWaitMs = { hurried: 2_000, else: 60_000 };
+const lockWaitMs = { short: 2_000, normal: 60_000 };
 
 /**
  * Undoes the journal entries, newest first, continuing after failures. Removes an entry once all its steps are done.
@@ -61,15 +61,15 @@ export async function healJournals(options: HealOptions): Promise<number> {
     for (const journal of journals) {
       const { entries, unreadable } = await journal.list();
       // A caller that undoes only its own entries ignores other unreadable files.
-      if (typeof options.which !== 'function') for (const text of unreadable) failures.set(text, 'precondition');
-      const stackOf = ({ engine }: JournalEntry): string => stackDir(env, journal.project, engine);
+      if (typeof options.selection !== 'function') for (const text of unreadable) failures.set(text, 'precondition');
+      const stackOf = ({ engine }: JournalEntry): string => stackStateDir(env, journal.project, engine);
       // Use one lock per engine, so that an unresponsive engine does not block healing on another.
       for (const stack of new Set((await selectEntries(entries, options)).map(stackOf))) {
         const isOfStack = (entry: JournalEntry): boolean => stackOf(entry) === stack;
         const work = async () => {
           done += await healJournal({ ...options, journal, isOfStack, begunAt, engines, fail });
         };
-        const waitMs = options.hurried === true ? lockWaitMs.hurried : lockWaitMs.else;
+        const waitMs = options.noWait === true ? lockWaitMs.short : lockWaitMs.normal;
         const what = `undoing the faults in "${journal.project}"`;
         const lock = join(stack, 'healing');
         await withLock(lock, work, { waitMs, what }).catch((error: unknown) => fail(error, null));
@@ -96,7 +96,7 @@ type HealContext = HealOptions & {
 
 /** Runs under the lock, and lists the journal again to skip entries that another process has undone meanwhile. */
 async function healJournal(options: HealContext): Promise<number> {
-  const { journal, hurried = false, onWait } = options;
+  const { journal, noWait = false, onWait } = options;
   const { entries } = await journal.list();
   let waiting = (await selectEntries(entries, options)).filter(options.isOfStack).toReversed();
   let done = 0;
@@ -109,7 +109,7 @@ async function healJournal(options: HealContext): Promise<number> {
       await journal.remove(entry.id);
       done++;
     }
-    if (hurried) break;
+    if (noWait) break;
     if (round === 0) for (const entry of pending) onWait?.(entry, pendingUntil(entry, options));
     if (pending.length > 0) await sleep(pollIntervalMs);
     waiting = pending;
@@ -118,25 +118,25 @@ async function healJournal(options: HealContext): Promise<number> {
 }
 
 async function healEntry(entry: JournalEntry, options: HealContext): Promise<'undone' | 'failed' | 'pending'> {
-  const { engines, mend, say, fail } = options;
+  const { engines, applyUndo, print, fail } = options;
   let failure: string | null = null;
   let pending = false;
   for (const undo of entry.undo) {
     try {
-      const description = await mend(undo, entry, await engines.of(entry));
-      if (description !== null) say(description, entry);
+      const description = await applyUndo(undo, entry, await engines.of(entry));
+      if (description !== null) print(description, entry);
       else pending ||= canOutliveOwner(undo) && (await mayBePending(entry, options));
     } catch (error) {
       failure = fail(error, `cannot undo "${entry.what}" in project "${entry.project}"`);
     }
   }
   if (failure === null) return pending ? 'pending' : 'undone';
-  await options.journal.noteFailure(entry, failure).catch((error: unknown) => fail(error, null));
+  await options.journal.recordFailure(entry, failure).catch((error: unknown) => fail(error, null));
   return 'failed';
 }
 
 /** Only engine operations can outlive their process. Other faults are single requests that stop with the requester. */
-const canOutliveOwner = (undo: Undo): boolean => !isSystemUndoStep(undo);
+const canOutliveOwner = (undo: UndoStep): boolean => !isSystemUndoStep(undo);
 
 const pollIntervalMs = 2_000;
 /**
@@ -154,17 +154,17 @@ function pendingUntil({ createdAt, undo }: JournalEntry, { unanswered, begunAt }
 async function mayBePending(entry: JournalEntry, context: HealContext): Promise<boolean> {
   const now = context.now();
   const isRecent = now >= entry.createdAt && now < pendingUntil(entry, context);
-  return isRecent && (context.unanswered === true || !(await isAlive(entry.owner)));
+  return isRecent && (context.unanswered === true || !(await isProcessAlive(entry.owner)));
 }
 
 async function selectEntries(
   entries: readonly JournalEntry[],
-  { env, which, now }: HealOptions,
+  { env, selection, now }: HealOptions,
 ): Promise<readonly JournalEntry[]> {
-  if (typeof which === 'function') return entries.filter(which);
-  const left = await Promise.all(entries.map((entry) => isLeftBehind(entry, now())));
+  if (typeof selection === 'function') return entries.filter(selection);
+  const left = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, now())));
   return entries.filter(
-    (entry, index) => left[index] || (which === 'all' && !isLedgerOnlyEntry(entry) && isOnEngine(env, entry)),
+    (entry, index) => left[index] || (selection === 'all' && !isLedgerOnlyEntry(entry) && isEntryOnEngine(env, entry)),
   );
 }
 
@@ -172,8 +172,8 @@ async function selectEntries(
 export const isLedgerOnlyEntry = ({ undo }: JournalEntry): boolean => undo.every(({ op }) => op === 'clean-ledger');
 
 /** Whether the process that wrote an entry failed to undo it, missed the deadline or has exited; `now` is epoch ms. */
-export async function isLeftBehind(entry: JournalEntry, now: number): Promise<boolean> {
-  return entry.failure !== undefined || now >= entry.deadlineAt || !(await isAlive(entry.owner));
+export async function isAbandonedEntry(entry: JournalEntry, now: number): Promise<boolean> {
+  return entry.failure !== undefined || now >= entry.deadlineAt || !(await isProcessAlive(entry.owner));
 }
 
 type EnginePool = { of(entry: JournalEntry): Promise<Engine>; close(): Promise<void> };

@@ -1,4 +1,4 @@
-import type { JournalEntry, Undo } from '../../systems/kit/drills/types.ts';
+import type { JournalEntry, UndoStep } from '../../systems/kit/drills/types.ts';
 
 /** Parses a journal entry, or returns why it is invalid. Strict, because entries decide what is done to containers. */
 export function parseJournalEntry(text: string): JournalEntry | string {
@@ -33,7 +33,7 @@ const network = shape({
   aliases: listOf(text),
   links: listOf(text),
 });
-const undos: Readonly<Record<Undo['op'], Validator>> = {
+const undos: Readonly<Record<UndoStep['op'], Validator>> = {
   start: container,
   end: container,
   unpause: container,
@@ -50,7 +50,7 @@ const undos: Readonly<Record<Undo['op'], Validator>> = {
 };
 const undo: Validator = (value) => {
   if (!isObject(value) || typeof value.op !== 'string' || !Object.hasOwn(undos, value.op)) return false;
-  return undos[value.op as Undo['op']](value);
+  return undos[value.op as UndoStep['op']](value);
 };
 const entry = shape({
   schema: (value) => value === 1,

@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { sslVariables } from '../../base/ssl-modes.ts';
 import { projectFileNames } from '../../engine/address.ts';
-import { isSameEngine, stateDir, writePrivately } from '../../engine/state-dir.ts';
+import { isSameEngine, stateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { parseJournalEntry } from './journal-entry.ts';
 import { readDirOrEmpty } from './left-behind.ts';
@@ -17,7 +17,7 @@ export type Journal = {
   /** Lists entries, oldest first. Unreadable files are reported and kept. @throws StackError if the directory is unreadable */
   list(): Promise<JournalListing>;
   /** Records why an entry could not be undone, unless it has been removed meanwhile. */
-  noteFailure(entry: JournalEntry, failure: string): Promise<void>;
+  recordFailure(entry: JournalEntry, failure: string): Promise<void>;
   /** Succeeds if the entry is already gone. The removal is synced to disk when this resolves. */
   remove(id: string): Promise<void>;
 };
@@ -42,12 +42,12 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
   const defaults = ssl.mode === undefined && ssl.rootCert === undefined ? {} : { ssl };
   const origin = () => (projectFileNames.some((name) => existsSync(name)) ? { folder: process.cwd() } : {});
   const save = async (entry: JournalEntry): Promise<void> =>
-    writePrivately(pathOf(entry.id), `${JSON.stringify(entry, null, 2)}\n`);
+    writePrivateFile(pathOf(entry.id), `${JSON.stringify(entry, null, 2)}\n`);
 
   return {
     project,
     write: async (entry) => save({ ...defaults, ...origin(), ...entry }),
-    noteFailure: async (entry, failure) => {
+    recordFailure: async (entry, failure) => {
       if (entry.failure === failure || !existsSync(pathOf(entry.id))) return;
       // Keep the stored flags and directory, which belong to the process that wrote the entry.
       const stored = parseJournalEntry(await readFile(pathOf(entry.id), 'utf8'));
@@ -81,7 +81,7 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
  * Whether an entry belongs to the stack on this engine (default: the engine this process was started for). Stacks with
  * the same name share a journal, so that `heal` finds every fault without being given its engine.
  */
-export const isOnEngine = (env: NodeJS.ProcessEnv, { engine }: JournalEntry, address?: string): boolean =>
+export const isEntryOnEngine = (env: NodeJS.ProcessEnv, { engine }: JournalEntry, address?: string): boolean =>
   engine === undefined || isSameEngine(env, engine, address);
 
 /** Opens the journal of every project that has ever had an entry. */

@@ -21,7 +21,7 @@ export function journalLedgerCleanup(
     run: ledgerRunIdOf(system, run),
     ...(database === undefined ? {} : { database }),
   }));
-  return safety.noteLedgers(undo, faultMs + cleanupTimeoutMs);
+  return safety.recordLedgerCleanup(undo, faultMs + cleanupTimeoutMs);
 }
 
 export async function cleanLedgers(
@@ -32,7 +32,7 @@ export async function cleanLedgers(
 ): Promise<void> {
   try {
     await Promise.all(ledgers.map((ledger) => ledger.stop().then(() => ledger.clean())));
-    await safety.forget(entry);
+    await safety.removeEntry(entry);
   } catch (error) {
     // The entry stays in the journal, so the next heal retries the cleanup.
     recorder.note('paws-top', `cannot remove the test writes: ${toProblem(error).message}`);

@@ -3,7 +3,7 @@ import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { isAlive, type Owner, thisProcess } from './owner.ts';
+import { currentProcessIdentity, isProcessAlive, type ProcessIdentity } from './owner.ts';
 
 export type FileLock = { release(): Promise<void> };
 
@@ -20,11 +20,11 @@ let claimCounter = 0;
  * live one, it has the lock. Simultaneous contenders see each other, and all but the first by name withdraw. Files are
  * never moved or taken over, so contenders for a dead holder's lock cannot race; dead claims are just deleted.
  */
-export async function tryLock(folder: string): Promise<FileLock | { readonly heldBy: Owner }> {
+export async function tryLock(folder: string): Promise<FileLock | { readonly heldBy: ProcessIdentity }> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const before = (await listLiveClaims(folder))[0];
   if (before !== undefined) return { heldBy: before.owner };
-  const ownClaim = claimFileName(await thisProcess());
+  const ownClaim = claimFileName(await currentProcessIdentity());
   const release = () => rm(join(folder, ownClaim), { force: true });
   await (await open(join(folder, ownClaim), 'wx', 0o600)).close();
   try {
@@ -43,7 +43,7 @@ export async function tryLock(folder: string): Promise<FileLock | { readonly hel
 }
 
 /** Returns the current holder, or null if the lock is free. */
-export async function lockHolderOf(folder: string): Promise<Owner | null> {
+export async function lockHolderOf(folder: string): Promise<ProcessIdentity | null> {
   if (!existsSync(folder)) return null;
   return (await listLiveClaims(folder))[0]?.owner ?? null;
 }
@@ -64,9 +64,10 @@ export async function withLock<T>(
   }
 }
 
-type LockClaim = { readonly name: string; readonly owner: Owner };
+type LockClaim = { readonly name: string; readonly owner: ProcessIdentity };
 
-const claimFileName = ({ pid, startedAt }: Owner) => `${pid}_${encodeURIComponent(startedAt)}_${claimCounter++}`;
+const claimFileName = ({ pid, startedAt }: ProcessIdentity) =>
+  `${pid}_${encodeURIComponent(startedAt)}_${claimCounter++}`;
 
 /** Returns the claims of live processes, sorted by name, and deletes those of dead processes. */
 async function listLiveClaims(folder: string): Promise<readonly LockClaim[]> {
@@ -75,7 +76,7 @@ async function listLiveClaims(folder: string): Promise<readonly LockClaim[]> {
     const [, pid, startedAt] = /^(\d+)_(.+)_\d+$/.exec(name) ?? [];
     if (pid === undefined || startedAt === undefined) continue;
     const owner = { pid: Number(pid), startedAt: decodeURIComponent(startedAt) };
-    if (await isAlive(owner)) living.push({ name, owner });
+    if (await isProcessAlive(owner)) living.push({ name, owner });
     else await rm(join(folder, name), { force: true });
   }
   return living;

@@ -1,35 +1,36 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
-import { isRunning } from '../../engine/is-running.ts';
+import { isProcessRunning } from '../../engine/is-running.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
 /** Identifies a process. The start time distinguishes it from a later process with the same pid. */
-export type Owner = JournalEntry['owner'];
+export type ProcessIdentity = JournalEntry['owner'];
 
-export async function thisProcess(): Promise<Owner> {
-  const owner = await ownerOf(process.pid);
+export async function currentProcessIdentity(): Promise<ProcessIdentity> {
+  const owner = await processIdentityOf(process.pid);
   if (owner === null) throw new StackError('internal', 'cannot determine the start time of this process');
   return owner;
 }
 
 /** Returns the identity of the process with this pid, or null if none is running. */
-export async function ownerOf(pid: number): Promise<Owner | null> {
+export async function processIdentityOf(pid: number): Promise<ProcessIdentity | null> {
   const startedAt = await readStartTime(pid);
   return startedAt === null ? null : { pid, startedAt };
 }
 
 /** Whether this exact process is running; a zombie is not. If its start time is unreadable, any process with its pid counts. */
-export async function isAlive({ pid, startedAt }: Owner): Promise<boolean> {
+export async function isProcessAlive({ pid, startedAt }: ProcessIdentity): Promise<boolean> {
   try {
     return (await readStartTime(pid)) === startedAt;
   } catch (error) {
-    if (error instanceof StackError) return isRunning(pid);
+    if (error instanceof StackError) return isProcessRunning(pid);
     throw error;
   }
 }
 
-export const sameOwner = (a: Owner, b: Owner): boolean => a.pid === b.pid && a.startedAt === b.startedAt;
+export const isSameProcess = (a: ProcessIdentity, b: ProcessIdentity): boolean =>
+  a.pid === b.pid && a.startedAt === b.startedAt;
 
 /** Returns a process's start time as an opaque string for comparison, or null if it is not running. */
 async function readStartTime(pid: number): Promise<string | null> {

@@ -1,15 +1,15 @@
 import { StackError } from '../../base/errors.ts';
-import type { Access, Engine } from '../../engine/types.ts';
+import type { Engine, MemberAccess } from '../../engine/types.ts';
 import type { ApplyUndo } from './heal.ts';
 import { applyUndo } from './undo.ts';
 
 /** Creates the handler for every kind of undo step. Members are discovered, and their clients loaded, only when needed. */
-export function createUndoHandler(survey: (project: string) => Promise<readonly Access[]>): ApplyUndo {
+export function createUndoHandler(survey: (project: string) => Promise<readonly MemberAccess[]>): ApplyUndo {
   return (undo, { project }, engine) =>
     applyUndo(undo, {
       engine,
       project,
-      settle: async (undo) => {
+      undoSystemStep: async (undo) => {
         const { systemByName } = await import('../../systems/systems.ts');
         const access = await survey(project);
         if (access.length === 0 && (await isRemoved(engine, project))) return describeSkipped(undo.name);
@@ -21,9 +21,9 @@ export function createUndoHandler(survey: (project: string) => Promise<readonly 
           }
           return (await load())(undo, { engine, access });
         }
-        const settle = systemByName(undo.op.replace('-settle', ''))?.settle;
-        if (settle === undefined) throw new StackError('internal', `unknown undo step "${undo.op}"`);
-        const done = await settle(undo as never, access);
+        const cleanUp = systemByName(undo.op.replace('-settle', ''))?.cleanUp;
+        if (cleanUp === undefined) throw new StackError('internal', `unknown undo step "${undo.op}"`);
+        const done = await cleanUp(undo as never, access);
         // A missing member only counts as gone if every host responds.
         const members = undo.op === 'redis-settle' ? undo.priorities.map(({ member }) => member) : [];
         if (members.some((name) => !access.some(({ member }) => member.name === name))) await engine.hosts?.all();
@@ -44,7 +44,7 @@ const describeSkipped = (name: string): string => `${name}: skipped, because the
 
 /** Whether a project has neither containers nor volumes left. @throws StackError if a host does not respond */
 async function isRemoved(engine: Engine, project: string): Promise<boolean> {
-  if (engine.listed !== undefined) return false;
+  if (engine.membersFile !== undefined) return false;
   const engines = (await engine.hosts?.all()) ?? [engine];
   if ((await engine.list()).some(({ container }) => container.project === project)) return false;
   return !(await Promise.all(engines.map((one) => one.hasVolumes?.(project)))).includes(true);

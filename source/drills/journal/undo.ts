@@ -4,25 +4,25 @@ import type { ContainerState } from '../../base/topology.ts';
 import { isNotFound } from '../../engine/request.ts';
 import type { ContainerControl, Engine, NetworkSettings } from '../../engine/types.ts';
 import { isSystemUndoStep } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Undo } from '../../systems/kit/drills/types.ts';
+import type { UndoStep } from '../../systems/kit/drills/types.ts';
 import type { ActionUndo } from '../../systems/kit/types.ts';
 import { clearHostPartition } from '../faults/fault-host.ts';
-import { clearNetwork } from '../faults/fault-network.ts';
+import { clearNetworkFaults } from '../faults/fault-network.ts';
 
-type UndoOf<Op extends Undo['op']> = Extract<Undo, { op: Op }>;
+type UndoOf<Op extends UndoStep['op']> = Extract<UndoStep, { op: Op }>;
 type ContainerStep = UndoOf<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>;
 
 export type UndoContext = {
   readonly engine: Engine;
   readonly project: string;
   /** Undo steps that the engine cannot perform. Each returns a description, or null if there was nothing to do. */
-  readonly settle: (undo: ActionUndo) => Promise<string | null>;
+  readonly undoSystemStep: (undo: ActionUndo) => Promise<string | null>;
   readonly cleanLedger: (undo: UndoOf<'clean-ledger'>) => Promise<string | null>;
 };
 
 /** Applies one undo step and describes it; null if there was nothing to do. @throws StackError, and can be retried */
-export async function applyUndo(undo: Undo, context: UndoContext): Promise<string | null> {
-  if (isSystemUndoStep(undo)) return context.settle(undo);
+export async function applyUndo(undo: UndoStep, context: UndoContext): Promise<string | null> {
+  if (isSystemUndoStep(undo)) return context.undoSystemStep(undo);
   if (undo.op === 'clear-host') return clearHostPartition(undo, context);
   if (undo.op === 'clean-ledger') return context.cleanLedger(undo);
   const state = await stateOf(undo, context);
@@ -38,7 +38,7 @@ const stateOf = async ({ container }: ContainerStep, { engine }: UndoContext): P
 /** States in which a container needs to be started. The engine itself starts one that is restarting. */
 const stoppedStates = new Set<ContainerState>(['created', 'exited', 'dead']);
 /** For each undo operation, the states that show it has not taken effect. */
-const faultyStates: Partial<Record<Undo['op'], ReadonlySet<ContainerState>>> = {
+const faultyStates: Partial<Record<UndoStep['op'], ReadonlySet<ContainerState>>> = {
   start: stoppedStates,
   end: new Set(['running', 'paused']),
   unpause: new Set(['paused']),
@@ -78,7 +78,7 @@ async function undoContainerFault(undo: ContainerStep, state: ContainerState, co
     case 'clear-network': {
       // The network namespace and its rules were destroyed when the container stopped.
       if (state !== 'running' && state !== 'paused') return null;
-      const cleared = await clearNetwork(control, container, context.project).catch(ignoreNotRunning);
+      const cleared = await clearNetworkFaults(control, container, context.project).catch(ignoreNotRunning);
       return cleared ? `${name}: network rules removed` : null;
     }
   }

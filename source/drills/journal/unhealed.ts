@@ -1,10 +1,10 @@
 import { toProblem } from '../../base/errors.ts';
 import type { UnhealedFault } from '../../stack/snapshot.ts';
-import { isLedgerOnlyEntry, isLeftBehind } from './heal.ts';
-import { isOnEngine, openJournal } from './journal.ts';
+import { isAbandonedEntry, isLedgerOnlyEntry } from './heal.ts';
+import { isEntryOnEngine, openJournal } from './journal.ts';
 
 /** Returns a stack's faults and changes that should have been undone by now. Ignores leftover test writes, which are harmless. */
-export async function readUnhealed(
+export async function readUnhealedFaults(
   env: NodeJS.ProcessEnv,
   project: string,
   engine: string,
@@ -18,10 +18,10 @@ export async function readUnhealed(
     code: 'precondition.journal-unreadable',
   } as const;
   const unhealed: UnhealedFault[] = unreadable.map((error) => ({ ...invalid, error }));
-  for (const entry of entries.filter((one) => isOnEngine(env, one, engine) && !isLedgerOnlyEntry(one))) {
+  for (const entry of entries.filter((one) => isEntryOnEngine(env, one, engine) && !isLedgerOnlyEntry(one))) {
     const { what, createdAt: since, failure } = entry;
     const error = failure === undefined ? {} : { error: failure };
-    if (await isLeftBehind(entry, Date.now())) unhealed.push({ what, since, ...error });
+    if (await isAbandonedEntry(entry, Date.now())) unhealed.push({ what, since, ...error });
   }
   return unhealed;
 }

@@ -6,10 +6,10 @@ import { shareSshLogins } from '../../engine/ssh/connection.ts';
 import { type HealOptions, healJournals } from './heal.ts';
 import { appendHealedRecord } from './healed-log.ts';
 import { openJournal } from './journal.ts';
-import { isAlive, type Owner, sameOwner } from './owner.ts';
+import { isProcessAlive, isSameProcess, type ProcessIdentity } from './owner.ts';
 
 /** The arguments that a watchdog receives on its command line. */
-export type WatchdogArguments = { readonly project: string; readonly owner: Owner };
+export type WatchdogArguments = { readonly project: string; readonly owner: ProcessIdentity };
 
 const readyLine = 'ready\n';
 const startTimeoutMs = 10_000;
@@ -20,19 +20,19 @@ const startTimeoutMs = 10_000;
  * the entries it has seen are gone. Start it before writing the first entry; it covers all entries of this owner until
  * it exits.
  *
- * `argv` must run `runWatchdog` in this program; `order` is appended as a JSON argument.
+ * `argv` must run `runWatchdog` in this program; `args` is appended as a JSON argument.
  * @throws StackError `internal` if the watchdog does not start, in which case no fault may be injected
  */
 export async function startWatchdog(options: {
-  readonly order: WatchdogArguments;
+  readonly args: WatchdogArguments;
   readonly argv: readonly string[];
   readonly env: NodeJS.ProcessEnv;
 }): Promise<{ readonly pid: number }> {
   const [file = '', ...rest] = options.argv;
   const sharedConnections = shareSshLogins();
-  const child = spawn(file, [...rest, JSON.stringify(options.order)], {
+  const child = spawn(file, [...rest, JSON.stringify(options.args)], {
     detached: true,
-    stdio: ['ignore', 'pipe', 'pipe', ...sharedConnections.tethers],
+    stdio: ['ignore', 'pipe', 'pipe', ...sharedConnections.keepAlivePipes],
     env: { ...options.env, ...sharedConnections.env },
   }) as ChildProcessByStdio<null, Readable, Readable>;
   let stderrText = '';
@@ -60,14 +60,14 @@ export async function startWatchdog(options: {
   return { pid: child.pid as number };
 }
 
-type UndoDependencies = Pick<HealOptions, 'connect' | 'mend'>;
+type UndoDependencies = Pick<HealOptions, 'connect' | 'applyUndo'>;
 
 export type WatchdogOptions = WatchdogArguments & {
   readonly env: NodeJS.ProcessEnv;
   /** Loads the undo dependencies. Called at startup, because they may not load any more after a program update. */
-  readonly means: () => Promise<UndoDependencies>;
+  readonly loadDependencies: () => Promise<UndoDependencies>;
   readonly now?: () => number;
-  readonly lookMs?: number;
+  readonly pollIntervalMs?: number;
 };
 
 const graceMs = 2_000;
@@ -80,17 +80,17 @@ const maxEmptyPolls = 120;
 
 /** The watchdog's main loop: polls the journal, undoes entries when due, and resolves when none is left to wait for. */
 export async function runWatchdog(options: WatchdogOptions): Promise<void> {
-  const { env, project, owner, means, now = Date.now, lookMs = 1_000 } = options;
+  const { env, project, owner, loadDependencies, now = Date.now, pollIntervalMs = 1_000 } = options;
   const journal = openJournal({ env, project });
   process.stdout.on('error', () => {}); // EPIPE if the owner died immediately
   process.stdout.write(readyLine);
-  let loaded = await means().catch(() => null);
+  let loaded = await loadDependencies().catch(() => null);
   let hasSeenEntry = false;
   let failures = 0;
   let deadSince: number | null = null;
   for (let polls = 0; ; polls++) {
     // Check the owner before listing, so that the list is complete if the owner is dead.
-    if (!(await isAlive(owner))) deadSince ??= performance.now();
+    if (!(await isProcessAlive(owner))) deadSince ??= performance.now();
     const listed = await journal.list().catch(() => null);
     if (listed === null) {
       // Possibly a transient error, such as too many open files.
@@ -98,20 +98,20 @@ export async function runWatchdog(options: WatchdogOptions): Promise<void> {
       await sleep(retryMs);
       continue;
     }
-    const ownerEntries = listed.entries.filter((entry) => sameOwner(entry.owner, owner));
+    const ownerEntries = listed.entries.filter((entry) => isSameProcess(entry.owner, owner));
     hasSeenEntry ||= ownerEntries.length > 0;
     if (ownerEntries.length === 0 && (hasSeenEntry || deadSince !== null || polls >= maxEmptyPolls)) return;
     if (ownerEntries.length > 0 && ownerEntries.every(({ deadlineAt }) => now() >= deadlineAt + giveUpMs)) return;
     const orphaned = deadSince !== null && performance.now() - deadSince >= graceMs;
     const due = ownerEntries.filter(({ deadlineAt }) => orphaned || now() >= deadlineAt);
-    if (due.length > 0) loaded ??= await means().catch(() => null);
+    if (due.length > 0) loaded ??= await loadDependencies().catch(() => null);
     const failed =
       due.length > 0 && !(loaded !== null && (await tryUndo(options, loaded, new Set(due.map(({ id }) => id)))));
     failures = failed ? failures + 1 : 0;
     if (failed && deadSince !== null && performance.now() - deadSince >= giveUpMs) return;
     // Retry quickly during the first minute, in case the engine is restarting.
     if (failed) await sleep(failures * retryMs < 60_000 ? retryMs : maxRetryMs);
-    else if (due.length === 0) await sleep(deadSince === null ? lookMs : graceMs);
+    else if (due.length === 0) await sleep(deadSince === null ? pollIntervalMs : graceMs);
   }
 }
 
@@ -127,8 +127,8 @@ async function tryUndo(
       env,
       now,
       journals: [openJournal({ env, project })],
-      which: (entry) => ids.has(entry.id),
-      say: (text) => logWrites.push(appendHealedRecord(env, { at: now(), project, text })),
+      selection: (entry) => ids.has(entry.id),
+      print: (text) => logWrites.push(appendHealedRecord(env, { at: now(), project, text })),
     }).finally(() => Promise.allSettled(logWrites));
     return true;
   } catch {

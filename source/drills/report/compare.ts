@@ -6,7 +6,7 @@ import { type DrillMetric, drillMetrics } from '../repeat.ts';
 /** How one metric of a drill's newest run compares with the earlier runs. */
 export type RunComparison = {
   readonly system: MeasuredSystem;
-  readonly figure: Extract<DrillMetric, 'writableMs' | 'outageMs'>;
+  readonly metric: Extract<DrillMetric, 'writableMs' | 'outageMs'>;
   readonly nowMs: number;
   /** The median of the earlier runs that measured the metric. Null if there are none. */
   readonly beforeMs: number | null;
@@ -14,7 +14,7 @@ export type RunComparison = {
   readonly noiseMs: number;
   readonly change: 'faster' | 'slower' | 'same' | 'first';
   /** For example `faster by 3.1 s (12 %)`, `about the same` or `no earlier run to compare with`. */
-  readonly words: string;
+  readonly description: string;
 };
 
 const comparedMetrics = ['writableMs', 'outageMs'] as const;
@@ -26,10 +26,10 @@ const comparedMetrics = ['writableMs', 'outageMs'] as const;
 export function compareWithEarlierRuns(reports: readonly DrillReport[]): RunComparison[] {
   const [newest, earlier] = [reports.at(-1), reports.slice(0, -1)];
   return measuredSystems().flatMap((system) =>
-    comparedMetrics.flatMap((figure) => {
+    comparedMetrics.flatMap((metric) => {
       const of = (report: DrillReport | undefined): number | null => {
         const result = report?.systems.find((one) => one.system === system);
-        return result === undefined ? null : drillMetrics[figure](result);
+        return result === undefined ? null : drillMetrics[metric](result);
       };
       const nowMs = of(newest);
       if (nowMs === null) return [];
@@ -37,7 +37,15 @@ export function compareWithEarlierRuns(reports: readonly DrillReport[]): RunComp
       const beforeMs = median(before);
       const noiseMs = beforeMs === null ? 0 : estimateNoise(before, beforeMs);
       const change = changeOf(nowMs, beforeMs, noiseMs);
-      return { system, figure, nowMs, beforeMs, noiseMs, change, words: describeChange(change, nowMs, beforeMs ?? 0) };
+      return {
+        system,
+        metric,
+        nowMs,
+        beforeMs,
+        noiseMs,
+        change,
+        description: describeChange(change, nowMs, beforeMs ?? 0),
+      };
     }),
   );
 }

@@ -1,28 +1,28 @@
-import { count, plural } from '../../base/format.ts';
+import { formatCount, plural } from '../../base/format.ts';
 import type {
+  AppDrillResult,
   AppLimits,
-  AppResult,
+  DrillExpectation,
+  DrillLimits,
   DrillReason,
   DrillReport,
-  Expectation,
-  Limits,
   LimitsBySystem,
-  SystemResult,
+  SystemDrillResult,
 } from '../../systems/kit/drills/types.ts';
 import { formatDrillDuration, formatTimeLimit } from '../format-durations.ts';
 import { joinSentences, reasonCodes, reasonIf, reasonTexts } from '../judge.ts';
 import { measuredSystems } from '../measured.ts';
 
 /** Raises the recovery target if a drill file allows more time, so the fault is held that long before the drill can fail. */
-export function withLongerTarget(expectation: Expectation, limits: Limits | undefined): Expectation {
+export function extendRecoveryTarget(expectation: DrillExpectation, limits: DrillLimits | undefined): DrillExpectation {
   // This target counts from the healing, while limits count from the fault.
   if (expectation.outage === 'until-healed') return expectation;
   return { ...expectation, targetMs: Math.max(expectation.targetMs, limits?.writableMs ?? limits?.outageMs ?? 0) };
 }
 
 /** Checks a report against a drill file's `expect`. An exceeded limit fails the drill, and is listed under its system or app. */
-export function withLimits(report: DrillReport, limits: LimitsBySystem = {}): DrillReport {
-  const exceeded = report.verdict === 'not-run' ? [] : brokenLimits(limits, report);
+export function applyDrillLimits(report: DrillReport, limits: LimitsBySystem = {}): DrillReport {
+  const exceeded = report.verdict === 'not-run' ? [] : findExceededLimits(limits, report);
   if (exceeded.length === 0) return report;
   const apps = report.apps?.map((app) => {
     const own = appViolations(app, limits.app, report);
@@ -39,7 +39,7 @@ export function withLimits(report: DrillReport, limits: LimitsBySystem = {}): Dr
 }
 
 /** Returns a reason for each limit that the drill exceeded. */
-export const brokenLimits = (limits: LimitsBySystem, report: DrillReport): readonly DrillReason[] => [
+export const findExceededLimits = (limits: LimitsBySystem, report: DrillReport): readonly DrillReason[] => [
   ...report.systems.flatMap((result) => systemViolations(result, limits[result.system], report)),
   ...(report.apps ?? []).flatMap((app) => appViolations(app, limits.app, report)),
   ...(requiresMeasurements(report) ? unmeasured(report, limits) : []),
@@ -59,7 +59,7 @@ const unmeasured = ({ systems, apps = [] }: DrillReport, limits: LimitsBySystem)
 const metrics = {
   'drill.limit-downtime': ['downtime (RTO)', formatDrillDuration, formatTimeLimit],
   'drill.limit-writable': ['the time until writes resumed', formatDrillDuration, formatTimeLimit],
-  'drill.limit-data-loss': ['data loss (RPO)', (lost: number) => plural(lost, 'acknowledged write'), count],
+  'drill.limit-data-loss': ['data loss (RPO)', (lost: number) => plural(lost, 'acknowledged write'), formatCount],
   'drill.limit-failed-requests': [
     'the failure rate',
     (rate: number) => `${rate.toFixed(1)} %`,
@@ -76,7 +76,7 @@ const limitChecker =
     return [{ code, text: `${subject}: ${label} ${measured}, but the limit is ${formatMax(max)}` }];
   };
 
-function appViolations(result: AppResult, limits: AppLimits | undefined, report: DrillReport): DrillReason[] {
+function appViolations(result: AppDrillResult, limits: AppLimits | undefined, report: DrillReport): DrillReason[] {
   const isComplete = requiresMeasurements(report) && result.excused === undefined;
   const check = limitChecker(result.app, isComplete);
   const failedPercent = result.requests === 0 ? 100 : (100 * result.failed) / result.requests;
@@ -87,7 +87,11 @@ function appViolations(result: AppResult, limits: AppLimits | undefined, report:
   ];
 }
 
-function systemViolations(result: SystemResult, limits: Limits | undefined, report: DrillReport): DrillReason[] {
+function systemViolations(
+  result: SystemDrillResult,
+  limits: DrillLimits | undefined,
+  report: DrillReport,
+): DrillReason[] {
   const check = limitChecker(result.system, requiresMeasurements(report));
   return [
     ...check('drill.limit-downtime', result.outageMs, limits?.outageMs),

@@ -1,6 +1,6 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { stackDir, stateDir, writePrivately } from '../../engine/state-dir.ts';
+import { stackStateDir, stateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 
 const maxReportsPerDrill = 200;
@@ -13,7 +13,7 @@ const folderName = (drill: string): string => encodeURIComponent(drill).replace(
  * shared one do not name their engine, so they stay there and count for every engine.
  */
 const rootsOf = (env: NodeJS.ProcessEnv, project: string): readonly [string, string] => [
-  join(stackDir(env, project), 'drills'),
+  join(stackStateDir(env, project), 'drills'),
   join(stateDir(env, project), 'drills'),
 ];
 
@@ -21,14 +21,14 @@ const rootsOf = (env: NodeJS.ProcessEnv, project: string): readonly [string, str
 export async function saveDrillReport(env: NodeJS.ProcessEnv, project: string, report: DrillReport): Promise<string> {
   const folder = join(rootsOf(env, project)[0], folderName(report.drill));
   const path = join(folder, fileOf(Date.parse(report.startedAt)));
-  await writePrivately(path, `${JSON.stringify(report)}\n`);
+  await writePrivateFile(path, `${JSON.stringify(report)}\n`);
   const old = (await namesIn(folder)).slice(0, -maxReportsPerDrill);
   await Promise.all(old.map((name) => rm(join(folder, name), { force: true })));
   return path;
 }
 
 /** Reads the newest reports of a drill, up to a limit, oldest first. Invalid files are skipped, with a message in `notes`. */
-export async function readHistory(
+export async function readDrillHistory(
   env: NodeJS.ProcessEnv,
   project: string,
   drill: string,

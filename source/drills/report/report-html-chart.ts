@@ -1,4 +1,4 @@
-import type { SystemResult, WriteLane } from '../../systems/kit/drills/types.ts';
+import type { SystemDrillResult, WriteHistogram } from '../../systems/kit/drills/types.ts';
 import { formatDrillDuration, formatPredictedRange } from '../format-durations.ts';
 import { escapeMarkup } from './markup.ts';
 
@@ -6,8 +6,8 @@ import { escapeMarkup } from './markup.ts';
 export type ChartScale = { readonly fromMs: number; readonly toMs: number };
 
 /** Returns one scale that fits the data of all these systems, so that their charts line up. */
-export function chartScaleOf(systems: readonly SystemResult[], healedMs: number | null): ChartScale {
-  const laneEnd = ({ lane }: SystemResult) => lane.fromMs + lane.sliceMs * lane.acked.length;
+export function chartScaleOf(systems: readonly SystemDrillResult[], healedMs: number | null): ChartScale {
+  const laneEnd = ({ lane }: SystemDrillResult) => lane.fromMs + lane.sliceMs * lane.acked.length;
   const ends = systems.flatMap((one) => [laneEnd(one), one.predicted.maxMs, ...Object.values(one.phases)]);
   const toMs = Math.max(1_000, healedMs ?? 0, ...ends.filter((ms) => ms !== null));
   return {
@@ -20,7 +20,7 @@ export function chartScaleOf(systems: readonly SystemResult[], healedMs: number 
  * Renders one system's recovery chart: writes as bars (acknowledged above the axis, failed and indeterminate below),
  * the prediction as a band, and a row for each phase. Labels are HTML outside the SVG, so that they do not scale.
  */
-export function renderRecoveryChart(result: SystemResult, scale: ChartScale, healedMs: number | null): string {
+export function renderRecoveryChart(result: SystemDrillResult, scale: ChartScale, healedMs: number | null): string {
   const place = (ms: number) => percent(ms, scale);
   const { predicted, phases, outageMs } = result;
   const band =
@@ -46,13 +46,13 @@ ${rows.filter(Boolean).join('\n')}
 </figure>`;
 }
 
-const chartAltText = ({ system, phases, outageMs, predicted }: SystemResult): string =>
+const chartAltText = ({ system, phases, outageMs, predicted }: SystemDrillResult): string =>
   `${system}: writable after ${formatDrillDuration(phases.writableMs)}, predicted ${formatPredictedRange(predicted)}, downtime (RTO) ${formatDrillDuration(outageMs)}`;
 
 /** A screen cannot resolve more bars than this. */
 const maxBars = 480;
 
-function bars(lane: WriteLane, scale: ChartScale): string {
+function bars(lane: WriteHistogram, scale: ChartScale): string {
   const group = Math.max(1, Math.ceil(lane.acked.length / maxBars));
   const added = (counts: readonly number[]) =>
     Array.from({ length: Math.ceil(counts.length / group) }, (_, index) =>
@@ -81,7 +81,7 @@ function bars(lane: WriteLane, scale: ChartScale): string {
 }
 
 /** Finds the outage start from the first surviving write, else from the longest run of empty slices. Null if neither fits. */
-function outageStartOf({ outageMs, phases, lane }: SystemResult): number | null {
+function outageStartOf({ outageMs, phases, lane }: SystemDrillResult): number | null {
   if (outageMs === null) return null;
   const begins = (phases.writableMs ?? Number.NaN) - outageMs;
   if (begins <= 0 && begins > -1_000) return begins;

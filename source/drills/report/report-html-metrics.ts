@@ -1,10 +1,10 @@
-import { count, none } from '../../base/format.ts';
-import type { SystemResult } from '../../systems/kit/drills/types.ts';
+import { formatCount, missingValue } from '../../base/format.ts';
+import type { SystemDrillResult } from '../../systems/kit/drills/types.ts';
 import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../format-durations.ts';
 import { escapeMarkup } from './markup.ts';
 
 /** Renders a system's measured, predicted and target times, its writes by outcome, and the list of lost writes. */
-export function renderMetricTables(result: SystemResult): string {
+export function renderMetricTables(result: SystemDrillResult): string {
   const { writes } = result;
   return `<div class="tables">
 ${timesTable(result)}
@@ -18,10 +18,10 @@ ${writesTable(result)}
 ${lostWritesList(result)}`;
 }
 
-const prediction = ({ predicted }: SystemResult): string =>
+const prediction = ({ predicted }: SystemDrillResult): string =>
   predicted.maxMs === 0 ? predicted.why : `${formatPredictedRange(predicted)}: ${predicted.why}`;
 
-function timesTable(result: SystemResult): string {
+function timesTable(result: SystemDrillResult): string {
   const { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures } = result;
   const badge = asPredicted ? ' <small class="good">✓ inside</small>' : ' <small class="bad">✕ outside</small>';
   const expectsNoOutage = predicted.maxMs === 0;
@@ -39,12 +39,12 @@ ${twoPrimariesMs > 0 ? line('Split brain', twoPrimariesMs, '', '', 'odd') : ''}
 </tbody></table>`;
 }
 
-function writesTable({ writes }: SystemResult): string {
+function writesTable({ writes }: SystemDrillResult): string {
   const old = writes.viaOldPrimary;
   const line = (name: string, all: number, through: number) =>
-    `<tr><th scope="row">${name}</th><td class="n">${count(all)}</td><td class="n">${old.attempted === 0 ? '' : count(through)}</td></tr>`;
+    `<tr><th scope="row">${name}</th><td class="n">${formatCount(all)}</td><td class="n">${old.attempted === 0 ? '' : formatCount(through)}</td></tr>`;
   const read = (name: string, value: number | null, explanation: string, odd: boolean) =>
-    `<tr class="${odd ? 'odd' : ''}"><th scope="row">${name}</th><td class="n">${value === null ? none : count(value)}</td><td class="explanation">${explanation}</td></tr>`;
+    `<tr class="${odd ? 'odd' : ''}"><th scope="row">${name}</th><td class="n">${value === null ? missingValue : formatCount(value)}</td><td class="explanation">${explanation}</td></tr>`;
   return `<table class="written"><thead><tr><th></th><th class="n">writes</th><th class="n">${old.attempted === 0 ? '' : 'to old primary'}</th></tr></thead><tbody>
 ${line('Attempted', writes.attempted, old.attempted)}
 ${line('<i class="key acked"></i>Acknowledged', writes.acked, old.acked)}
@@ -57,11 +57,11 @@ ${read('Recovered', writes.recovered, 'indeterminate but stored', false)}
 </tbody></table>`;
 }
 
-function lostWritesList({ lostWrites, writes: { lost: number } }: SystemResult): string {
+function lostWritesList({ lostWrites, writes: { lost: number } }: SystemDrillResult): string {
   if (lostWrites.length === 0) return '';
   const all = number ?? lostWrites.length;
   const title =
-    all > lostWrites.length ? `Lost writes, the first ${lostWrites.length} of ${count(all)}` : 'Lost writes';
+    all > lostWrites.length ? `Lost writes, the first ${lostWrites.length} of ${formatCount(all)}` : 'Lost writes';
   const lists = [...Map.groupBy(lostWrites, ({ member }) => member)].map(([member, writes]) => {
     const items = writes.map(
       ({ id, ackedMs }) =>

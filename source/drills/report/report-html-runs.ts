@@ -1,4 +1,4 @@
-import { count, none, plural } from '../../base/format.ts';
+import { formatCount, missingValue, plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import { describeLostWrites, formatDrillDuration, formatPredictedRange } from '../format-durations.ts';
 import { writeTargetTitleOf } from '../measured.ts';
@@ -22,7 +22,7 @@ export function renderMetricSpreads(reports: readonly DrillReport[]): string {
       const lines = drillMetricLabels.flatMap(([metric, name]) => {
         const one = system[metric];
         if (one === null || (metric === 'twoPrimariesMs' && one.max === 0)) return [];
-        const write = metric === 'lost' ? count : formatDrillDuration;
+        const write = metric === 'lost' ? formatCount : formatDrillDuration;
         const band = metric === 'writableMs' && predicted.maxMs > 0 ? predicted : null;
         const dots = results.map(drillMetrics[metric]).filter((value) => value !== null);
         return `<tr><th scope="row">${name.charAt(0).toUpperCase()}${name.slice(1)}</th><td class="n">${write(one.min)}</td><td class="n median">${write(one.median)}</td><td class="n">${write(one.max)}</td><td class="strip">${metric === 'lost' ? '' : strip(dots, one, scaleMaxMs, band)}</td></tr>`;
@@ -53,7 +53,7 @@ export function runsTable(reports: readonly DrillReport[], verdicts: Readonly<Re
       ({ system, phases, writes }) =>
         `<span>${system} ${formatDrillDuration(phases.writableMs)}, ${describeLostWrites(writes.lost)}</span>`,
     );
-    return `<tr><td class="n"><a href="#run-${index + 1}">${index + 1}</a></td><td>${escapeMarkup(report.drill)}</td><td class="target">${escapeMarkup(report.target)}</td><td class="${report.verdict}"><span>${verdicts[report.verdict]}</span></td><td>${metrics.length === 0 ? none : metrics.join('<br>')}</td><td class="n started">${escapeMarkup(report.startedAt.slice(11, 19))}</td></tr>`;
+    return `<tr><td class="n"><a href="#run-${index + 1}">${index + 1}</a></td><td>${escapeMarkup(report.drill)}</td><td class="target">${escapeMarkup(report.target)}</td><td class="${report.verdict}"><span>${verdicts[report.verdict]}</span></td><td>${metrics.length === 0 ? missingValue : metrics.join('<br>')}</td><td class="n started">${escapeMarkup(report.startedAt.slice(11, 19))}</td></tr>`;
   });
   return `<section class="runs"><h2>Runs</h2><table><thead><tr><th class="n"></th><th>drill</th><th class="target">target</th><th>verdict</th><th>writable after, data loss (RPO)</th><th class="n started">started (UTC)</th></tr></thead><tbody>${lines.join('')}</tbody></table></section>`;
 }

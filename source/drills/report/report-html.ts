@@ -1,4 +1,4 @@
-import { count, plural } from '../../base/format.ts';
+import { formatCount, plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import { formatAppRecovery, formatRemedies } from '../app/judge.ts';
 import { describeLostWrites, formatDrillDuration } from '../format-durations.ts';
@@ -84,7 +84,11 @@ const formatUtcTime = (iso: string): string => iso.replace('T', ' ').replace('Z'
 function appsTable({ apps = [] }: DrillReport, heading: 'h2' | 'h3'): string {
   if (apps.length === 0) return '';
   const rows = apps.map((one) => {
-    const metrics = [count(one.requests), count(one.failed), ...[one.slowestMs, one.outageMs].map(formatDrillDuration)];
+    const metrics = [
+      formatCount(one.requests),
+      formatCount(one.failed),
+      ...[one.slowestMs, one.outageMs].map(formatDrillDuration),
+    ];
     return `<tr><th scope="row">${escapeMarkup(one.app)}</th>${[...metrics, formatAppRecovery(one), formatDrillDuration(one.ownMs)].map((text) => `<td class="n">${text}</td>`).join('')}</tr>`;
   });
   const titles = ['requests', 'failed', 'slowest', 'downtime (RTO)', 'recovered after', 'delay after database'];

@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../../base/format.ts';
 import { describeStrandedClients } from '../../stack/stranded.ts';
-import type { DrillReport, SystemResult, WriteCounts } from '../../systems/kit/drills/types.ts';
-import { appFailures, describeAppResult, formatRemedies, isFailing } from '../app/judge.ts';
+import type { DrillReport, SystemDrillResult, WriteCounts } from '../../systems/kit/drills/types.ts';
+import { appFailures, describeAppResult, formatRemedies, isAppFailing } from '../app/judge.ts';
 import { formatDrillDuration, formatLostWrites, formatPredictedRange, formatTimeLimit } from '../format-durations.ts';
 import { notHealedReason } from '../judge.ts';
 import type { StepProblem } from '../repeat.ts';
@@ -88,7 +88,7 @@ function casesOf(report: DrillReport): Case[] {
     cases.push({
       name: app,
       durationMs: backMs,
-      outcome: failures.length > 0 ? 'failure' : isFailing(one) ? 'error' : null,
+      outcome: failures.length > 0 ? 'failure' : isAppFailing(one) ? 'error' : null,
       message: failures.length > 0 ? failures.join(' ') : describeAppResult(one),
       out: [
         `${requests} requests, ${failed} failed; downtime (RTO): ${formatDrillDuration(outageMs)}; delay after database recovery: ${formatDrillDuration(ownMs)}`,
@@ -107,7 +107,7 @@ function casesOf(report: DrillReport): Case[] {
   return cases;
 }
 
-function systemResultLines(result: SystemResult): string[] {
+function systemResultLines(result: SystemDrillResult): string[] {
   const { targetMs, predicted, phases, outageMs, writes, lostWrites, twoPrimariesMs } = result;
   const formatCounts = ({ attempted, acked, failed, indeterminate }: WriteCounts) =>
     `${attempted} attempted, ${acked} acknowledged, ${failed} failed, ${indeterminate} indeterminate`;

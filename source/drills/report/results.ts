@@ -1,41 +1,41 @@
-import { faultName, isNetworkFault } from '../../systems/kit/drills/fault-kinds.ts';
+import { faultName, isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
 import type {
+  DowntimePrediction,
   DrillPlan,
   DrillReason,
   DrillReport,
   Ledger,
-  Prediction,
   StackState,
-  SystemResult,
+  SystemDrillResult,
 } from '../../systems/kit/drills/types.ts';
-import { withApps } from '../app/judge.ts';
+import { withAppResults } from '../app/judge.ts';
 import { type AppProbe, measureApp } from '../app/probe.ts';
 import {
   type DrillEvidence,
   joinSentences,
   judgeDrill,
-  type Measurement,
   notHealedReason,
   reasonCodes,
   reasonTexts,
+  type SystemMeasurement,
 } from '../judge.ts';
 import { type DrillRecorder, toEpochMs } from '../recorder.ts';
 import { leaderOf } from '../recovery.ts';
-import { laneOf, outagesOf, tallyWrites } from './tally.ts';
+import { buildWriteHistogram, findWriteOutages, tallyWrites } from './tally.ts';
 
 /** The data that a drill collected for one system. */
-type SystemObservations = Pick<Measurement, 'stopsByMs' | 'full'> & {
+type SystemObservations = Pick<SystemMeasurement, 'stopsByMs' | 'isLedgerFull'> & {
   readonly ledger: Ledger;
   /** The write IDs returned by the final read; null if there was no final read. */
   readonly read: ReadonlySet<string> | null;
   readonly durability: string;
 };
 
-export type DrillRunData = Pick<DrillEvidence, 'healed' | 'stopped' | 'meddled'> & {
+export type DrillRunData = Pick<DrillEvidence, 'healed' | 'stopped' | 'wasHealedExternally'> & {
   readonly plan: DrillPlan;
   readonly stack: string;
   readonly recorder: DrillRecorder;
-  readonly found: readonly SystemObservations[];
+  readonly observations: readonly SystemObservations[];
   readonly probes?: readonly AppProbe[];
   readonly before: StackState;
   readonly after: StackState | null;
@@ -51,11 +51,27 @@ const maxLostWrites = 100;
 
 /** Builds the report of a drill whose faults were injected. Pure, except that it reads the clock. */
 export function buildDrillReport(outcome: DrillRunData): DrillReport {
-  const { recorder, found, healed, healingAt, stopped, meddled, writtenUntil, perSecond, probes = [] } = outcome;
+  const {
+    recorder,
+    observations,
+    healed,
+    healingAt,
+    stopped,
+    wasHealedExternally,
+    writtenUntil,
+    perSecond,
+    probes = [],
+  } = outcome;
   const injectedAt = recorder.injectedAt() ?? performance.now();
-  const measured = found.map((each) => measure(each, outcome, injectedAt));
+  const measured = observations.map((each) => measure(each, outcome, injectedAt));
   const healingMs = healingAt === null ? null : healingAt - injectedAt;
-  const evidence = { stopped, meddled, healed, healingMs, systems: measured.map(({ measurement }) => measurement) };
+  const evidence = {
+    stopped,
+    wasHealedExternally,
+    healed,
+    healingMs,
+    systems: measured.map(({ measurement }) => measurement),
+  };
   const { systems: judged, ...verdict } = judgeDrill(evidence);
   const systems = measured.map(({ result }, index) => ({
     ...result,
@@ -76,11 +92,11 @@ export function buildDrillReport(outcome: DrillRunData): DrillReport {
   const times = {
     injectedAt,
     writableAt: writable.includes(null) ? null : injectedAt + Math.max(0, ...writable.map(Number)),
-    databaseOutages: found.flatMap(({ ledger }) => outagesOf(ledger.attempts(), writtenUntil, perSecond)),
+    databaseOutages: observations.flatMap(({ ledger }) => findWriteOutages(ledger.attempts(), writtenUntil, perSecond)),
     isStopped: stopped,
   };
   const apps = probes.map((probe) => measureApp(probe, times));
-  return withApps(report, apps);
+  return withAppResults(report, apps);
 }
 
 type DrillRun = Pick<DrillRunData, 'plan' | 'stack' | 'recorder'>;
@@ -119,20 +135,20 @@ function reportHeaderOf({ plan, stack, recorder }: DrillRun) {
   } as const;
 }
 
-type Result = Omit<SystemResult, 'asPredicted' | 'failures'>;
+type Result = Omit<SystemDrillResult, 'asPredicted' | 'failures'>;
 
 function measure(
-  { ledger, read, durability, stopsByMs, full }: SystemObservations,
+  { ledger, read, durability, stopsByMs, isLedgerFull }: SystemObservations,
   { plan, recorder, before, after, perSecond, writtenUntil }: DrillRunData,
   injectedAt: number,
-): { readonly result: Result; readonly measurement: Measurement } {
+): { readonly result: Result; readonly measurement: SystemMeasurement } {
   const { system } = ledger;
   const expects = plan.drill.expects[system];
   if (expects === undefined) throw new Error(`${plan.drill.id} has no expectation for ${system}`);
   const attempts = ledger.attempts();
   const to = Math.max(injectedAt, writtenUntil);
-  const fitful = plan.breaks.every(({ fault }) => isNetworkFault(fault));
-  const counted = tallyWrites({ attempts, read, injectedAt, from: recorder.begunAt, to, perSecond, fitful });
+  const isIntermittent = plan.breaks.every(({ fault }) => isNetworkDegradation(fault));
+  const counted = tallyWrites({ attempts, read, injectedAt, from: recorder.begunAt, to, perSecond, isIntermittent });
   const { writes } = counted;
   const result: Result = {
     system,
@@ -147,14 +163,17 @@ function measure(
     twoPrimariesMs: Math.round(counted.twoPrimariesMs),
     leaderBefore: leaderOf(before.report, system),
     leaderAfter: after === null ? null : leaderOf(after.report, system),
-    lane: laneOf(attempts, { from: recorder.begunAt, to, sliceMs, injectedAt }),
+    lane: buildWriteHistogram(attempts, { from: recorder.begunAt, to, sliceMs, injectedAt }),
   };
   const survivedMs = attempts.flatMap(({ id, outcome, endedAt }) =>
     outcome === 'acked' && endedAt !== null && read?.has(id) === true ? [endedAt - injectedAt] : [],
   );
-  const stalledMs = to - (outagesOf(attempts, to, perSecond).find(({ open }) => open)?.start ?? to);
-  return { result, measurement: { ...result, expects, survivedMs, stopsByMs, fitful, full, stalledMs } };
+  const stalledMs = to - (findWriteOutages(attempts, to, perSecond).find(({ open }) => open)?.start ?? to);
+  return {
+    result,
+    measurement: { ...result, expects, survivedMs, stopsByMs, isIntermittent, isLedgerFull, stalledMs },
+  };
 }
 
-const unpredicted: Prediction = { minMs: 0, maxMs: 0, boundMs: 0, why: 'no prediction is available' };
+const unpredicted: DowntimePrediction = { minMs: 0, maxMs: 0, boundMs: 0, why: 'no prediction is available' };
 const round = (ms: number | null): number | null => (ms === null ? null : Math.round(ms));

@@ -1,4 +1,4 @@
-import type { SystemResult, WriteAttempt, WriteCounts, WriteLane } from '../../systems/kit/drills/types.ts';
+import type { SystemDrillResult, WriteAttempt, WriteCounts, WriteHistogram } from '../../systems/kit/drills/types.ts';
 
 type History = {
   readonly attempts: readonly WriteAttempt[];
@@ -11,14 +11,14 @@ type History = {
   readonly to: number;
   readonly perSecond?: number;
   /** The fault is intermittent: recovery is the first durable write, and later gaps count only toward the outage. */
-  readonly fitful?: boolean;
+  readonly isIntermittent?: boolean;
 };
 
 export type WriteTally = {
   readonly outageMs: number | null;
   /** When writes recovered, in monotonic ms; null if they did not recover or the time is unknown. */
   readonly writableAt: number | null;
-  readonly writes: Omit<SystemResult['writes'], 'durability'>;
+  readonly writes: Omit<SystemDrillResult['writes'], 'durability'>;
   readonly lost: readonly { readonly id: string; readonly member: string; readonly ackedAt: number }[];
   readonly twoPrimariesMs: number;
 };
@@ -32,14 +32,16 @@ type Ack = { readonly id: string; readonly member: string; readonly at: number }
  * and any acknowledgement counts as writable, durable or not.
  */
 export function tallyWrites(history: History): WriteTally {
-  const { attempts, read, injectedAt, from, to, perSecond = 20, fitful = false } = history;
+  const { attempts, read, injectedAt, from, to, perSecond = 20, isIntermittent = false } = history;
   const acks = acksOf(attempts);
   const lost = read === null ? [] : acks.filter(({ id }) => !read.has(id));
   const durable = read === null ? acks : acks.filter(({ id }) => read.has(id));
   const gaps = gapsBetween(durable, to).filter(({ end }) => end >= (injectedAt ?? from));
   const longest = gaps.toSorted((a, b) => length(b) - length(a))[0] ?? null;
   const stopped =
-    longest !== null && length(longest) > toleratedGapMs(perSecond) && (longest.open || !fitful) ? longest : null;
+    longest !== null && length(longest) > toleratedGapMs(perSecond) && (longest.open || !isIntermittent)
+      ? longest
+      : null;
   return {
     outageMs: read === null || longest === null ? null : length(longest),
     writableAt: writableAt(durable, stopped, injectedAt ?? from),
@@ -48,7 +50,7 @@ export function tallyWrites(history: History): WriteTally {
       lost: read === null ? null : lost.length,
       unexpected: read === null ? null : unexpectedIn(read, attempts),
       recovered: read === null ? null : attempts.filter((one) => isIndeterminate(one) && read.has(one.id)).length,
-      viaOldPrimary: countAttempts(attempts.filter((one) => one.viaOld && isAfter(one, injectedAt))),
+      viaOldPrimary: countAttempts(attempts.filter((one) => one.isToOldPrimary && isAfter(one, injectedAt))),
     },
     lost: lost.map(({ id, member, at }) => ({ id, member, ackedAt: at })),
     twoPrimariesMs: splitBrainMs(acks, injectedAt),
@@ -59,7 +61,7 @@ export function tallyWrites(history: History): WriteTally {
 const toleratedGapMs = (perSecond: number): number => Math.max(250, 5 * (1000 / perSecond));
 
 /** Returns the intervals in which no write was acknowledged, up to `to` (the end of writing). */
-export const outagesOf = (attempts: readonly WriteAttempt[], to: number, perSecond: number): readonly Gap[] =>
+export const findWriteOutages = (attempts: readonly WriteAttempt[], to: number, perSecond: number): readonly Gap[] =>
   gapsBetween(acksOf(attempts), to).filter((gap) => length(gap) > toleratedGapMs(perSecond));
 
 /** Counts attempts by outcome. Attempts still in flight count as indeterminate. */
@@ -140,21 +142,21 @@ type LaneOptions = {
  * Counts attempts per time slice as an application would see them: acknowledged writes by arrival time, others by send
  * time. Writes to the old primary are ignored once another member acknowledges, as they no longer reflect availability.
  */
-export function laneOf(
+export function buildWriteHistogram(
   attempts: readonly WriteAttempt[],
   { from, to = from, sliceMs, injectedAt }: LaneOptions,
-): WriteLane {
+): WriteHistogram {
   const lane = { acked: [] as number[], failed: [] as number[], indeterminate: [] as number[] };
   const lengthen = (slices: number) => {
     for (const counts of Object.values(lane)) while (counts.length < slices) counts.push(0);
   };
   lengthen(Math.ceil((to - from) / sliceMs));
-  const oldPrimaries = new Set(attempts.filter(({ viaOld }) => viaOld).map(({ member }) => member));
+  const oldPrimaries = new Set(attempts.filter(({ isToOldPrimary }) => isToOldPrimary).map(({ member }) => member));
   const successor = acksOf(attempts).find(({ member, at }) => at >= injectedAt && !oldPrimaries.has(member));
   const movedOnAt = oldPrimaries.size === 0 ? Number.POSITIVE_INFINITY : (successor?.at ?? Number.POSITIVE_INFINITY);
-  for (const { outcome, sentAt, endedAt, viaOld } of attempts) {
+  for (const { outcome, sentAt, endedAt, isToOldPrimary } of attempts) {
     const at = outcome === 'acked' ? (endedAt ?? sentAt) : sentAt;
-    if (outcome === null || at < from || (viaOld && at > movedOnAt)) continue;
+    if (outcome === null || at < from || (isToOldPrimary && at > movedOnAt)) continue;
     const slice = Math.floor((at - from) / sliceMs);
     lengthen(slice + 1);
     lane[outcome][slice] = (lane[outcome][slice] ?? 0) + 1;

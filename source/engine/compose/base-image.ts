@@ -3,11 +3,11 @@ import { mkdir, mkdtemp, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
-import { isRunning } from '../is-running.ts';
+import { isProcessRunning } from '../is-running.ts';
 import { lastLines, type RunSubprocess, type SubprocessOptions } from '../run.ts';
 import { runSetupAction } from '../setup/setup-act.ts';
 import { debianMirror } from '../setup/setup-apt.ts';
-import type { Machine } from '../setup/setup-machine.ts';
+import type { MachineInfo } from '../setup/setup-machine.ts';
 import { aptInstall } from '../setup/setup-plan.ts';
 
 const debianImage = 'debian:trixie-slim';
@@ -19,22 +19,22 @@ const treePrefix = 'base-image-';
 
 export type BaseImageOptions = {
   /** The value of PAWS_BASE_IMAGE; undefined if it is not set. */
-  readonly wanted: string | undefined;
+  readonly configuredImage: string | undefined;
   readonly cli: RunSubprocess;
   readonly run: RunSubprocess;
-  readonly machine: Machine;
+  readonly machine: MachineInfo;
   /** The folder in which the root filesystem is built; needs about 500 MB for a minute. */
   readonly workFolder: string;
-  readonly say: (line: string) => void;
+  readonly log: (line: string) => void;
   /** Called repeatedly with the current step of the running subprocess. */
   readonly onDetail?: ((text: string) => void) | undefined;
   /** A root filesystem build that is already running. The caller that started it must end it. */
-  readonly tree?: RootfsBuild | null;
+  readonly rootfsBuild?: RootfsBuild | null;
   readonly signal?: AbortSignal | undefined;
 };
 
 /** Identifies the base image for comparisons. The official and the locally built Debian image are equivalent: both give ''. */
-export function baseKind(wanted: string | undefined): string {
+export function baseImageCacheKey(wanted: string | undefined): string {
   return wanted === undefined || wanted === debianImage || wanted === localImage ? '' : wanted;
 }
 
@@ -48,7 +48,9 @@ export type RootfsBuild = {
 };
 
 /** Starts building the root filesystem. Requires mmdebstrap to be installed. */
-export function startRootfsBuild(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tree'>): RootfsBuild {
+export function startRootfsBuild(
+  options: Omit<BaseImageOptions, 'configuredImage' | 'cli' | 'rootfsBuild'>,
+): RootfsBuild {
   const ended = new AbortController();
   const signal = AbortSignal.any([ended.signal, ...(options.signal === undefined ? [] : [options.signal])]);
   const folder = newFolder(options);
@@ -70,8 +72,9 @@ export function startRootfsBuild(options: Omit<BaseImageOptions, 'wanted' | 'cli
  * build is already running, it races the pull. @throws StackError `precondition` with instructions if all of them fail
  */
 export async function ensureBaseImage(options: BaseImageOptions): Promise<string> {
-  const { wanted, cli, run, say, signal } = options;
-  if (wanted !== undefined && wanted !== '' && wanted !== debianImage) return wanted;
+  const { configuredImage, cli, run, log, signal } = options;
+  if (configuredImage !== undefined && configuredImage !== '' && configuredImage !== debianImage)
+    return configuredImage;
   for (const name of [debianImage, localImage]) {
     if ((await cli(['image', 'inspect', '--format', '{{.Id}}', name], { signal })).exitCode === 0) return name;
   }
@@ -79,8 +82,8 @@ export async function ensureBaseImage(options: BaseImageOptions): Promise<string
   const why = await pull(options, canBuild ? pullTimeoutMs.buildable : pullTimeoutMs.otherwise);
   if (why === null) return debianImage;
   if (!canBuild) throw baseImageUnavailableError(why);
-  say(`cannot pull ${debianImage}; building ${localImage} instead`);
-  const prebuilt = (await options.tree?.archive.catch(() => null)) ?? null;
+  log(`cannot pull ${debianImage}; building ${localImage} instead`);
+  const prebuilt = (await options.rootfsBuild?.archive.catch(() => null)) ?? null;
   if (prebuilt !== null) {
     await importTree(options, prebuilt);
     return localImage;
@@ -96,14 +99,14 @@ export async function ensureBaseImage(options: BaseImageOptions): Promise<string
 }
 
 /** Pulls the Debian image; returns null on success, else the reason. Gives up once the local build has finished. */
-async function pull({ cli, say, signal, tree }: BaseImageOptions, timeoutMs: number): Promise<string | null> {
+async function pull({ cli, log, signal, rootfsBuild }: BaseImageOptions, timeoutMs: number): Promise<string | null> {
   const ended = new AbortController();
-  say(`pulling ${debianImage}`);
+  log(`pulling ${debianImage}`);
   const pulling = cli(['pull', '--quiet', debianImage], {
     timeoutMs,
     signal: AbortSignal.any([ended.signal, ...(signal === undefined ? [] : [signal])]),
   });
-  const built = tree?.archive.then(
+  const built = rootfsBuild?.archive.then(
     () => null,
     () => pulling,
   );
@@ -124,11 +127,14 @@ async function newFolder({ run, workFolder }: Pick<BaseImageOptions, 'run' | 'wo
 }
 
 /** Builds the root filesystem with mmdebstrap and returns the path of the archive. */
-async function bootstrap(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tree'>, folder: string): Promise<string> {
-  const { run, machine, say, onDetail, signal } = options;
+async function bootstrap(
+  options: Omit<BaseImageOptions, 'configuredImage' | 'cli' | 'rootfsBuild'>,
+  folder: string,
+): Promise<string> {
+  const { run, machine, log, onDetail, signal } = options;
   const archive = join(folder, 'tree.tar');
   const mirror = machine.os.id === 'debian' ? debianMirror(machine.aptSources) : null;
-  say('building a minimal Debian trixie with mmdebstrap (signatures are verified)');
+  log('building a minimal Debian trixie with mmdebstrap (signatures are verified)');
   const settings = [...dpkgSettings, ...unneeded.map((path) => `path-exclude=${path}`)].map(
     (setting) => `--dpkgopt=${setting}`,
   );
@@ -142,8 +148,8 @@ async function bootstrap(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tre
   return archive;
 }
 
-async function importTree({ cli, say, signal }: BaseImageOptions, archive: string): Promise<void> {
-  say(`importing the root filesystem as ${localImage}`);
+async function importTree({ cli, log, signal }: BaseImageOptions, archive: string): Promise<void> {
+  log(`importing the root filesystem as ${localImage}`);
   await runOrThrow(cli, ['import', archive, localImage], { signal });
 }
 
@@ -153,13 +159,13 @@ const dpkgSettings = ['force-unsafe-io'];
 const unneeded = ['/usr/share/doc/*', '/usr/share/man/*', '/usr/share/info/*', '/usr/share/locale/*'];
 
 async function installMmdebstrap(options: BaseImageOptions): Promise<void> {
-  options.say('installing mmdebstrap with apt-get');
+  options.log('installing mmdebstrap with apt-get');
   for (const action of aptInstall(baseImagePackages)) await runSetupAction(options, action, 'rejected');
 }
 
 /** Detects a build folder left by an interrupted run. The folder name contains the PID of its creator. */
 const isAbandoned = (name: string): boolean =>
-  name.startsWith(treePrefix) && !isRunning(Number.parseInt(name.slice(treePrefix.length), 10));
+  name.startsWith(treePrefix) && !isProcessRunning(Number.parseInt(name.slice(treePrefix.length), 10));
 
 /** A killed mmdebstrap leaves /proc, /sys and /dev mounted in its folder; never delete through these mounts. */
 async function removeTree(run: RunSubprocess, folder: string): Promise<void> {

@@ -1,12 +1,15 @@
 import { StackError } from '../../base/errors.ts';
 import { lastLines } from '../run.ts';
-import type { Compose } from './compose.ts';
+import type { RunCompose } from './compose.ts';
 
 /**
  * Returns the containers of these services that the next `up` would recreate, using a Compose dry run. `config --hash`
  * is unreliable for services with `env_file` or another service's network. @throws StackError `rejected`
  */
-export async function wouldRecreate(compose: Compose, services: readonly string[]): Promise<readonly string[]> {
+export async function findContainersToRecreate(
+  compose: RunCompose,
+  services: readonly string[],
+): Promise<readonly string[]> {
   if (services.length === 0) return [];
   const steps = await dryRun(compose, ['create', '--no-build', '--pull', 'never', ...services]);
   return steps.flatMap(({ container, step }) => (step === 'Recreate' ? [container] : []));
@@ -14,7 +17,7 @@ export async function wouldRecreate(compose: Compose, services: readonly string[
 
 /** Whether the command would also start or recreate other containers, such as this container's dependencies. */
 export async function affectsOtherContainers(
-  compose: Compose,
+  compose: RunCompose,
   args: readonly string[],
   container: string,
 ): Promise<boolean> {
@@ -25,7 +28,7 @@ export async function affectsOtherContainers(
   );
 }
 
-async function dryRun(compose: Compose, args: readonly string[]): Promise<{ container: string; step: string }[]> {
+async function dryRun(compose: RunCompose, args: readonly string[]): Promise<{ container: string; step: string }[]> {
   const result = await compose(['--dry-run', ...args]);
   if (result.exitCode !== 0)
     throw new StackError('rejected.command-failed', `the Compose dry run failed: ${lastLines(result, 1)}`);

@@ -1,5 +1,5 @@
 import { isRecord, parseYaml } from '../yaml.ts';
-import { interpolate, onlyVariable, type Variables } from './compose-variables.ts';
+import { interpolateVariables, parseSingleVariableName, type Variables } from './compose-variables.ts';
 
 export type PublishedPort = {
   readonly hostIp: string;
@@ -52,7 +52,7 @@ export function parseComposeFile(
   );
   const required = [text, ...overrides].join('\n').matchAll(/\$\{(\w+):?\?/g);
   return {
-    name: typeof raw.name === 'string' ? interpolate(raw.name, variables) : null,
+    name: typeof raw.name === 'string' ? interpolateVariables(raw.name, variables) : null,
     services,
     subnets: networksOf(raw).flatMap((network) => subnetsOf(network, variables)),
     requiredVariables: [...new Set([...required].map((match) => match[1] ?? ''))],
@@ -69,7 +69,7 @@ export const profilesOf = ({ services }: ComposeFile): string[] => [
 ];
 
 /** Returns the services that a profile starts. */
-export const servicesOf = (file: ComposeFile, profile: string | null): readonly ComposeService[] =>
+export const servicesInProfile = (file: ComposeFile, profile: string | null): readonly ComposeService[] =>
   servicesOfProfiles(file, profile === null ? [] : [profile]);
 
 /** Returns the services that these profiles start; `*` selects all profiles. */
@@ -79,7 +79,7 @@ export const servicesOfProfiles = ({ services }: ComposeFile, active: readonly s
   );
 
 function serviceOf(name: string, body: Record<string, unknown>, variables: Variables): ComposeService {
-  const text = (value: unknown) => interpolate(String(value ?? ''), variables);
+  const text = (value: unknown) => interpolateVariables(String(value ?? ''), variables);
   const environment = Object.entries(pairs(body.environment));
   const addresses = networksOf(body).flatMap((network) => [network.ipv4_address, network.ipv6_address]);
   return {
@@ -108,10 +108,17 @@ function portOf(port: unknown, variables: Variables): PublishedPort[] {
   const { hostIp, published, target } = isRecord(port)
     ? { hostIp: String(port.host_ip ?? ''), published: String(port.published ?? ''), target: String(port.target ?? '') }
     : splitPort(String(port));
-  const hostPort = Number(interpolate(published, variables));
-  const inner = Number(interpolate(target, variables).split('/')[0]);
+  const hostPort = Number(interpolateVariables(published, variables));
+  const inner = Number(interpolateVariables(target, variables).split('/')[0]);
   if (!Number.isInteger(hostPort) || hostPort <= 0 || !Number.isInteger(inner)) return [];
-  return [{ hostIp: interpolate(hostIp, variables), hostPort, port: inner, variable: onlyVariable(published) }];
+  return [
+    {
+      hostIp: interpolateVariables(hostIp, variables),
+      hostPort,
+      port: inner,
+      variable: parseSingleVariableName(published),
+    },
+  ];
 }
 
 /** Splits at the colons outside `${…}` and `[…]`. */
@@ -137,7 +144,7 @@ function subnetsOf(network: Record<string, unknown>, variables: Variables): Comp
   if (!isRecord(network.ipam)) return [];
   return list(network.ipam.config).flatMap((entry) =>
     isRecord(entry) && typeof entry.subnet === 'string'
-      ? [{ cidr: interpolate(entry.subnet, variables), variable: /\$\{(\w+)/.exec(entry.subnet)?.[1] ?? null }]
+      ? [{ cidr: interpolateVariables(entry.subnet, variables), variable: /\$\{(\w+)/.exec(entry.subnet)?.[1] ?? null }]
       : [],
   );
 }

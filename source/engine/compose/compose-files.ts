@@ -4,7 +4,7 @@ import { readEnvFile } from '../env-file.ts';
 import { readText } from '../text-file.ts';
 import type { ContainerDetails } from '../types.ts';
 import { composeDir } from './compose-dir.ts';
-import { isShipped } from './shipped.ts';
+import { isShippedStackContainer } from './shipped.ts';
 
 /** Generated compose files can be much larger than files written by hand. */
 const maxComposeBytes = 4 * 2 ** 20;
@@ -33,7 +33,7 @@ export function composeFilesFromLabels(labels: ContainerDetails['labels']): Comp
       .map((path) => (folder === null ? path : resolve(folder, path))) ?? null;
   const [path, ...overrides] = paths('config_files') ?? [];
   // For the shipped stack, use this installation's compose file, whichever copy created the container.
-  if (isShipped(labels)) return { ...shippedFiles(composeDir()), overrides };
+  if (isShippedStackContainer(labels)) return { ...shippedComposeFiles(composeDir()), overrides };
   if (path === undefined || !isAbsolute(path)) return null;
   return { path, overrides, folder: folder ?? dirname(path), envFiles: paths('environment_file') };
 }
@@ -44,7 +44,7 @@ export const composeFilesAt = (path: string): ComposeFiles => ({
   folder: dirname(path),
   envFiles: null,
 });
-export const shippedFiles = (folder: string): ComposeFiles => composeFilesAt(join(folder, 'compose.yaml'));
+export const shippedComposeFiles = (folder: string): ComposeFiles => composeFilesAt(join(folder, 'compose.yaml'));
 
 /** Reads the compose files, and the env files that supply defaults for unset variables. @throws StackError `usage` */
 export async function readComposeFiles(

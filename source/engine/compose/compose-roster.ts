@@ -1,18 +1,28 @@
 import { StackError } from '../../base/errors.ts';
-import { type ComposeFile, type ComposeService, profilesOf, servicesOf, servicesOfProfiles } from './compose-file.ts';
+import {
+  type ComposeFile,
+  type ComposeService,
+  profilesOf,
+  servicesInProfile,
+  servicesOfProfiles,
+} from './compose-file.ts';
 
 /** The profile inferred from the existing containers, and the services expected in it. */
-export type ComposeRoster = { readonly profile: string | null; readonly expected: readonly ComposeService[] };
+export type InferredProfile = { readonly profile: string | null; readonly expected: readonly ComposeService[] };
 
 /**
  * Infers the active profile: the smallest one that includes every service with an existing container. Services not in
  * the file are ignored. If no container exists or no profile fits, the profile is null and only existing services are
  * expected. `active` (COMPOSE_PROFILES in the project's `.env`) takes precedence if it covers all existing services.
  */
-export function rosterOf(file: ComposeFile, existing: Iterable<string>, active: readonly string[] = []): ComposeRoster {
+export function inferActiveProfile(
+  file: ComposeFile,
+  existing: Iterable<string>,
+  active: readonly string[] = [],
+): InferredProfile {
   const known = new Set([...existing].filter((name) => file.services.some((service) => service.name === name)));
   if (known.size === 0) return { profile: null, expected: [] };
-  const hasAll = ({ expected }: ComposeRoster) =>
+  const hasAll = ({ expected }: InferredProfile) =>
     [...known].every((name) => expected.some((service) => service.name === name));
   const [first = null, ...more] = active;
   const configured = {
@@ -21,7 +31,7 @@ export function rosterOf(file: ComposeFile, existing: Iterable<string>, active: 
   };
   if (first !== null && hasAll(configured)) return configured;
   const fitting = [null, ...profilesOf(file)]
-    .map((profile) => ({ profile, expected: servicesOf(file, profile) }))
+    .map((profile) => ({ profile, expected: servicesInProfile(file, profile) }))
     .filter(hasAll)
     .sort((a, b) => a.expected.length - b.expected.length);
   return fitting[0] ?? { profile: null, expected: file.services.filter((service) => known.has(service.name)) };

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Compose, composeStep, requireSuccess } from './compose.ts';
+import { parseComposeProgressLine, type RunCompose, requireSuccess } from './compose.ts';
 
 const maxAttempts = 5;
 const retryDelayMs = 1_000;
@@ -9,20 +9,20 @@ const retryDelayMs = 1_000;
  * just killed, or Compose still working for a process that was killed. @throws StackError `rejected`
  */
 export async function startContainers(
-  compose: Compose,
+  compose: RunCompose,
   argv: readonly string[],
   options: {
     readonly project: string;
     /** Timeout for each attempt. */
-    readonly deadlineMs?: number;
+    readonly timeoutMs?: number;
     readonly signal?: AbortSignal | undefined;
     readonly onDetail?: ((text: string) => void) | undefined;
   },
 ): Promise<void> {
-  const { project, deadlineMs = 300_000, signal, onDetail = () => {} } = options;
-  const onLine = (line: string) => onDetail(composeStep(line, project) ?? '');
+  const { project, timeoutMs = 300_000, signal, onDetail = () => {} } = options;
+  const onLine = (line: string) => onDetail(parseComposeProgressLine(line, project) ?? '');
   for (let tries = 1; ; tries++) {
-    const result = await compose(argv, { signal, timeoutMs: deadlineMs, onLine });
+    const result = await compose(argv, { signal, timeoutMs, onLine });
     if (result.exitCode === 0) return;
     if (tries === maxAttempts || !/conflict|already in use|is not running|no such container/i.test(result.stderr)) {
       requireSuccess(result, 'starting the containers');

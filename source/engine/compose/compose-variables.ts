@@ -4,7 +4,7 @@ export type Variables = Readonly<Record<string, string | undefined>>;
  * Interpolates variables like Compose (compose-spec, interpolation): `$X`, `${X}`, `${X-default}`, `${X:-default}`,
  * `$$`. A missing required variable (`${X:?why}`) becomes empty; this function does not validate it.
  */
-export function interpolate(text: string, variables: Variables): string {
+export function interpolateVariables(text: string, variables: Variables): string {
   return text.replace(
     /\$(?:(\$)|(\w+)|\{(\w+)(?:(:?)([-+?])([^}]*))?\})/g,
     (_, dollar, bare, name, colon, kind, operand) => {
@@ -19,6 +19,6 @@ export function interpolate(text: string, variables: Variables): string {
 }
 
 /** Returns the variable's name if the text consists of exactly one variable, otherwise null. */
-export function onlyVariable(text: string): string | null {
+export function parseSingleVariableName(text: string): string | null {
   return /^\$(?:(\w+)|\{(\w+)[^}]*\})$/.exec(text)?.slice(1).find(Boolean) ?? null;
 }

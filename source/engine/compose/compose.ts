@@ -4,16 +4,16 @@ import { StackError } from '../../base/errors.ts';
 import { createRun, lastLines, type RunResult, type RunSubprocess, type SubprocessOptions } from '../run.ts';
 import { composeDir } from './compose-dir.ts';
 import { type ComposeFile, needsComposeToResolve, parseComposeFile } from './compose-file.ts';
-import { type ComposeFiles, composeFilesAt, readComposeFiles, shippedFiles } from './compose-files.ts';
+import { type ComposeFiles, composeFilesAt, readComposeFiles, shippedComposeFiles } from './compose-files.ts';
 import type { Variables } from './compose-variables.ts';
 import { secretsFile } from './secrets.ts';
 
-/** A Compose project. `own` is true if its main file is the one that paws-top ships. */
+/** A Compose project. `isShipped` is true if its main file is the one that paws-top ships. */
 export type ComposeProject = Omit<ComposeFiles, 'envFiles'> & {
   readonly name: string;
   /** Env files that supply variables; the last one wins. Does not include paws-top's secrets file. */
   readonly envFiles: readonly string[];
-  readonly own: boolean;
+  readonly isShipped: boolean;
   /** The merged content of all compose files. */
   readonly file: ComposeFile;
   /** Values for interpolation: those of `envFiles`, overridden by the environment. */
@@ -33,27 +33,27 @@ export async function openComposeProject(options: {
   readonly run?: RunSubprocess;
 }): Promise<ComposeProject> {
   const { composeFile } = options;
-  const shipped = shippedFiles(options.shipped ?? composeDir());
+  const shipped = shippedComposeFiles(options.shipped ?? composeDir());
   const files = typeof composeFile === 'string' ? composeFilesAt(resolve(composeFile)) : (composeFile ?? shipped);
   const { path, overrides, folder } = files;
-  const own = path === shipped.path;
+  const isShipped = path === shipped.path;
   const { texts, envFiles, defaults } = await readComposeFiles(files, options.env);
   const configured: Record<string, string | undefined> = { ...defaults, ...options.env };
-  const named = options.project ?? (own ? null : (configured.COMPOSE_PROJECT_NAME ?? null));
+  const named = options.project ?? (isShipped ? null : (configured.COMPOSE_PROJECT_NAME ?? null));
   const variables = {
     ...configured,
     ...(named === null ? {} : { COMPOSE_PROJECT_NAME: named }),
-    ...(named !== null && own ? { PAWS_PROJECT: named } : {}),
+    ...(named !== null && isShipped ? { PAWS_PROJECT: named } : {}),
   };
   const [text = '', ...more] = texts;
   const { run = createRun(options.env) } = options;
-  const canParseDirectly = own || !texts.some(needsComposeToResolve);
+  const canParseDirectly = isShipped || !texts.some(needsComposeToResolve);
   const file = canParseDirectly
     ? parseComposeFile(text, variables, more)
     : await resolveWithCompose(run, { ...files, envFiles, name: named });
   if (file === null) throw new StackError('usage.invalid-compose-file', `${path} is not a valid compose file`);
   const name = named ?? normalizeName(file.name ?? basename(folder));
-  return { name, path, overrides, folder, envFiles, own, file, variables };
+  return { name, path, overrides, folder, envFiles, isShipped, file, variables };
 }
 
 /** Normalizes a name taken from the file or its folder, like Compose (compose-go, NormalizeProjectName). */
@@ -92,7 +92,7 @@ const projectArgsOf = ({ name, folder, path, overrides, envFiles }: ProjectLocat
   ...envFiles.flatMap((each) => ['--env-file', each]),
 ];
 
-export type Compose = (args: readonly string[], options?: SubprocessOptions) => Promise<RunResult>;
+export type RunCompose = (args: readonly string[], options?: SubprocessOptions) => Promise<RunResult>;
 
 /**
  * Returns a Compose runner for one project, with `profiles` enabled. `command` comes from `findCompose`. Unset required
@@ -106,16 +106,16 @@ export function createComposeRunner(
     readonly env: NodeJS.ProcessEnv;
     readonly profiles: readonly string[];
   },
-): Compose {
+): RunCompose {
   const { project } = options;
   const secrets = secretsFile(options.env, project.name);
-  const hasSecrets = existsSync(secrets) && project.own;
+  const hasSecrets = existsSync(secrets) && project.isShipped;
   const unsetVariables = hasSecrets
     ? []
     : project.file.requiredVariables.filter((name) => project.variables[name] === undefined);
   const env = {
-    ...Object.fromEntries(project.own ? unsetVariables.map((name) => [name, 'not-given']) : []),
-    ...(project.own ? { PAWS_PROJECT: project.name } : {}),
+    ...Object.fromEntries(project.isShipped ? unsetVariables.map((name) => [name, 'not-given']) : []),
+    ...(project.isShipped ? { PAWS_PROJECT: project.name } : {}),
   };
   const argv = [
     ...options.command,
@@ -128,7 +128,7 @@ export function createComposeRunner(
 }
 
 /** Summarizes a line of Compose's plain progress output, such as `etcd1 started`; null for any other line. */
-export function composeStep(line: string, project: string): string | null {
+export function parseComposeProgressLine(line: string, project: string): string | null {
   const match = /^\s*(?:Container|Network|Volume) (\S+)\s+(\S+)/.exec(line);
   if (match === null) return null;
   const [, name = '', what = ''] = match;

@@ -8,8 +8,8 @@ type Stage = Readonly<{ name: string; from: string; text: string; copies: readon
  * Hashes all inputs of one Dockerfile target: the base image name ('' for the default), the stages it needs, and the
  * files they copy, with their execute bits. Unrelated changes keep the hash, so only affected images are rebuilt.
  */
-export async function contextHash(folder: string, target: string, base: string): Promise<string> {
-  const stages = stagesFor(parseDockerfile(await readFile(join(folder, 'Dockerfile'), 'utf8')), target);
+export async function hashBuildContext(folder: string, target: string, base: string): Promise<string> {
+  const stages = stagesRequiredByTarget(parseDockerfile(await readFile(join(folder, 'Dockerfile'), 'utf8')), target);
   const hash = createHash('sha256').update(base);
   for (const stage of stages) hash.update(`${stage.text}\n`);
   const copied = [...new Set(stages.flatMap((stage) => stage.copies))].sort();
@@ -41,7 +41,7 @@ export function parseDockerfile(text: string): readonly Stage[] {
 }
 
 /** Returns the target ('' means the last stage) and all stages it depends on, in file order. */
-export function stagesFor(stages: readonly Stage[], target: string): readonly Stage[] {
+export function stagesRequiredByTarget(stages: readonly Stage[], target: string): readonly Stage[] {
   const wanted = new Set([target === '' ? stages.at(-1)?.name : target.toLowerCase()]);
   for (const stage of [...stages].reverse()) {
     if (!wanted.has(stage.name)) continue;
@@ -52,9 +52,9 @@ export function stagesFor(stages: readonly Stage[], target: string): readonly St
 }
 
 /** Reduces a Dockerfile to the stages that a target needs. Their text is kept verbatim so the build cache still matches. */
-export function onlyStages(text: string, target: string): string {
+export function stripUnusedStages(text: string, target: string): string {
   const stages = parseDockerfile(text);
-  const needed = new Set(stagesFor(stages, target).map(({ name }) => name));
+  const needed = new Set(stagesRequiredByTarget(stages, target).map(({ name }) => name));
   const [before = '', ...blocks] = text.split(/^(?=FROM\s)/m);
   return [before, ...blocks.filter((_, at) => needed.has(stages[at]?.name ?? ''))].join('');
 }

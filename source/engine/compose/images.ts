@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { lastLines, type RunSubprocess } from '../run.ts';
-import { stateDir, writePrivately } from '../state-dir.ts';
-import { baseKind } from './base-image.ts';
-import type { Compose, ComposeProject } from './compose.ts';
+import { stateDir, writePrivateFile } from '../state-dir.ts';
+import { baseImageCacheKey } from './base-image.ts';
+import type { ComposeProject, RunCompose } from './compose.ts';
 import type { ComposeService } from './compose-file.ts';
-import { contextHash } from './images-context.ts';
+import { hashBuildContext } from './images-context.ts';
 import { createBuildProgressParser } from './images-progress.ts';
-import { contextLabel } from './shipped.ts';
+import { buildContextHashLabel } from './shipped.ts';
 
 export type ImageState = {
   readonly name: string;
@@ -17,7 +17,7 @@ export type ImageState = {
 };
 
 /** Podman has no BuildKit. Compose would pull a BuildKit image, which cannot see the local base image. */
-export const classicBuilder = { DOCKER_BUILDKIT: '0' } as const;
+export const classicBuilderEnv = { DOCKER_BUILDKIT: '0' } as const;
 
 /** Checks whether each image that the services need is current, stale or missing, compared with its source files. */
 export async function imageStates(options: {
@@ -25,7 +25,7 @@ export async function imageStates(options: {
   readonly services: readonly ComposeService[];
   readonly cli: RunSubprocess;
 }): Promise<readonly ImageState[]> {
-  const base = baseKind(options.project.variables.PAWS_BASE_IMAGE);
+  const base = baseImageCacheKey(options.project.variables.PAWS_BASE_IMAGE);
   const needed = new Set(options.services.map((service) => service.image));
   const built = options.project.file.services.filter(
     (service) => service.buildTarget !== null && service.image !== null && needed.has(service.image),
@@ -36,9 +36,9 @@ export async function imageStates(options: {
   return Promise.all(
     built.map(async (service): Promise<ImageState> => {
       const name = service.image ?? '';
-      const hash = await contextHash(options.project.folder, service.buildTarget ?? '', base);
+      const hash = await hashBuildContext(options.project.folder, service.buildTarget ?? '', base);
       const labels = present.get(withTag(name));
-      const state = labels === undefined ? 'missing' : labels[contextLabel] === hash ? 'current' : 'stale';
+      const state = labels === undefined ? 'missing' : labels[buildContextHashLabel] === hash ? 'current' : 'stale';
       return { name, service: service.name, hash, state };
     }),
   );
@@ -48,10 +48,10 @@ export async function imageStates(options: {
 export async function buildImages(options: {
   readonly project: ComposeProject;
   readonly images: readonly ImageState[];
-  readonly compose: Compose;
+  readonly compose: RunCompose;
   readonly baseImage: string;
   /** True if the builder builds shared stages only once when images are built in parallel. */
-  readonly atOnce: boolean;
+  readonly inParallel: boolean;
   readonly env: NodeJS.ProcessEnv;
   readonly signal?: AbortSignal | undefined;
   readonly onStep: (text: string) => void;
@@ -59,15 +59,15 @@ export async function buildImages(options: {
   const { project, images } = options;
   // The labels are passed as a second compose file on stdin, so the shipped file stays usable by hand. Compose builds
   // serially in depends_on order, which images do not need. Only BuildKit still builds shared stages once in parallel.
-  const order = options.atOnce ? 'depends_on: !reset [], ' : '';
+  const order = options.inParallel ? 'depends_on: !reset [], ' : '';
   const changes = images.map(
-    ({ service, hash }) => `  ${service}: { ${order}build: { labels: { ${contextLabel}: "${hash}" } } }`,
+    ({ service, hash }) => `  ${service}: { ${order}build: { labels: { ${buildContextHashLabel}: "${hash}" } } }`,
   );
   const progress = createBuildProgressParser(images);
   const log: string[] = [];
   const result = await options.compose(['--file', '-', 'build', ...images.map(({ service }) => service)], {
     input: ['services:', ...changes, ''].join('\n'),
-    env: { PAWS_BASE_IMAGE: options.baseImage, ...(options.atOnce ? {} : classicBuilder) },
+    env: { PAWS_BASE_IMAGE: options.baseImage, ...(options.inParallel ? {} : classicBuilderEnv) },
     signal: options.signal,
     onLine: (line) => {
       log.push(line);
@@ -76,7 +76,7 @@ export async function buildImages(options: {
     },
   });
   const path = join(stateDir(options.env, project.name), 'build.log');
-  await writePrivately(path, `${log.join('\n')}\n`);
+  await writePrivateFile(path, `${log.join('\n')}\n`);
   if (result.exitCode === 0) return;
   throw new StackError(
     'rejected.build-failed',
@@ -86,7 +86,7 @@ export async function buildImages(options: {
 
 /** Prunes paws-top images that a newer build replaced. A failure only wastes disk space and is not reported. */
 export async function pruneReplacedImages(cli: RunSubprocess, signal?: AbortSignal): Promise<void> {
-  await cli(['image', 'prune', '--force', '--filter', `label=${contextLabel}`], { signal, timeoutMs: 30_000 });
+  await cli(['image', 'prune', '--force', '--filter', `label=${buildContextHashLabel}`], { signal, timeoutMs: 30_000 });
 }
 
 /** Returns the labels of each listed image that exists, keyed by name and tag. */

@@ -2,7 +2,7 @@ import { readdirSync, readlinkSync } from 'node:fs';
 import { readTextOrNull } from '../search-context.ts';
 
 /** Describes the process listening on a local TCP port, such as `redis-server (pid 812)`; null if unknown. Linux only. */
-export function listenerOn(port: number): string | null {
+export function findProcessListeningOn(port: number): string | null {
   const inodes = new Set(
     ['/proc/net/tcp', '/proc/net/tcp6'].flatMap((path) => listeningInodes(readTextOrNull(path) ?? '', port)),
   );

@@ -3,8 +3,8 @@ import { createServer } from 'node:net';
 import type { ErrorCode } from '../../base/errors.ts';
 import type { ContainerDetails } from '../types.ts';
 import type { ComposeProject } from './compose.ts';
-import { type ComposeService, servicesOf } from './compose-file.ts';
-import { listenerOn } from './preflight-listener.ts';
+import { type ComposeService, servicesInProfile } from './compose-file.ts';
+import { findProcessListeningOn } from './preflight-listener.ts';
 import { cidrsOverlap, type EngineNetwork, hostRoutes } from './preflight-network.ts';
 
 /** A problem that would prevent the stack from starting. The message includes the fix. */
@@ -16,7 +16,7 @@ export type PreflightProblem = {
    * The engine holds the port for a container that it does not list as running, such as one that has just started. If this
    * persists, the engine stopped during a container start and holds the port until restarted (tested on Docker 20.10).
    */
-  readonly proxied?: true;
+  readonly isHeldByDockerProxy?: true;
 };
 
 export type PreflightInput = {
@@ -36,7 +36,7 @@ export type PreflightInput = {
 };
 
 /** Checks ports, subnets, memory and disk space before starting the stack. Returns the problems found. */
-export async function preflight(facts: PreflightInput): Promise<readonly PreflightProblem[]> {
+export async function runPreflightChecks(facts: PreflightInput): Promise<readonly PreflightProblem[]> {
   const disk = facts.local && facts.dataFolder !== null ? await freeBytes(facts.dataFolder) : null;
   return [
     ...(await findPortConflicts(facts)),
@@ -54,18 +54,18 @@ export async function findPortConflicts(
   const others = containers.filter(({ container }) => container.project !== project.name);
   const wanted = services.flatMap((service) => service.ports.map((port) => ({ ...port, service: service.name })));
   const findings = wanted
-    .filter(({ hostPort }) => publisherOf(ours, hostPort) === null)
+    .filter(({ hostPort }) => findContainerPublishingPort(ours, hostPort) === null)
     .map(async ({ hostPort, hostIp, service, variable }): Promise<PreflightProblem[]> => {
-      const container = publisherOf(others, hostPort);
+      const container = findContainerPublishingPort(others, hostPort);
       if (container === null && (!local || (await canListen(hostIp, hostPort)))) return [];
-      const holder = container === null ? listenerOn(hostPort) : `container ${container}`;
+      const holder = container === null ? findProcessListeningOn(hostPort) : `container ${container}`;
       const taken = `port ${hostPort} (${service}) is already in use${holder === null ? '' : ` by ${holder}`}`;
       const free = await freePortAbove(hostPort, hostIp);
-      const where = project.own ? 'in the environment or in ./.env' : 'in the environment';
+      const where = project.isShipped ? 'in the environment or in ./.env' : 'in the environment';
       const fix = variable === null ? `change its port in ${project.path}` : `set ${variable}=${free} ${where}`;
       if (container === null && holder?.startsWith('docker-proxy ')) {
         const message = `${taken} for a container that the engine does not list; restart the engine, or ${fix}`;
-        return [{ id: 'port', code: 'precondition.port-in-use', message, proxied: true }];
+        return [{ id: 'port', code: 'precondition.port-in-use', message, isHeldByDockerProxy: true }];
       }
       return [{ id: 'port', code: 'precondition.port-in-use', message: `${taken}; ${fix}` }];
     });
@@ -73,7 +73,7 @@ export async function findPortConflicts(
 }
 
 /** Returns the name of the container that publishes a host port, or null. */
-export function publisherOf(containers: readonly ContainerDetails[], hostPort: number): string | null {
+export function findContainerPublishingPort(containers: readonly ContainerDetails[], hostPort: number): string | null {
   const holder = containers.find(
     ({ container, ports }) => holdsPorts.has(container.state) && ports.some((port) => port.hostPort === hostPort),
   );
@@ -157,7 +157,7 @@ export function checkFreeMemory(
       .reduce((sum, { memoryLimitBytes }) => sum + (memoryLimitBytes ?? 0), 0) / 4;
   const need = needed(services);
   if (need <= availableBytes) return [];
-  const minimal = needed(servicesOf(project.file, 'minimal'));
+  const minimal = needed(servicesInProfile(project.file, 'minimal'));
   const hint =
     facts.profile !== 'minimal' && minimal > 0 && minimal <= availableBytes
       ? `the minimal profile needs ${megabytes(minimal)}: run paws-top up minimal`

@@ -6,7 +6,7 @@ import { parseEnv } from 'node:util';
 import { StackError } from '../../base/errors.ts';
 import { startupEnvVars } from '../address.ts';
 import { readTextOrNull } from '../search-context.ts';
-import { stateDir, writePrivately } from '../state-dir.ts';
+import { stateDir, writePrivateFile } from '../state-dir.ts';
 import type { ContainerDetails, Engine } from '../types.ts';
 import type { ComposeFile } from './compose-file.ts';
 import type { Variables } from './compose-variables.ts';
@@ -18,7 +18,7 @@ export type SecretsSource = 'kept' | 'recovered' | 'made' | 'completed' | 'none-
  * that `down --volumes` on the remote engine does not delete the passwords of a local project with the same name.
  */
 export function secretsFile(env: NodeJS.ProcessEnv, project: string): string {
-  const remoteEngine = env[startupEnvVars.farEngine]?.replace('ssh://', '').replaceAll(/[^\w.@-]+/g, '_');
+  const remoteEngine = env[startupEnvVars.remoteEngine]?.replace('ssh://', '').replaceAll(/[^\w.@-]+/g, '_');
   return join(stateDir(env, project), remoteEngine ? `secrets.${remoteEngine}.env` : 'secrets.env');
 }
 
@@ -35,7 +35,7 @@ const readEngineKeys = (path: string): Set<string> =>
 async function writeEngineKeys(path: string, engineKeys: ReadonlySet<string>): Promise<void> {
   if ([...engineKeys].every((engineKey) => engineKey === defaultEngineKey))
     await rm(`${path}.engines`, { force: true });
-  else await writePrivately(`${path}.engines`, `${[...engineKeys].join('\n')}\n`);
+  else await writePrivateFile(`${path}.engines`, `${[...engineKeys].join('\n')}\n`);
 }
 
 /**
@@ -49,7 +49,7 @@ export async function ensureSecrets(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly engine: EngineIdentity;
   /** Variables set by the user, which take precedence in Compose. */
-  readonly given: Variables;
+  readonly userVariables: Variables;
   readonly containers: readonly ContainerDetails[];
   readonly volumes: () => Promise<readonly string[]>;
 }): Promise<SecretsSource> {
@@ -57,7 +57,7 @@ export async function ensureSecrets(options: {
   const stored = await readSecrets(path);
   await writeEngineKeys(path, readEngineKeys(path).add(engineKeyOf(options.engine)));
   const missing = options.file.requiredVariables.filter(
-    (name) => options.given[name] === undefined && stored?.[name] === undefined,
+    (name) => options.userVariables[name] === undefined && stored?.[name] === undefined,
   );
   if (missing.length === 0) return options.file.requiredVariables.length === 0 ? 'none-needed' : 'kept';
 
@@ -69,7 +69,7 @@ export async function ensureSecrets(options: {
   }
   const generated = Object.fromEntries(lost.map((name) => [name, randomBytes(16).toString('hex')]));
   const found = Object.fromEntries(missing.flatMap((name) => (recovered[name] ? [[name, recovered[name]]] : [])));
-  await writePrivately(path, textOf({ ...stored, ...found, ...generated }));
+  await writePrivateFile(path, textOf({ ...stored, ...found, ...generated }));
   if (lost.length === 0) return 'recovered';
   return stored === null ? 'made' : 'completed';
 }

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { nearest } from '../../base/nearest.ts';
+import { closestMatch } from '../../base/nearest.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { type EnvEntry, readEnvEntries } from '../env-file.ts';
 import { readText } from '../text-file.ts';
@@ -36,7 +36,7 @@ export async function readShippedSettings(folder: string, env: Variables): Promi
 function whyUnknown(name: string, known: readonly string[], all: readonly string[]): string {
   if (environmentOnly.test(name) || all.includes(name)) return 'it can only be set in the environment';
   const withoutPrefix = (each: string) => each.slice(prefix.length);
-  const best = nearest(withoutPrefix(name), known.map(withoutPrefix));
+  const best = closestMatch(withoutPrefix(name), known.map(withoutPrefix));
   return `there is no such setting${best === null ? '' : `; did you mean ${prefix}${best}?`}`;
 }
 

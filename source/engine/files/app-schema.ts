@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { type App, parseApps } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
-import { mappingOr, oneOrMany } from './validate.ts';
+import { mappingOrOtherSchema, oneOrMany } from './validate.ts';
 
 const scalar = z.union([z.string(), z.number(), z.boolean()], 'must be a single value');
 
@@ -16,7 +16,7 @@ const detailed = z.strictObject({
 });
 
 /** The values are checked by the same code as those of `--app`. */
-const app = mappingOr(detailed, z.string('must be a URL, or a mapping with url or command')).transform(
+const app = mappingOrOtherSchema(detailed, z.string('must be a URL, or a mapping with url or command')).transform(
   (value, context): readonly App[] => {
     try {
       return parseApps(value, (message, key) => {

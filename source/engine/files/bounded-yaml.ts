@@ -2,20 +2,20 @@ import type { SchemaOptions } from 'yaml';
 import { Composer, type CST, type Document, type DocumentOptions, Lexer, type ParseOptions, Parser } from 'yaml';
 import type { ErrorCode } from '../../base/errors.ts';
 
-export const maxDepth = 64;
+export const maxYamlDepth = 64;
 
 /** Reports a problem at an offset of the text. */
-export type FailAt = (offset: number, problem: string, code?: ErrorCode) => never;
+export type ThrowAtOffset = (offset: number, problem: string, code?: ErrorCode) => never;
 
 /**
  * Parses one YAML document, and gives up before its syntax tree can exhaust the memory or the call stack: the tree takes
  * several hundred bytes per token, and the library recurses once per level.
  */
-export function parseBounded(
+export function parseYamlWithLimits(
   text: string,
   options: ParseOptions & DocumentOptions & SchemaOptions,
   maxTokens: number,
-  fail: FailAt,
+  fail: ThrowAtOffset,
 ): Document.Parsed {
   const parser = new Parser();
   const tokens: CST.Token[] = [];
@@ -23,7 +23,7 @@ export function parseBounded(
   let count = 0;
   for (const lexeme of new Lexer().lex(text)) {
     if (++count > maxTokens) failLimit(`the file is too large: the limit is ${maxTokens} YAML tokens`);
-    if (parser.stack.length > maxDepth) failLimit(`nested too deeply: the limit is ${maxDepth} levels`);
+    if (parser.stack.length > maxYamlDepth) failLimit(`nested too deeply: the limit is ${maxYamlDepth} levels`);
     tokens.push(...parser.next(lexeme));
   }
   tokens.push(...parser.end());

@@ -1,24 +1,24 @@
 import { type Alias, isAlias, isMap, isNode, isScalar, isSeq, type Node, visit, type YAMLError } from 'yaml';
 import { type ErrorCode, StackError } from '../../base/errors.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
-import { type FailAt, maxDepth, parseBounded } from './bounded-yaml.ts';
+import { maxYamlDepth, parseYamlWithLimits, type ThrowAtOffset } from './bounded-yaml.ts';
 
 /** The keys and list indexes that lead to a value. */
-export type Path = readonly PropertyKey[];
+export type YamlPath = readonly PropertyKey[];
 export type Mapping = Readonly<Record<string, unknown>>;
 
 /** A user's YAML file as plain values, with the line of each. */
-export type UserDocument = {
+export type YamlDocument = {
   /** null for an empty file. */
   readonly value: unknown;
   /** One message per duplicate key. `value` contains the last occurrence. */
   readonly duplicates: readonly string[];
   /** The line of the value at `path`, or of its nearest existing parent. */
-  lineOf(path: Path): number;
+  lineOf(path: YamlPath): number;
   /** Prefixes a problem with the file name and line number. */
-  describe(path: Path, problem: string): string;
+  describe(path: YamlPath, problem: string): string;
   /** @throws StackError with `code`, by default `usage.invalid-value` */
-  fail(path: Path, problem: string, code?: ErrorCode): never;
+  fail(path: YamlPath, problem: string, code?: ErrorCode): never;
 };
 
 const maxTokens = 50_000;
@@ -40,16 +40,16 @@ export const quote = (value: unknown): string => `"${clip(sanitizeLine(String(va
 export function parseUserDocument(
   source: string,
   file: string,
-  isVerbatim: (path: Path) => boolean = () => false,
-): UserDocument {
+  isVerbatim: (path: YamlPath) => boolean = () => false,
+): YamlDocument {
   const text = normalise(source);
   const lineAt = (offset: number): number => text.slice(0, offset).split('\n').length;
   const describeAt = (offset: number, problem: string): string => `${file}, line ${lineAt(offset)}: ${problem}`;
-  const failAt: FailAt = (offset, problem, code = 'usage.invalid-yaml') => {
+  const failAt: ThrowAtOffset = (offset, problem, code = 'usage.invalid-yaml') => {
     throw new StackError(code, describeAt(offset, problem));
   };
   // The library's check for duplicate keys takes quadratic time.
-  const document = parseBounded(text, { uniqueKeys: false }, maxTokens, failAt);
+  const document = parseYamlWithLimits(text, { uniqueKeys: false }, maxTokens, failAt);
   const [error] = document.errors;
   if (error !== undefined) failAt(...explainSyntaxError(error, document.contents, text));
 
@@ -67,10 +67,10 @@ export function parseUserDocument(
   let [values, characters] = [0, 0];
 
   /** `entry` is the offset of the outermost alias being expanded, if any. */
-  function convert(node: unknown, path: Path, depth: number, entry?: number): unknown {
+  function convert(node: unknown, path: YamlPath, depth: number, entry?: number): unknown {
     const at = entry ?? offsetOf(node) ?? 0;
     if (isScalar(node)) characters += node.source?.length ?? 0;
-    if (++values > maxValues || characters > maxCharacters || depth > maxDepth) {
+    if (++values > maxValues || characters > maxCharacters || depth > maxYamlDepth) {
       failAt(at, 'the file is too large once its aliases are expanded', 'usage.file-too-large');
     }
     if (isAlias(node)) {
@@ -115,7 +115,7 @@ export function parseUserDocument(
   }
 
   const value = convert(document.contents, [], 0);
-  function locate(path: Path): number {
+  function locate(path: YamlPath): number {
     let [current, offset] = [value, offsetOf(document.contents) ?? 0];
     for (const key of path) {
       const found = typeof current === 'object' && current !== null ? offsets.get(current)?.get(key) : undefined;

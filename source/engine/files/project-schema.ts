@@ -4,7 +4,7 @@ import { sslModes } from '../../base/ssl-modes.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { ReceiverKind } from '../../commands/flag-table.ts';
 import { appsSchema } from './app-schema.ts';
-import { mappingOr, oneOrMany } from './validate.ts';
+import { mappingOrOtherSchema, oneOrMany } from './validate.ts';
 
 // Outside `app`, scalars arrive as the text that was typed, with variables already expanded.
 
@@ -59,9 +59,9 @@ const addressList = z.array(address, membersError).min(1, membersError);
 const namedAddresses = z
   .record(z.string(), address)
   .refine((members) => Object.keys(members).length > 0, `"members" ${membersError}`);
-const system = mappingOr(
+const system = mappingOrOtherSchema(
   z.strictObject({
-    members: mappingOr(namedAddresses, addressList).describe('Addresses, as a list or by member name.'),
+    members: mappingOrOtherSchema(namedAddresses, addressList).describe('Addresses, as a list or by member name.'),
     ...settings,
   }),
   addressList.transform((members) => ({ members })),
@@ -80,7 +80,7 @@ export const systemSchemas = {
 } satisfies Record<SystemName, unknown>;
 
 const role = z.enum([...Object.keys(systemSchemas), 'backend', 'none']);
-const service = mappingOr(
+const service = mappingOrOtherSchema(
   z.strictObject({ system: role.exactOptional().describe('What runs in the service.'), ...settings }),
   role.transform((name) => ({ system: name })),
 ).describe('Settings of a service, or only the system that runs in it.');
@@ -89,7 +89,7 @@ const request = z.strictObject({
   url: z.string().describe('URL to send alerts to.'),
   header: z.string().optional().describe('HTTP header to send, as "Name: value".'),
 });
-const receiver = mappingOr(request, z.string()).optional().describe('URL of the receiver, or its settings.');
+const receiver = mappingOrOtherSchema(request, z.string()).optional().describe('URL of the receiver, or its settings.');
 const notifySchema = z
   .strictObject({
     webhook: receiver,

@@ -1,13 +1,13 @@
 import * as z from 'zod';
 import type { ErrorCode } from '../../base/errors.ts';
-import { suggest } from '../../base/nearest.ts';
-import { isMapping, type Path, quote, type UserDocument } from './document.ts';
+import { didYouMeanSuffix } from '../../base/nearest.ts';
+import { isMapping, quote, type YamlDocument, type YamlPath } from './document.ts';
 
 /**
  * Validates the document's value, or `value` if given, against a schema.
  * @throws StackError `usage` with the file, the line and the first problem
  */
-export function validate<T>(schema: z.ZodType<T>, document: UserDocument, value: unknown = document.value): T {
+export function validate<T>(schema: z.ZodType<T>, document: YamlDocument, value: unknown = document.value): T {
   const result = schema.safeParse(value, parseOptions);
   if (result.success) return result.data;
   const [first] = problemsOf(result.error, document);
@@ -15,7 +15,7 @@ export function validate<T>(schema: z.ZodType<T>, document: UserDocument, value:
 }
 
 /** Like `validate`, for problems that are only warnings: returns their messages. */
-export function findProblems(schema: z.ZodType, document: UserDocument, value: unknown): readonly string[] {
+export function findProblems(schema: z.ZodType, document: YamlDocument, value: unknown): readonly string[] {
   const { error } = schema.safeParse(value, parseOptions);
   return error === undefined ? [] : problemsOf(error, document).map(({ path, text }) => document.describe(path, text));
 }
@@ -24,7 +24,7 @@ export function findProblems(schema: z.ZodType, document: UserDocument, value: u
  * A union whose member is chosen by `pick`, so that errors are those of the form that the user meant. A plain union reports
  * the errors of all its members. `pick` may return a schema outside `options` only to reject the value.
  */
-export function choice<const Options extends readonly z.ZodType[]>(
+export function unionChosenBy<const Options extends readonly z.ZodType[]>(
   options: Options,
   pick: (value: unknown) => z.ZodType,
 ) {
@@ -38,12 +38,12 @@ export function choice<const Options extends readonly z.ZodType[]>(
 /** One value or a list of them. */
 export function oneOrMany<T>(schema: z.ZodType<T>): z.ZodType<T[]> {
   const [one, many] = [schema.transform((value) => [value]), z.array(schema)];
-  return choice([one, many], (value) => (Array.isArray(value) ? many : one));
+  return unionChosenBy([one, many], (value) => (Array.isArray(value) ? many : one));
 }
 
 /** Picks `mapping` for a mapping and `other` for anything else. */
-export const mappingOr = <A extends z.ZodType, B extends z.ZodType>(mapping: A, other: B) =>
-  choice([mapping, other], (value) => (isMapping(value) ? mapping : other));
+export const mappingOrOtherSchema = <A extends z.ZodType, B extends z.ZodType>(mapping: A, other: B) =>
+  unionChosenBy([mapping, other], (value) => (isMapping(value) ? mapping : other));
 
 const typeNames: Readonly<Record<string, string>> = {
   object: 'a mapping of keys to values',
@@ -65,12 +65,12 @@ const parseOptions: z.core.ParseContext<z.core.$ZodIssue> = {
         const [, key = '', rest] = /^(.[^:=\s]*)(.*)/s.exec(issue.keys[0] ?? '') ?? [];
         return rest && keys.includes(key)
           ? `expected a colon and a space after ${quote(key)}`
-          : `unknown key ${quote(key)}${suggest(key, keys)}`;
+          : `unknown key ${quote(key)}${didYouMeanSuffix(key, keys)}`;
       }
       case 'invalid_value':
         return typeof issue.input === 'object'
           ? `must be one of ${issue.values.join(', ')}`
-          : `cannot be ${quote(issue.input)}${suggest(String(issue.input), issue.values.map(String))}`;
+          : `cannot be ${quote(issue.input)}${didYouMeanSuffix(String(issue.input), issue.values.map(String))}`;
       case 'invalid_type':
         return `must be ${keys.length > 0 ? `a mapping with the keys ${keys.join(', ')}` : typeNames[issue.expected]}`;
       default:
@@ -80,25 +80,25 @@ const parseOptions: z.core.ParseContext<z.core.$ZodIssue> = {
 };
 
 /** Unknown keys come first, because a misspelt key also causes a missing one. */
-function problemsOf({ issues }: z.ZodError, document: UserDocument) {
+function problemsOf({ issues }: z.ZodError, document: YamlDocument) {
   const isUnknownKey = ({ code }: z.core.$ZodIssue): number => Number(code === 'unrecognized_keys');
   return issues
     .toSorted((a, b) => isUnknownKey(b) - isUnknownKey(a))
     .slice(0, 10)
-    .map((issue): { path: Path; text: string; rank: number; code?: ErrorCode } => {
+    .map((issue): { path: YamlPath; text: string; rank: number; code?: ErrorCode } => {
       const { path, message } = issue;
       if (issue.code === 'unrecognized_keys')
         return { path: [...path, issue.keys[0] ?? ''], text: message, rank: 0, code: 'usage.unknown-key' };
       if (issue.code === 'custom') return { path, text: message, rank: 1 };
-      if (issue.input !== undefined) return { path, text: `${nameOf(path)} ${message}`, rank: 1 };
-      return { path, text: `${nameOf(path)} is missing`, rank: 1, code: 'usage.missing-key' };
+      if (issue.input !== undefined) return { path, text: `${formatYamlPath(path)} ${message}`, rank: 1 };
+      return { path, text: `${formatYamlPath(path)} is missing`, rank: 1, code: 'usage.missing-key' };
     })
     .toSorted((a, b) => a.rank - b.rank || document.lineOf(a.path) - document.lineOf(b.path));
 }
 
 /** Names a value by the keys after the last list index in its path, such as `redis.postgres.port`. */
-export function nameOf(path: Path): string {
-  if (typeof path.at(-1) === 'number') return `an entry of ${nameOf(path.slice(0, -1))}`;
+export function formatYamlPath(path: YamlPath): string {
+  if (typeof path.at(-1) === 'number') return `an entry of ${formatYamlPath(path.slice(0, -1))}`;
   const keys = path.slice(path.findLastIndex((part) => typeof part === 'number') + 1);
   return keys.length === 0 ? 'the file' : quote(keys.join('.'));
 }

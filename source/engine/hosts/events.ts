@@ -1,47 +1,47 @@
 import { PassThrough } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { atHost } from '../../base/topology.ts';
+import { withHostSuffix } from '../../base/topology.ts';
 import type { Engine, EngineEvent } from '../types.ts';
-import { type Host, ignoreStackError } from './host.ts';
+import { type EngineHost, ignoreStackError } from './host.ts';
 
 const retryMs = 1_000;
 
 /** Adds the host to the container name and converts the timestamp from the host's clock to the local clock. */
-const toLocalEvent = (event: EngineEvent, host: Host, aheadMs: number): EngineEvent => ({
+const toLocalEvent = (event: EngineEvent, host: EngineHost, aheadMs: number): EngineEvent => ({
   ...event,
-  name: event.name && atHost(event.name, host.view().name),
+  name: event.name && withHostSuffix(event.name, host.status().name),
   at: event.at - aheadMs,
 });
 
 /** Merges all hosts' events; fails when the last host is lost. `opened` fires again when a host drops or reconnects. */
 export async function* mergeHostEvents(
-  hosts: readonly Host[],
+  hosts: readonly EngineHost[],
   stopped: AbortSignal,
   opened: () => void,
 ): AsyncGenerator<EngineEvent> {
   const ended = new AbortController();
   const signal = AbortSignal.any([stopped, ended.signal]);
   const all = new PassThrough({ objectMode: true, signal });
-  const awaited = new Set(hosts.filter((host) => host.view().problem === null));
+  const awaited = new Set(hosts.filter((host) => host.status().problem === null));
 
-  function changed(host: Host): void {
+  function changed(host: EngineHost): void {
     if (signal.aborted) return;
     awaited.delete(host);
-    if (hosts.every((one) => one.view().problem !== null)) all.destroy(allHostsLostError(hosts));
+    if (hosts.every((one) => one.status().problem !== null)) all.destroy(allHostsLostError(hosts));
     else if (awaited.size === 0) opened();
   }
 
-  async function listen(host: Host, engine: Engine): Promise<void> {
-    const until = AbortSignal.any([signal, host.standing()]);
+  async function listen(host: EngineHost, engine: Engine): Promise<void> {
+    const until = AbortSignal.any([signal, host.connectionLostSignal()]);
     const { ms } = await engine.skew();
     for await (const event of engine.events(until, () => changed(host))) all.write(toLocalEvent(event, host, ms));
   }
 
-  async function follow(host: Host): Promise<void> {
+  async function follow(host: EngineHost): Promise<void> {
     while (!signal.aborted) {
       if ((await host.engine().catch(ignoreStackError)) !== null) {
-        await host.tried((engine) => listen(host, engine));
+        await host.tryRequest((engine) => listen(host, engine));
         changed(host);
       }
       await sleep(retryMs, undefined, { signal });
@@ -58,15 +58,19 @@ export async function* mergeHostEvents(
   }
 }
 
-export async function pastEventsOnHosts(hosts: readonly Host[], since: number, until: number): Promise<EngineEvent[]> {
+export async function pastEventsOnHosts(
+  hosts: readonly EngineHost[],
+  since: number,
+  until: number,
+): Promise<EngineEvent[]> {
   const each = hosts.map((host) =>
-    host.tried(async (engine) => {
+    host.tryRequest(async (engine) => {
       const { ms } = await engine.skew();
-      return (await engine.happened(since + ms, until + ms)).map((event) => toLocalEvent(event, host, ms));
+      return (await engine.pastEvents(since + ms, until + ms)).map((event) => toLocalEvent(event, host, ms));
     }),
   );
   return (await Promise.all(each)).flatMap((events) => events ?? []).sort((a, b) => a.at - b.at);
 }
 
-export const allHostsLostError = (hosts: readonly Host[]): StackError =>
-  new StackError('no-engine', [...new Set(hosts.map((host) => host.view().problem?.message))].join('; '));
+export const allHostsLostError = (hosts: readonly EngineHost[]): StackError =>
+  new StackError('no-engine', [...new Set(hosts.map((host) => host.status().problem?.message))].join('; '));

@@ -1,20 +1,20 @@
 import { type Problem, StackError, toProblem } from '../../base/errors.ts';
 import { engineHostOf } from '../address.ts';
-import type { ContainerDetails, Engine, HostView } from '../types.ts';
+import type { ContainerDetails, Engine, HostStatus } from '../types.ts';
 
-/** One engine of a multi-host stack, reachable or not. `known` holds its last known name and containers. */
-export type Host = {
+/** One engine of a multi-host stack, reachable or not. `cache` holds its last known name and containers. */
+export type EngineHost = {
   readonly address: string;
-  readonly known: HostCache;
-  view(): HostView;
+  readonly cache: HostCache;
+  status(): HostStatus;
   /** The most recent engine connection; null if the host was never connected. */
-  last(): Engine | null;
+  lastEngine(): Engine | null;
   /** Returns the engine, reconnecting if necessary. @throws StackError `no-engine` naming the host */
   engine(): Promise<Engine>;
   /** Runs a request, but returns null instead of throwing if the host is down (immediately if already known to be down). */
-  tried<T>(request: (engine: Engine) => Promise<T>): Promise<T | null>;
+  tryRequest<T>(request: (engine: Engine) => Promise<T>): Promise<T | null>;
   /** Returns a signal that is aborted when the current connection is lost. */
-  standing(): AbortSignal;
+  connectionLostSignal(): AbortSignal;
   close(): void;
 };
 
@@ -24,16 +24,20 @@ type HostCache = { name: string | null; readonly containers: Map<string, Contain
 const hostCaches = new Map<string, HostCache>();
 
 /** Creates a host. `nameFor` derives a name that is unique among the hosts from the host's own name. */
-export function createHost(address: string, connect: () => Promise<Engine>, nameFor: (own: string) => string): Host {
-  const known = hostCaches.get(address) ?? { name: null, containers: new Map() };
-  hostCaches.set(address, known);
+export function createHost(
+  address: string,
+  connect: () => Promise<Engine>,
+  nameFor: (own: string) => string,
+): EngineHost {
+  const cache = hostCaches.get(address) ?? { name: null, containers: new Map() };
+  hostCaches.set(address, cache);
   let last: Engine | null = null;
   let connecting: Promise<Engine> | null = null;
   let connectionLost = new AbortController();
   let problem: Problem | null = { kind: 'timeout', message: 'no answer yet', cause: null, tookMs: null };
   let since = Date.now();
   let closed = false;
-  const name = (): string => known.name ?? engineHostOf(address) ?? address;
+  const name = (): string => cache.name ?? engineHostOf(address) ?? address;
 
   function markDown(error: unknown): void {
     if (!(error instanceof StackError)) throw error;
@@ -48,7 +52,7 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
       last?.close();
       if (closed) found.close();
       [last, problem, since, connectionLost] = [found, null, Date.now(), new AbortController()];
-      known.name ??= nameFor(found.machine.name);
+      cache.name ??= nameFor(found.machine.name);
       return found;
     } catch (cause) {
       markDown(cause);
@@ -66,11 +70,11 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
 
   return {
     address,
-    known,
-    view: () => ({ name: name(), since, problem }),
-    last: () => last,
+    cache,
+    status: () => ({ name: name(), since, problem }),
+    lastEngine: () => last,
     engine,
-    async tried(request) {
+    async tryRequest(request) {
       const usedEngine = last;
       if (problem !== null || usedEngine === null) {
         // Reconnect in the background for the next request.
@@ -82,7 +86,7 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
         return null;
       });
     },
-    standing: () => connectionLost.signal,
+    connectionLostSignal: () => connectionLost.signal,
     close() {
       closed = true;
       last?.close();
@@ -90,7 +94,7 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
   };
 }
 
-/** Swallows a StackError, since the host's `view` already reports why it is down. Rethrows other errors. */
+/** Swallows a StackError, since the host's `status` already reports why it is down. Rethrows other errors. */
 export function ignoreStackError(error: unknown): null {
   if (error instanceof StackError) return null;
   throw error;

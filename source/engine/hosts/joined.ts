@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
-import { atHost } from '../../base/topology.ts';
-import { engineHostOf, joinHosts } from '../address.ts';
+import { withHostSuffix } from '../../base/topology.ts';
+import { engineHostOf, joinEngineAddresses } from '../address.ts';
 import type { ContainerControl, ContainerDetails, Engine, UsageSampler } from '../types.ts';
 import { remoteSampleIntervalMs } from '../usage.ts';
 import { allHostsLostError, mergeHostEvents, pastEventsOnHosts } from './events.ts';
-import { createHost, type Host, ignoreStackError } from './host.ts';
+import { createHost, type EngineHost, ignoreStackError } from './host.ts';
 
 /** How long to wait for the other hosts after the first has connected. Slower hosts join when they respond. */
 const stragglerMs = 3_000;
@@ -19,13 +19,13 @@ export async function joinEngines(
   addresses: readonly string[],
   connect: (address: string) => Promise<Engine>,
 ): Promise<Engine> {
-  const hosts: readonly Host[] = addresses.map((address, index) =>
+  const hosts: readonly EngineHost[] = addresses.map((address, index) =>
     createHost(
       address,
       () => connect(address),
       (own) =>
         [own.replace(/^([^\d.][^.]*)\..*/, '$1'), engineHostOf(address) ?? own].find((name) =>
-          hosts.every(({ known }) => known.name !== name),
+          hosts.every(({ cache }) => cache.name !== name),
         ) ?? `${own}-${index + 1}`,
     ),
   );
@@ -37,23 +37,23 @@ export async function joinEngines(
       () => {}, // reported below
     ),
   ]);
-  if (hosts.every((host) => host.last() === null)) throw allHostsLostError(hosts);
+  if (hosts.every((host) => host.lastEngine() === null)) throw allHostsLostError(hosts);
   return createMultiHostEngine(hosts);
 }
 
-function createMultiHostEngine(hosts: readonly Host[]): Engine {
-  const hostOf = (id: string): Host | undefined => hosts.find(({ known }) => known.containers.has(id));
+function createMultiHostEngine(hosts: readonly EngineHost[]): Engine {
+  const hostOf = (id: string): EngineHost | undefined => hosts.find(({ cache }) => cache.containers.has(id));
 
   /** Runs a request on all hosts and returns the results of those that respond. */
-  async function onAll<T>(request: (engine: Engine, host: Host) => Promise<T>): Promise<readonly T[]> {
-    const answers = await Promise.all(hosts.map((host) => host.tried((engine) => request(engine, host))));
+  async function onAll<T>(request: (engine: Engine, host: EngineHost) => Promise<T>): Promise<readonly T[]> {
+    const answers = await Promise.all(hosts.map((host) => host.tryRequest((engine) => request(engine, host))));
     if (answers.every((answer) => answer === null)) throw allHostsLostError(hosts);
     return answers.filter((answer) => answer !== null);
   }
 
-  async function inspectOn(host: Host, id: string): Promise<ContainerDetails | null> {
+  async function inspectOn(host: EngineHost, id: string): Promise<ContainerDetails | null> {
     const found = await (await host.engine()).inspect(id);
-    if (found === null) host.known.containers.delete(id);
+    if (found === null) host.cache.containers.delete(id);
     return found && cacheContainer(host, found);
   }
 
@@ -79,20 +79,20 @@ function createMultiHostEngine(hosts: readonly Host[]): Engine {
   /** Like `owner`, but fails immediately if the host is known to be down, so that discovery is not delayed. */
   async function reachableOwner(id: string): Promise<Engine> {
     const host = hostOf(id);
-    if ((await host?.tried(async () => true)) === null) {
-      throw new StackError('no-engine.host-down', `host ${host?.view().name} did not answer`);
+    if ((await host?.tryRequest(async () => true)) === null) {
+      throw new StackError('no-engine.host-down', `host ${host?.status().name} did not answer`);
     }
     return owner(id);
   }
 
-  const name = hosts.map((host) => host.view().name).join(',');
+  const name = hosts.map((host) => host.status().name).join(',');
   return {
-    address: joinHosts(hosts.map(({ address }) => address)),
+    address: joinEngineAddresses(hosts.map(({ address }) => address)),
     local: false,
-    machine: { name, addresses: [], door: null, reach: async () => null },
+    machine: { name, addresses: [], controlPort: null, resolveEndpoint: async () => null },
     hosts: {
-      views: () => hosts.map((host) => host.view()),
-      of: (id) => hostOf(id)?.last() ?? null,
+      statuses: () => hosts.map((host) => host.status()),
+      of: (id) => hostOf(id)?.lastEngine() ?? null,
       all: () => Promise.all(hosts.map((host) => host.engine())),
       at: async (address) => (await hosts.find((host) => host.address === address)?.engine()) ?? null,
     },
@@ -108,20 +108,20 @@ function createMultiHostEngine(hosts: readonly Host[]): Engine {
     async list() {
       await onAll(async (engine, host) => {
         const found = await engine.list();
-        host.known.containers.clear();
+        host.cache.containers.clear();
         for (const details of found) cacheContainer(host, details);
       });
       // Deduplicate: the same engine may be configured under two addresses.
       return hosts.flatMap((host) =>
-        [...host.known.containers].flatMap(([id, one]) => (hostOf(id) === host ? one : [])),
+        [...host.cache.containers].flatMap(([id, one]) => (hostOf(id) === host ? one : [])),
       );
     },
     inspect,
     events: (signal, opened) => mergeHostEvents(hosts, signal, opened),
-    happened: (since, until) => pastEventsOnHosts(hosts, since, until),
+    pastEvents: (since, until) => pastEventsOnHosts(hosts, since, until),
     exec: async (id, ...rest) => (await reachableOwner(id)).exec(id, ...rest),
     processes: async (container) => (await reachableOwner(container.id)).processes(container),
-    listening: async (container) => (await reachableOwner(container.id)).listening(container),
+    listeningPorts: async (container) => (await reachableOwner(container.id)).listeningPorts(container),
     peers: async (container) => (await reachableOwner(container.id)).peers(container),
     readFile: async (id, path) => (await reachableOwner(id)).readFile(id, path),
     listFolder: async (id, path) => (await (await reachableOwner(id)).listFolder?.(id, path)) ?? [],
@@ -134,23 +134,23 @@ function createMultiHostEngine(hosts: readonly Host[]): Engine {
   };
 }
 
-function cacheContainer(host: Host, { container, ...rest }: ContainerDetails): ContainerDetails {
-  const { name } = host.view();
-  const details = { ...rest, container: { ...container, name: atHost(container.name, name), host: name } };
-  host.known.containers.set(container.id, details);
+function cacheContainer(host: EngineHost, { container, ...rest }: ContainerDetails): ContainerDetails {
+  const { name } = host.status();
+  const details = { ...rest, container: { ...container, name: withHostSuffix(container.name, name), host: name } };
+  host.cache.containers.set(container.id, details);
   return details;
 }
 
-function usageOn(hosts: readonly Host[]): UsageSampler {
+function usageOn(hosts: readonly EngineHost[]): UsageSampler {
   const samplers = new WeakMap<Engine, UsageSampler>();
   return {
-    everyMs: remoteSampleIntervalMs,
+    intervalMs: remoteSampleIntervalMs,
     async sample(containers) {
       const each = hosts.map((host) =>
-        host.tried((engine) => {
+        host.tryRequest((engine) => {
           const sampler = samplers.get(engine) ?? engine.usage();
           samplers.set(engine, sampler);
-          return sampler.sample(containers.filter(({ id }) => host.known.containers.has(id)));
+          return sampler.sample(containers.filter(({ id }) => host.cache.containers.has(id)));
         }),
       );
       return new Map((await Promise.all(each)).flatMap((usages) => [...(usages ?? [])]));
@@ -170,7 +170,7 @@ function createRoutedControl(owner: (id: string) => Promise<Engine>): ContainerC
     networksOf: async (id) => (await controlOf(id)).networksOf(id),
     disconnect: async (id, ...rest) => (await controlOf(id)).disconnect(id, ...rest),
     connect: async (id, ...rest) => (await controlOf(id)).connect(id, ...rest),
-    runBeside: async (id, ...rest) => (await controlOf(id)).runBeside(id, ...rest),
+    runSidecar: async (id, ...rest) => (await controlOf(id)).runSidecar(id, ...rest),
     command: async (id, ...rest) => (await controlOf(id)).command(id, ...rest),
   };
 }

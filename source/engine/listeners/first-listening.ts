@@ -10,7 +10,7 @@ function acceptsConnection(path: string): Promise<boolean> {
 }
 
 /** Returns the first Unix socket that accepts a connection, skipping stale sockets and those that deny permission. */
-export async function firstListening<T extends { readonly address: string }>(
+export async function findFirstListeningSocket<T extends { readonly address: string }>(
   sockets: readonly T[],
 ): Promise<T | undefined> {
   for (const socket of sockets) if (await acceptsConnection(socket.address.replace('unix://', ''))) return socket;

@@ -7,7 +7,7 @@ export type PrivateListener = { readonly server: Server; readonly port: number }
 const browserPorts = new Set<number>();
 
 /** Lets the same user's other programs connect to this listener. Only for linked web pages, never for a member. */
-export function allowBrowser(port: number): void {
+export function allowBrowserConnections(port: number): void {
   browserPorts.add(port);
 }
 

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import type { Socket } from 'node:net';
-import { connectionsIn, socketsOf } from '../processes.ts';
+import { parseTcpConnections, readTcpSocketTables } from '../processes.ts';
 
 /** Whether the client of a connection accepted on 127.0.0.1 runs as the current user; false if unknown. */
 export async function isSameUser(accepted: Socket, platform = process.platform): Promise<boolean> {
@@ -10,7 +10,7 @@ export async function isSameUser(accepted: Socket, platform = process.platform):
   const listener = `127.0.0.1:${localPort}`;
   if (platform !== 'linux')
     return (await listOpenFiles(uid, listener)).includes(`n127.0.0.1:${remotePort}->${listener}`);
-  const ends = connectionsIn(await socketsOf({ id: '', pid: process.pid }, null)).filter(
+  const ends = parseTcpConnections(await readTcpSocketTables({ id: '', pid: process.pid }, null)).filter(
     ({ port, peer }) => port === remotePort && peer === listener,
   );
   return ends.length > 0 && ends.every((end) => end.uid === uid);

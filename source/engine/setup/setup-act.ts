@@ -7,19 +7,19 @@ import type { SetupAction } from './setup-plan.ts';
 
 export type SetupActionOptions = {
   readonly run: RunSubprocess;
-  readonly say: (line: string) => void;
+  readonly log: (line: string) => void;
   readonly onDetail?: ((text: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 };
 
 /** On failure, throws an error of this `kind` with the last output lines, unless the action is only preparatory. */
 export async function runSetupAction(
-  { run, say, onDetail, signal }: SetupActionOptions,
+  { run, log, onDetail, signal }: SetupActionOptions,
   action: SetupAction,
   kind: ProblemKind,
 ): Promise<void> {
   if ('write' in action) {
-    say(`writing ${action.write}`);
+    log(`writing ${action.write}`);
     await mkdir(dirname(action.write), { recursive: true });
     await writeFile(action.write, action.text, { mode: 0o644 });
     return;
@@ -32,6 +32,6 @@ export async function runSetupAction(
   const result = await run(action.run, { signal, env: { ...action.env }, onLine });
   if (result.exitCode === 0) return;
   const failed = `\`${action.run.join(' ')}\` failed`;
-  if (!action.preparing) throw new StackError(`${kind}.setup-failed`, `${failed}:\n${lastLines(result, 10)}`);
-  say(`${failed} (${lastLines(result, 1)}); continuing`);
+  if (!action.mayFail) throw new StackError(`${kind}.setup-failed`, `${failed}:\n${lastLines(result, 10)}`);
+  log(`${failed} (${lastLines(result, 1)}); continuing`);
 }

@@ -1,20 +1,20 @@
-import type { Machine } from './setup-machine.ts';
-import { commandsOf, type MissingComponents, planInstall } from './setup-plan.ts';
+import type { MachineInfo } from './setup-machine.ts';
+import { formatSetupCommands, type MissingComponents, planInstall } from './setup-plan.ts';
 
 /** Returns manual installation instructions for machines where paws-top cannot or may not install the missing parts. */
-export function installInstructions(machine: Machine, missing: MissingComponents): string {
+export function installInstructions(machine: MachineInfo, missing: MissingComponents): string {
   const what = missing.engine ? 'cannot connect to a container engine' : 'Docker Compose v2 is missing';
   return [`${what}. ${sentence(machine, missing)}:`, ...commands(machine, missing)].join('\n  ');
 }
 
-function sentence(machine: Machine, missing: MissingComponents): string {
+function sentence(machine: MachineInfo, missing: MissingComponents): string {
   if (missing.engine && machine.has.dockerd && machine.platform === 'linux')
     return 'Docker is installed but is not running; start it';
   if (machine.platform === 'darwin' || machine.platform === 'win32' || machine.wsl) return 'Start it, or install it';
   return 'Install it';
 }
 
-function commands(machine: Machine, missing: MissingComponents): readonly string[] {
+function commands(machine: MachineInfo, missing: MissingComponents): readonly string[] {
   if (machine.platform === 'darwin') {
     return missing.engine
       ? [
@@ -30,16 +30,16 @@ function commands(machine: Machine, missing: MissingComponents): readonly string
     return ['systemctl --user enable --now podman.socket', 'or: podman system service --time=0 &'];
   }
   const steps = planInstall(machine, missing);
-  if (steps !== null) return [...commandsOf(steps), ...(missing.engine ? startCommands(machine) : [])];
+  if (steps !== null) return [...formatSetupCommands(steps), ...(missing.engine ? startCommands(machine) : [])];
   return otherSystems(machine, missing);
 }
 
-const startCommands = (machine: Machine): string[] => [
+const startCommands = (machine: MachineInfo): string[] => [
   machine.systemd ? 'sudo systemctl enable --now docker' : 'sudo dockerd > /tmp/dockerd.log 2>&1 &',
   ...(machine.root ? [] : ['sudo usermod -aG docker "$USER"   # then log in again']),
 ];
 
-function otherSystems({ os, wsl }: Machine, missing: MissingComponents): readonly string[] {
+function otherSystems({ os, wsl }: MachineInfo, missing: MissingComponents): readonly string[] {
   const family = [os.id, ...os.like];
   const start = 'sudo systemctl enable --now docker && sudo usermod -aG docker "$USER"';
   if (family.some((name) => name === 'fedora' || name === 'rhel')) {

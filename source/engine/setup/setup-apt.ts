@@ -4,7 +4,7 @@ type SourceFile = { readonly path: string; readonly text: string };
  * Derives an apt source for Debian 13 (trixie) from the machine's Debian 12 source, so that the same mirror is used.
  * Returns `known` if a trixie source already exists, and null if there is no Debian 12 source.
  */
-export function trixieSource(files: readonly SourceFile[]): 'known' | SourceFile | null {
+export function deriveTrixieAptSource(files: readonly SourceFile[]): 'known' | SourceFile | null {
   const entries = files.flatMap(entriesOf);
   const mains = entries.filter((entry) => entry.components.includes('main') && entry.types.includes('deb'));
   if (mains.some((entry) => entry.suites.includes('trixie'))) return 'known';

@@ -5,20 +5,20 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { lastLines, type RunSubprocess } from '../run.ts';
 import { readTextOrNull } from '../search-context.ts';
-import { clearLeftovers, isProgramRunning } from './setup-leftovers.ts';
+import { isProgramRunning, removeStaleDaemonFiles } from './setup-leftovers.ts';
 
 export type DaemonOptions = {
   readonly run: RunSubprocess;
   readonly env: NodeJS.ProcessEnv;
   readonly systemd: boolean;
-  readonly say: (line: string) => void;
+  readonly log: (line: string) => void;
   /** Checks whether the engine responds. */
-  readonly answers: () => Promise<boolean>;
+  readonly isResponding: () => Promise<boolean>;
   readonly signal?: AbortSignal | undefined;
   /** The filesystem root; tests pass their own. */
   readonly root?: string;
   /** How long to wait for dockerd to respond. */
-  readonly deadlineMs?: number;
+  readonly timeoutMs?: number;
 };
 
 /**
@@ -26,25 +26,25 @@ export type DaemonOptions = {
  * leftovers of an unclean shutdown and spawns it detached. @throws StackError `no-engine` with its last log lines
  */
 export async function startDaemon(options: DaemonOptions): Promise<void> {
-  const { run, env, say, signal, root = '/', deadlineMs = 60_000 } = options;
+  const { run, env, log, signal, root = '/', timeoutMs = 60_000 } = options;
   if (options.systemd) return waitUntilReady(options, await startService(options));
   const logFile = join(root, 'var/log/paws-top-dockerd.log');
   if (isProgramRunning('dockerd', root)) {
-    say('dockerd is already starting; waiting for it');
+    log('dockerd is already starting; waiting for it');
     return waitUntilReady(options, { exited: () => false, log: () => readTail(logFile) });
   }
-  for (const path of await clearLeftovers(root)) say(`removed ${path}, left over from an unclean shutdown`);
-  await mountCgroups(run, say, root);
-  say(`starting dockerd (log: ${logFile})`);
+  for (const path of await removeStaleDaemonFiles(root)) log(`removed ${path}, left over from an unclean shutdown`);
+  await mountCgroups(run, log, root);
+  log(`starting dockerd (log: ${logFile})`);
   const daemon = spawnDaemon(env, logFile);
   await waitUntilReady(options, daemon);
   if (!staleEndpointPattern.test(readTextOrNull(logFile) ?? '')) return;
-  say('restarting dockerd to release ports still held for a container whose start was interrupted');
+  log('restarting dockerd to release ports still held for a container whose start was interrupted');
   daemon.stop();
-  const deadline = performance.now() + deadlineMs;
+  const deadline = performance.now() + timeoutMs;
   while (!daemon.exited()) {
     if (performance.now() >= deadline) {
-      const message = `dockerd did not exit within ${deadlineMs / 1000} s; last lines of its log:\n${daemon.log()}`;
+      const message = `dockerd did not exit within ${timeoutMs / 1000} s; last lines of its log:\n${daemon.log()}`;
       throw new StackError('no-engine.start-failed', message);
     }
     await sleep(100, undefined, { signal });
@@ -61,24 +61,24 @@ const staleEndpointPattern = /Removing stale endpoint/;
 type StartingDaemon = { exited(): boolean; log(): string };
 
 async function waitUntilReady(
-  { answers, signal, deadlineMs = 60_000 }: DaemonOptions,
+  { isResponding, signal, timeoutMs = 60_000 }: DaemonOptions,
   starting: StartingDaemon,
 ): Promise<void> {
-  const deadline = performance.now() + deadlineMs;
-  while (!(await answers())) {
+  const deadline = performance.now() + timeoutMs;
+  while (!(await isResponding())) {
     signal?.throwIfAborted();
     const exited = starting.exited();
     if (!exited && performance.now() < deadline) await sleep(250);
     else {
-      const what = exited ? 'dockerd did not start' : `dockerd did not answer within ${deadlineMs / 1000} s`;
+      const what = exited ? 'dockerd did not start' : `dockerd did not answer within ${timeoutMs / 1000} s`;
       throw new StackError('no-engine.start-failed', `${what}; last lines of its log:\n${starting.log()}`);
     }
   }
 }
 
-async function startService({ run, say, signal, deadlineMs = 60_000 }: DaemonOptions): Promise<StartingDaemon> {
-  say('starting the Docker service (systemctl start docker)');
-  const started = await run(['systemctl', 'start', 'docker'], { timeoutMs: deadlineMs, signal });
+async function startService({ run, log, signal, timeoutMs = 60_000 }: DaemonOptions): Promise<StartingDaemon> {
+  log('starting the Docker service (systemctl start docker)');
+  const started = await run(['systemctl', 'start', 'docker'], { timeoutMs, signal });
   const journal = await run(['journalctl', '--unit', 'docker', '--lines', '20', '--no-pager', '--output', 'cat'], {});
   return { exited: () => started.exitCode !== 0, log: () => `${lastLines(started, 5)}\n${journal.stdout}`.trim() };
 }

@@ -8,7 +8,7 @@ import { readTextOrNull } from '../search-context.ts';
  * checks that the PID exists), a containerd socket with no listener (dockerd assumes containerd runs if the file
  * exists), and the task folders of containers that were starting at the time. Returns the removed paths.
  */
-export async function clearLeftovers(root: string): Promise<string[]> {
+export async function removeStaleDaemonFiles(root: string): Promise<string[]> {
   const stale: string[] = [];
   const dockerPid = join(root, 'var/run/docker.pid');
   const bundled = join(root, 'var/run/docker/containerd');

@@ -4,7 +4,7 @@ import { parseEnv } from 'node:util';
 import { readTextOrNull } from '../search-context.ts';
 
 /** The properties of this machine that determine how an engine is set up. */
-export type Machine = {
+export type MachineInfo = {
   readonly platform: NodeJS.Platform;
   readonly root: boolean;
   readonly wsl: boolean;
@@ -27,7 +27,7 @@ export function withSystemPath(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 }
 
 /** Inspects this machine. `root` is the filesystem root, which tests can replace. */
-export function readMachine(env: NodeJS.ProcessEnv, root = '/'): Machine {
+export function readMachineInfo(env: NodeJS.ProcessEnv, root = '/'): MachineInfo {
   const text = (path: string) => readTextOrNull(join(root, path)) ?? '';
   const os = parseEnv(text('etc/os-release') || text('usr/lib/os-release'));
   const has = (name: string) => isInstalled(name, env, root);

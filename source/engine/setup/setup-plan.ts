@@ -1,11 +1,11 @@
-import { trixieSource } from './setup-apt.ts';
-import type { Machine } from './setup-machine.ts';
+import { deriveTrixieAptSource } from './setup-apt.ts';
+import type { MachineInfo } from './setup-machine.ts';
 
 type SetupCommand = {
   readonly run: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** True for a preparatory command: later commands may succeed even if it fails. */
-  readonly preparing?: boolean;
+  readonly mayFail?: boolean;
 };
 
 /** One change to a machine, represented as data so that it can be executed, printed as a command, and tested. */
@@ -21,7 +21,7 @@ export type MissingComponents = { readonly engine: boolean; readonly compose: bo
  * permissions. The `first` packages are installed in an earlier step, so that work that needs them can start early.
  */
 export function planInstall(
-  machine: Machine,
+  machine: MachineInfo,
   missing: MissingComponents,
   first: readonly string[] = [],
 ): readonly SetupStep[] | null {
@@ -38,7 +38,7 @@ export function planInstall(
   const [before, rest] = [aptInstall(first), aptInstall(packages).slice(-1)];
   return [
     // The early packages are optional; only a failure to install the missing components is fatal.
-    { title: title(first), actions: [...compose.actions, ...before.map((action) => ({ ...action, preparing: true }))] },
+    { title: title(first), actions: [...compose.actions, ...before.map((action) => ({ ...action, mayFail: true }))] },
     { title: title(packages), actions: rest },
   ];
 }
@@ -46,7 +46,7 @@ export function planInstall(
 const env = { DEBIAN_FRONTEND: 'noninteractive' };
 
 /** Completes an interrupted dpkg run; does nothing if there was none. */
-export const finishInterrupted: SetupCommand = { run: ['dpkg', '--configure', '-a'], env, preparing: true };
+export const finishInterruptedDpkgCommand: SetupCommand = { run: ['dpkg', '--configure', '-a'], env, mayFail: true };
 
 /**
  * Returns the commands that install packages with apt-get. Only the last one must succeed: an unrelated package that
@@ -55,24 +55,24 @@ export const finishInterrupted: SetupCommand = { run: ['dpkg', '--configure', '-
 export function aptInstall(packages: readonly string[]): SetupCommand[] {
   const lockTimeoutOption = '-oDPkg::Lock::Timeout=120'; // wait for another apt-get, such as the nightly run
   return [
-    finishInterrupted, // an interrupted run blocks all later ones
-    { run: ['apt-get', 'update', '-q', lockTimeoutOption], preparing: true },
+    finishInterruptedDpkgCommand, // an interrupted run blocks all later ones
+    { run: ['apt-get', 'update', '-q', lockTimeoutOption], mayFail: true },
     { run: ['apt-get', 'install', '-q', '-y', lockTimeoutOption, '--no-install-recommends', ...packages], env },
   ];
 }
 
-function familyOf({ os }: Machine): 'debian' | 'ubuntu' | null {
+function familyOf({ os }: MachineInfo): 'debian' | 'ubuntu' | null {
   if (os.id === 'ubuntu' || os.like.includes('ubuntu')) return 'ubuntu';
   return os.id === 'debian' || os.like.includes('debian') ? 'debian' : null;
 }
 
-function enginePackages(machine: Machine): string[] {
+function enginePackages(machine: MachineInfo): string[] {
   // docker.io only recommends ca-certificates, but pulling an image requires them.
   return ['docker.io', 'ca-certificates', ...(machine.has.docker ? [] : cliPackages(machine))];
 }
 
 /** Since Debian 13, the docker CLI is a separate package. */
-function cliPackages(machine: Machine): string[] {
+function cliPackages(machine: MachineInfo): string[] {
   return familyOf(machine) === 'debian' && majorOf(machine) >= 13 ? ['docker-cli'] : [];
 }
 
@@ -80,12 +80,12 @@ function cliPackages(machine: Machine): string[] {
  * Selects the Compose v2 package. Debian has it since 13; Debian 12 takes just that package from 13, pinned below its
  * own packages. Returns null on older Debian versions, where the package is incompatible.
  */
-function composeSource(machine: Machine): { packages: readonly string[]; actions: readonly SetupAction[] } | null {
+function composeSource(machine: MachineInfo): { packages: readonly string[]; actions: readonly SetupAction[] } | null {
   if (machine.dockerCe) return { packages: ['docker-compose-plugin'], actions: [] };
   if (familyOf(machine) === 'ubuntu') return { packages: ['docker-compose-v2'], actions: [] };
   if (majorOf(machine) >= 13) return { packages: ['docker-compose'], actions: [] };
   if (majorOf(machine) < 12) return null;
-  const source = trixieSource(machine.aptSources);
+  const source = deriveTrixieAptSource(machine.aptSources);
   if (source === null) return null;
   const pin = 'Package: *\nPin: release n=trixie\nPin-Priority: 100\n';
   const writes = source === 'known' ? [] : [{ write: source.path, text: source.text }];
@@ -96,14 +96,14 @@ function composeSource(machine: Machine): { packages: readonly string[]; actions
 }
 
 /** Returns the Debian major version. Testing and unstable have none and count as newest. */
-function majorOf({ os }: Machine): number {
+function majorOf({ os }: MachineInfo): number {
   if (os.id !== 'debian') return derivedFrom[os.codename] ?? Number.POSITIVE_INFINITY;
   return Number.parseInt(os.version, 10) || Number.POSITIVE_INFINITY;
 }
 const derivedFrom: Readonly<Record<string, number>> = { bullseye: 11, bookworm: 12, trixie: 13 };
 
 /** Formats the steps as sudo commands that a user can type. */
-export function commandsOf(steps: readonly SetupStep[]): string[] {
+export function formatSetupCommands(steps: readonly SetupStep[]): string[] {
   return steps
     .flatMap(({ actions }) => actions)
     .map((action) => {

@@ -7,14 +7,14 @@ import type { Engine } from '../types.ts';
 import { runSetupAction } from './setup-act.ts';
 import { installInstructions } from './setup-advice.ts';
 import { startDaemon } from './setup-daemon.ts';
-import { type Machine, readMachine, withSystemPath } from './setup-machine.ts';
-import { finishInterrupted, type MissingComponents, planInstall } from './setup-plan.ts';
+import { type MachineInfo, readMachineInfo, withSystemPath } from './setup-machine.ts';
+import { finishInterruptedDpkgCommand, type MissingComponents, planInstall } from './setup-plan.ts';
 
 export type SetupOptions = {
   /** `--host`, or null. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
-  readonly say: (line: string) => void;
+  readonly log: (line: string) => void;
   /** Whether packages may be installed. An engine that is already installed is started regardless. */
   readonly install: boolean;
   readonly connect: (options: { host: string | null; env: NodeJS.ProcessEnv }) => Promise<Engine>;
@@ -23,7 +23,7 @@ export type SetupOptions = {
   /** Work that needs no engine. If the engine is missing, `packages` are installed before it and then `begin` is called. */
   readonly early?: { readonly packages: readonly string[]; readonly begin: () => void } | undefined;
   readonly signal?: AbortSignal | undefined;
-  readonly machine?: Machine;
+  readonly machine?: MachineInfo;
   readonly run?: RunSubprocess;
   readonly start?: typeof startDaemon;
 };
@@ -46,14 +46,14 @@ export type EngineSetup = {
 export async function ensureEngine(options: SetupOptions): Promise<EngineSetup> {
   const env = withSystemPath(options.env);
   const run = options.run ?? createRun(env);
-  const machine = options.machine ?? readMachine(env);
+  const machine = options.machine ?? readMachineInfo(env);
   const context: SetupContext = { ...options, env, run, machine };
   const engine = await connectOrStartEngine(context);
-  const tools = engineTools(engine, { ...options, run });
+  const tools = createEngineCliRunners(engine, { ...options, run });
   return { engine, ...tools, compose: await ensureCompose(context, tools.run) };
 }
 
-type SetupContext = SetupOptions & { readonly run: RunSubprocess; readonly machine: Machine };
+type SetupContext = SetupOptions & { readonly run: RunSubprocess; readonly machine: MachineInfo };
 
 async function connectOrStartEngine(context: SetupContext): Promise<Engine> {
   const { machine, host, env } = context;
@@ -66,17 +66,17 @@ async function connectOrStartEngine(context: SetupContext): Promise<Engine> {
   if (!machine.has.dockerd && mayInstall) await install(context, missing);
   else if (!machine.has.dockerd || !mayAct)
     throw new StackError('no-engine.setup-required', installInstructions(machine, missing), { cause: first });
-  const answers = async () => {
+  const isResponding = async () => {
     const engine = await tryConnect(context);
     if (engine instanceof StackError) return false;
     engine.close();
     return true;
   };
   // The package's install script may have started the engine.
-  if (await answers()) return context.connect({ host, env });
+  if (await isResponding()) return context.connect({ host, env });
   // An interrupted installation can leave a dockerd that does not start.
-  if (context.install && machine.has.apt) await runSetupAction(context, finishInterrupted, 'no-engine');
-  await (context.start ?? startDaemon)({ ...context, systemd: machine.systemd, answers });
+  if (context.install && machine.has.apt) await runSetupAction(context, finishInterruptedDpkgCommand, 'no-engine');
+  await (context.start ?? startDaemon)({ ...context, systemd: machine.systemd, isResponding });
   return context.connect({ host, env });
 }
 
@@ -110,13 +110,13 @@ async function install(context: SetupContext, missing: MissingComponents): Promi
   const early = missing.engine ? context.early : undefined;
   for (const [index, { title, actions }] of (planInstall(context.machine, missing, early?.packages) ?? []).entries()) {
     if (index > 0) early?.begin();
-    context.say(title);
+    context.log(title);
     for (const action of actions) await runSetupAction(context, action, 'no-engine');
   }
 }
 
 /** Returns program runners that target the given engine instead of their own default. */
-export function engineTools(
+export function createEngineCliRunners(
   engine: Pick<Engine, 'clientEnvironment'>,
   options: { readonly env: NodeJS.ProcessEnv; readonly run?: RunSubprocess },
 ): Pick<EngineSetup, 'cli' | 'run'> & {
@@ -131,7 +131,7 @@ export function engineTools(
   });
   const run: RunSubprocess = async (argv, runOptions = {}) =>
     base(argv, { ...runOptions, env: await withEngineEnv(runOptions.env) });
-  const { docker, podman } = readMachine(env).has;
+  const { docker, podman } = readMachineInfo(env).has;
   const program = docker || !podman ? ['docker'] : ['podman', '--remote'];
   const runInteractive = createRunInteractive(env);
   return {

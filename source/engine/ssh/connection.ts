@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { sshTarget } from '../address.ts';
-import { controlSocketOf, isUp, type SshMaster, startMaster } from './master.ts';
+import { parseSshAddress } from '../address.ts';
+import { controlSocketOf, isSshMasterRunning, type SshMaster, startSshMaster } from './master.ts';
 import { parseRemoteHostInfo, type RemoteHostInfo, remoteDiscoveryScript } from './remote-host.ts';
 
 /** An ssh connection to an engine. The whole process shares one login, which is re-established on demand after a drop. */
@@ -16,7 +16,7 @@ export type SshConnection = {
 };
 
 /** `socket` is the local Unix socket that forwards to the remote engine. */
-type SshSession = { readonly master: SshMaster; readonly socket: string; readonly far: RemoteHostInfo };
+type SshSession = { readonly master: SshMaster; readonly socket: string; readonly remoteHost: RemoteHostInfo };
 
 const connections = new Map<string, SshConnection>();
 const masters = new Map<string, SshMaster>();
@@ -32,13 +32,15 @@ export function getSshConnection(address: string, env: NodeJS.ProcessEnv): SshCo
 /** Returns the environment and pipes that pass the ssh logins to a detached child, which cannot prompt for a passphrase. */
 export function shareSshLogins(): {
   readonly env: Readonly<Record<string, string>>;
-  readonly tethers: readonly Writable[];
+  readonly keepAlivePipes: readonly Writable[];
 } {
-  const up = [...masters].filter(([, master]) => isUp(master) && master.tether?.destroyed === false);
+  const up = [...masters].filter(
+    ([, master]) => isSshMasterRunning(master) && master.keepAlivePipe?.destroyed === false,
+  );
   const folders = Object.fromEntries(up.map(([address, { folder }]) => [address, folder]));
   return {
     env: up.length === 0 ? {} : { [inheritedLoginsVariable]: JSON.stringify(folders) },
-    tethers: up.flatMap(([, { tether }]) => tether ?? []),
+    keepAlivePipes: up.flatMap(([, { keepAlivePipe }]) => keepAlivePipe ?? []),
   };
 }
 
@@ -49,7 +51,7 @@ const afterRefusalMs = 120_000;
 
 function createSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnection {
   const inheritedFolder = (JSON.parse(env[inheritedLoginsVariable] ?? '{}') as Record<string, string>)[address];
-  if (inheritedFolder !== undefined) masters.set(address, { folder: inheritedFolder, tether: null });
+  if (inheritedFolder !== undefined) masters.set(address, { folder: inheritedFolder, keepAlivePipe: null });
   /** Local ports, keyed by the remote `[host]:port`. */
   const ports = new Map<string, Promise<number>>();
   /** The Unix socket that ssh forwards to each of those targets. */
@@ -61,32 +63,36 @@ function createSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnec
 
   async function connect(canPrompt: boolean): Promise<SshSession> {
     const before = masters.get(address);
-    const master = before !== undefined && isUp(before) ? before : await startMaster(address, env, canPrompt);
+    const master =
+      before !== undefined && isSshMasterRunning(before) ? before : await startSshMaster(address, env, canPrompt);
     masters.set(address, master);
     const { output } = await runViaMaster(master, env, ['-T', 'there', 'sh'], remoteDiscoveryScript);
-    const far = parseRemoteHostInfo(output);
-    const remoteSocket = sshTarget(address).socket ?? far.socket;
-    if (remoteSocket === null && far.closed !== null) {
-      master.tether?.destroy(); // log out, since a new group membership applies only to the next login
-      throw new StackError('not-permitted.socket', `permission denied on ${far.closed} for the remote user`);
+    const remoteHost = parseRemoteHostInfo(output);
+    const remoteSocket = parseSshAddress(address).socket ?? remoteHost.socket;
+    if (remoteSocket === null && remoteHost.deniedSocket !== null) {
+      master.keepAlivePipe?.destroy(); // log out, since a new group membership applies only to the next login
+      throw new StackError(
+        'not-permitted.socket',
+        `permission denied on ${remoteHost.deniedSocket} for the remote user`,
+      );
     }
     const socket = join(master.folder, `${process.pid}.sock`);
     if (!(await addForwards(master, env, [`${socket}:${remoteSocket ?? '/var/run/docker.sock'}`])))
       throw connectionLostError();
-    opened = { master, socket, far };
+    opened = { master, socket, remoteHost };
     await forwardMissing();
     return opened;
   }
 
   function currentPath(target: string): string | null {
     const path = paths.get(target);
-    return opened !== null && path?.startsWith(opened.master.folder) && isUp(opened.master) ? path : null;
+    return opened !== null && path?.startsWith(opened.master.folder) && isSshMasterRunning(opened.master) ? path : null;
   }
 
   /** Forwards every target that the current login does not forward yet. If logged out, the next login does this. */
   function forwardMissing(): Promise<void> {
     const run = async (): Promise<void> => {
-      if (opened === null || !isUp(opened.master)) return;
+      if (opened === null || !isSshMasterRunning(opened.master)) return;
       const { master } = opened;
       const missing = [...ports.keys()]
         .filter((target) => currentPath(target) === null)
@@ -102,7 +108,7 @@ function createSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnec
   return {
     async open(canPrompt = false) {
       if (opening !== null) return opening;
-      if (opened !== null && isUp(opened.master)) return opened;
+      if (opened !== null && isSshMasterRunning(opened.master)) return opened;
       const clearOpening = (): void => {
         opening = null;
       };

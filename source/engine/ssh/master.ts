@@ -7,19 +7,19 @@ import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ErrorCode, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { sshTarget } from '../address.ts';
+import { parseSshAddress } from '../address.ts';
 
 /** A logged-in ssh ControlMaster process. */
 export type SshMaster = {
   /** A private folder that contains the control socket. */
   readonly folder: string;
   /** A pipe that keeps ssh alive while any process holds it open; null if another process started this master. */
-  readonly tether: Writable | null;
+  readonly keepAlivePipe: Writable | null;
 };
 
 export const controlSocketOf = ({ folder }: SshMaster): string => join(folder, 'control');
 /** The folder is removed when ssh exits. Its owner is checked in case another user has since recreated it. */
-export const isUp = (master: SshMaster): boolean =>
+export const isSshMasterRunning = (master: SshMaster): boolean =>
   existsSync(controlSocketOf(master)) &&
   lstatSync(master.folder, { throwIfNoEntry: false })?.uid === process.getuid?.();
 
@@ -52,10 +52,10 @@ const loginTimeoutMs = 30_000;
 const maxTmpdirLength = 60;
 
 /** Logs in. `canPrompt` allows passphrase and host key prompts on this terminal. @throws StackError `no-engine` */
-export async function startMaster(address: string, env: NodeJS.ProcessEnv, canPrompt: boolean): Promise<SshMaster> {
+export async function startSshMaster(address: string, env: NodeJS.ProcessEnv, canPrompt: boolean): Promise<SshMaster> {
   const isTmpdirUsable = tmpdir().length <= maxTmpdirLength && !/[:%]/.test(tmpdir());
   const folder = mkdtempSync(join(isTmpdirUsable ? tmpdir() : '/tmp', 'paws-ssh-'));
-  const { login, host } = sshTarget(address);
+  const { login, host } = parseSshAddress(address);
   const options = [...settings, ...(canPrompt ? [] : ['BatchMode=yes'])].flatMap((one) => ['-o', one]);
   const argv = ['-NT', '-S', join(folder, 'control'), ...options, ...login, '--', host];
   // A jump host's ssh ignores BatchMode, so detach from the terminal to keep its prompts off the screen.
@@ -75,9 +75,9 @@ export async function startMaster(address: string, env: NodeJS.ProcessEnv, canPr
   child.on('close', () => {
     ended = true;
   });
-  const master = { folder, tether: child.stdin };
+  const master = { folder, keepAlivePipe: child.stdin };
   const deadline = canPrompt ? Number.POSITIVE_INFINITY : performance.now() + loginTimeoutMs;
-  while (!isUp(master)) {
+  while (!isSshMasterRunning(master)) {
     if (ended || performance.now() > deadline) {
       child.stdin.destroy();
       if (child.exitCode === 127) throw new StackError('no-engine.ssh-missing', 'ssh is not installed on this machine');

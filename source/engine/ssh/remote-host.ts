@@ -6,7 +6,7 @@ export type RemoteHostInfo = {
   /** The engine's socket path; null if none was found or no shell is available. */
   readonly socket: string | null;
   /** The path of an engine socket that exists but that this user may not access. */
-  readonly closed: string | null;
+  readonly deniedSocket: string | null;
   readonly addresses: readonly string[];
   /** The port that the remote sshd listens on. */
   readonly port: number | null;
@@ -36,5 +36,5 @@ export function parseRemoteHostInfo(output: string): RemoteHostInfo {
     ([, interfaceName = '', address = '']) =>
       isContainerInterface(interfaceName) || isIP(address) === 0 ? [] : address,
   );
-  return { socket: first('socket'), closed: first('closed'), addresses, port: Number(first('port')) || null };
+  return { socket: first('socket'), deniedSocket: first('closed'), addresses, port: Number(first('port')) || null };
 }

@@ -70,7 +70,7 @@ export function slotChangeEvents(before: readonly SwarmSlot[], after: readonly S
     const [was, is] = [old.get(id)?.details, slot.details];
     if (JSON.stringify(was) === JSON.stringify(is)) return [];
     const { state } = is.container;
-    if (slot.near || state === was?.container.state) return createEvent(slot, 'update');
+    if (slot.isOnConnectedNode || state === was?.container.state) return createEvent(slot, 'update');
     return createEvent(slot, state === 'running' ? 'start' : state === 'exited' ? 'die' : 'update');
   });
   return [...changed, ...[...old].flatMap(([id, slot]) => (current.has(id) ? [] : createEvent(slot, 'destroy')))];

@@ -6,7 +6,7 @@ import type { Engine, LogRange, LogStream } from '../types.ts';
 // The fields used from GET /tasks, /services, /nodes and /images/NAME/json, as returned by Docker 20.10.
 type Labels = Readonly<Record<string, string>>;
 type FileTarget = { readonly File?: { readonly Name: string } };
-export type Task = {
+export type SwarmTask = {
   readonly ID: string;
   readonly CreatedAt: string;
   readonly ServiceID: string;
@@ -44,7 +44,7 @@ export type Task = {
     readonly Addresses?: readonly string[];
   }[];
 };
-export type Service = {
+export type SwarmService = {
   readonly ID: string;
   readonly Spec: { readonly Name: string };
   readonly Endpoint?: { readonly VirtualIPs?: readonly { readonly NetworkID: string; readonly Addr?: string }[] };
@@ -56,7 +56,7 @@ export type SwarmNode = {
   readonly Status: { readonly State: string; readonly Addr?: string };
   readonly ManagerStatus?: { readonly Addr: string };
 };
-export type Image = {
+export type ImageInspectResponse = {
   readonly RepoTags?: readonly string[] | null;
   readonly Config?: Partial<{
     Entrypoint: readonly string[] | null;
@@ -69,28 +69,28 @@ export type Image = {
 
 /** A manager's view of the whole swarm. `images` covers only the images on the manager's own node. */
 export type SwarmState = {
-  readonly tasks: readonly Task[];
-  readonly services: readonly Service[];
+  readonly tasks: readonly SwarmTask[];
+  readonly services: readonly SwarmService[];
   readonly nodes: readonly SwarmNode[];
-  readonly images: Readonly<Record<string, Image>>;
+  readonly images: Readonly<Record<string, ImageInspectResponse>>;
 };
 
 export const emptySwarmState: SwarmState = { tasks: [], services: [], nodes: [], images: {} };
 
-export type Manager = {
+export type SwarmManagerClient = {
   state(before: SwarmState): Promise<SwarmState>;
   config(id: string): Promise<string>;
-  logs(task: Task, range: LogRange, signal: AbortSignal): Promise<LogStream>;
+  logs(task: SwarmTask, range: LogRange, signal: AbortSignal): Promise<LogStream>;
 };
 
-const deadlineMs = 3_000;
+const timeoutMs = 3_000;
 
 /** Returns a client that uses any responding manager among these engines. Calls throw StackError if none responds. */
-export function createManagerClient(engines: () => readonly Engine[]): Manager {
+export function createManagerClient(engines: () => readonly Engine[]): SwarmManagerClient {
   let lastGood: Docker | undefined;
 
   async function queryManager<T>(request: (docker: Docker) => Promise<T>): Promise<T> {
-    const managers = engines().flatMap(({ node }) => (node?.manages ? node.docker : []));
+    const managers = engines().flatMap(({ node }) => (node?.isManager ? node.docker : []));
     let failure = new StackError('precondition.swarm-worker', 'this node is a worker; select a manager with --host');
     for (const docker of managers.toSorted((a, b) => Number(b === lastGood) - Number(a === lastGood))) {
       try {
@@ -106,10 +106,10 @@ export function createManagerClient(engines: () => readonly Engine[]): Manager {
   }
 
   const get = <T>(path: string): Promise<T> =>
-    queryManager((docker) => getJson(docker, { what: 'query the swarm', path, deadlineMs }) as Promise<T>);
+    queryManager((docker) => getJson(docker, { operation: 'query the swarm', path, timeoutMs }) as Promise<T>);
 
-  const inspectImage = (name: string): Promise<Image> =>
-    get<Image>(`/images/${name}/json`).catch((error: unknown) => {
+  const inspectImage = (name: string): Promise<ImageInspectResponse> =>
+    get<ImageInspectResponse>(`/images/${name}/json`).catch((error: unknown) => {
       if (isNotFound(error)) return {};
       throw error;
     });
@@ -117,8 +117,8 @@ export function createManagerClient(engines: () => readonly Engine[]): Manager {
   return {
     async state(before) {
       const [tasks, services, nodes] = await Promise.all([
-        get<Task[]>('/tasks'),
-        get<Service[]>('/services'),
+        get<SwarmTask[]>('/tasks'),
+        get<SwarmService[]>('/services'),
         get<SwarmNode[]>('/nodes'),
       ]);
       const names = [...new Set(tasks.flatMap(({ Spec }) => Spec.ContainerSpec?.Image ?? []))];
@@ -130,10 +130,10 @@ export function createManagerClient(engines: () => readonly Engine[]): Manager {
     config: async (id) =>
       Buffer.from((await get<{ Spec: { Data: string } }>(`/configs/${id}`)).Spec.Data, 'base64').toString(),
     async logs({ ID, Spec }, range, signal) {
-      const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, follow: range.follow === true ? 1 : 0 };
-      const call = { what: 'read logs', path: `/tasks/${ID}/logs`, query, deadlineMs };
+      const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, afterIntent: range.afterIntent === true ? 1 : 0 };
+      const call = { operation: 'read logs', path: `/tasks/${ID}/logs`, query, timeoutMs };
       const stream = await queryManager((docker) => getStream(docker, call, signal));
-      return { stream, framed: Spec.ContainerSpec?.TTY !== true, stampsParts: false };
+      return { stream, framed: Spec.ContainerSpec?.TTY !== true, timestampsEachPart: false };
     },
   };
 }

@@ -3,14 +3,14 @@ import type { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { systemLabel } from '../../base/topology.ts';
-import { forwardCommand } from '../tunnel.ts';
+import { portForwardCommand } from '../tunnel.ts';
 import type { Engine, ExecOptions } from '../types.ts';
-import type { Manager } from './manager.ts';
+import type { SwarmManagerClient } from './manager.ts';
 import type { SwarmSlot } from './slots.ts';
 import type { SwarmView } from './view.ts';
 
 /** Access to a task on a remote node through neighbour tasks, which run on a connected node. */
-export type Neighbours = {
+export type RemoteTaskAccess = {
   canDial(slot: SwarmSlot): boolean;
   dial(slot: SwarmSlot, port: number): Promise<Duplex>;
   /** Reads one of the task's configs or secrets; null for any other file. */
@@ -39,11 +39,11 @@ export async function startForwarder(
   return stream;
 }
 
-export function createNeighbours(view: SwarmView, engine: Engine, manager: Manager): Neighbours {
+export function createRemoteTaskAccess(view: SwarmView, engine: Engine, manager: SwarmManagerClient): RemoteTaskAccess {
   /** Images that contain no program for forwarding. */
   const unusableImages = new Set<string>();
   const running = (): readonly SwarmSlot[] =>
-    view.slots().filter(({ near, details }) => near && details.container.state === 'running');
+    view.slots().filter(({ isOnConnectedNode, details }) => isOnConnectedNode && details.container.state === 'running');
 
   /** Lists routes, best first. A connection dies with its neighbour, so prefer one unlikely to fail with the member. */
   function routesTo({ details: target }: SwarmSlot) {
@@ -69,7 +69,7 @@ export function createNeighbours(view: SwarmView, engine: Engine, manager: Manag
       const [route] = routesTo(slot);
       if (route === undefined)
         throw new StackError('unreachable.swarm-no-route', 'no task on a connected node is on the same network');
-      return startForwarder(engine, route.container.id, forwardCommand(port, route.address), {
+      return startForwarder(engine, route.container.id, portForwardCommand(port, route.address), {
         onExit: (code) => void ((code === 126 || code === 127) && unusableImages.add(route.container.image)),
       });
     },

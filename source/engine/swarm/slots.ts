@@ -1,26 +1,38 @@
 import type { ContainerNotice } from '../../base/topology.ts';
 import type { ContainerDetails } from '../types.ts';
-import type { SwarmNode, SwarmState, Task } from './manager.ts';
-import { networksOf, nodeName, type PlacedTask, serviceLabel, taskDetailsOf, taskLabel, taskName } from './task.ts';
+import type { SwarmNode, SwarmState, SwarmTask } from './manager.ts';
+import {
+  networksOf,
+  nodeName,
+  type ResolvedSwarmTask,
+  serviceLabel,
+  taskDetailsOf,
+  taskLabel,
+  taskName,
+} from './task.ts';
 
 /** One replica of a service, represented by its newest task. Its name (`shop_db.1`) stays when tasks are replaced. */
 export type SwarmSlot = {
   readonly details: ContainerDetails;
   /** undefined until a manager has reported the task. */
-  readonly task: Task | undefined;
+  readonly task: SwarmTask | undefined;
   /** True if paws-top is connected to the engine of the slot's node. */
-  readonly near: boolean;
+  readonly isOnConnectedNode: boolean;
   /** True if Swarm is running the task or has a replacement ready. */
-  readonly wanted: boolean;
+  readonly isScheduled: boolean;
 };
 
-type SlotTask = { readonly details: ContainerDetails; readonly placed: PlacedTask | undefined; readonly near: boolean };
+type SlotTask = {
+  readonly details: ContainerDetails;
+  readonly placed: ResolvedSwarmTask | undefined;
+  readonly isOnConnectedNode: boolean;
+};
 
-export const isTask = ({ labels }: ContainerDetails): boolean => labels[taskLabel] !== undefined;
+export const isSwarmTask = ({ labels }: ContainerDetails): boolean => labels[taskLabel] !== undefined;
 export const slotName = (task: string): string => task.replace(/\.\w+$/, '');
 
 /** Merges the connected engines' task containers with the manager's state. `managerProblem` is why that is stale. */
-export function slotsOf(
+export function buildSwarmSlots(
   containers: readonly ContainerDetails[],
   state: SwarmState,
   managerProblem: string | null,
@@ -33,11 +45,11 @@ export function slotsOf(
     const image = task.Spec.ContainerSpec?.Image;
     if (service === undefined || image === undefined || task.DesiredState === 'remove') continue;
     const placed = { task, service, node: nodes.get(task.NodeID ?? ''), image: state.images[image] ?? {} };
-    tasks.set(taskName(placed), { details: taskDetailsOf(placed), placed, near: false });
+    tasks.set(taskName(placed), { details: taskDetailsOf(placed), placed, isOnConnectedNode: false });
   }
   for (const details of containers) {
     const name = details.labels[taskLabel] ?? '';
-    tasks.set(name, { details, placed: tasks.get(name)?.placed, near: true });
+    tasks.set(name, { details, placed: tasks.get(name)?.placed, isOnConnectedNode: true });
   }
   const slots = Map.groupBy(tasks.values(), ({ details }) => slotName(details.labels[taskLabel] ?? ''));
   const newestFirst = (a: SlotTask, b: SlotTask) => createdAtOf(b) - createdAtOf(a);
@@ -51,7 +63,7 @@ function slotOf(name: string, newestFirst: readonly SlotTask[], managerProblem: 
   // Swarm creates a replacement immediately but starts it later; until then, show how the previous task ended.
   const shown = (newestFirst.find(({ details }) => details.container.state !== 'created') ??
     newestFirst[0]) as SlotTask;
-  const { details, placed, near } = shown;
+  const { details, placed, isOnConnectedNode } = shown;
   const { container, labels } = details;
   const serviceName = labels[serviceLabel] ?? name;
   const prefix = `${container.project}_`;
@@ -65,8 +77,8 @@ function slotOf(name: string, newestFirst: readonly SlotTask[], managerProblem: 
       : { level: 'unknown', text: `cannot list the tasks on other Swarm nodes: ${managerProblem}` };
   return {
     task: placed?.task,
-    near,
-    wanted:
+    isOnConnectedNode,
+    isScheduled:
       managerProblem !== null ||
       newestFirst.some((one) => /^(ready|running)$/.test(one.placed?.task.DesiredState ?? '')),
     details: {

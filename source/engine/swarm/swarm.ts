@@ -1,9 +1,9 @@
 import { StackError } from '../../base/errors.ts';
-import { closeTunnels, forwardCommand, tunnelTo } from '../tunnel.ts';
+import { closeTunnels, portForwardCommand, tunnelTo } from '../tunnel.ts';
 import type { ContainerControl, Engine, UsageSampler } from '../types.ts';
 import { toSlotEvent, watchSwarmEvents } from './events.ts';
 import { createManagerClient } from './manager.ts';
-import { createNeighbours, startForwarder } from './neighbours.ts';
+import { createRemoteTaskAccess, startForwarder } from './neighbours.ts';
 import type { SwarmSlot } from './slots.ts';
 import { serviceLabel } from './task.ts';
 import { createSwarmView, type SwarmView } from './view.ts';
@@ -16,16 +16,17 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
   const manager = createManagerClient(nodes);
   const isConnected = (id: string | undefined) => id !== undefined && nodes().some(({ node }) => node?.id === id);
   const view = createSwarmView(engine, manager, isConnected);
-  const neighbours = createNeighbours(view, engine, manager);
-  const remoteSlot = (id: string): SwarmSlot | undefined => [view.slot(id)].find((slot) => slot?.near === false);
+  const neighbours = createRemoteTaskAccess(view, engine, manager);
+  const remoteSlot = (id: string): SwarmSlot | undefined =>
+    [view.slot(id)].find((slot) => slot?.isOnConnectedNode === false);
 
   async function dial(name: string, port: number) {
     const slot = await view.find(name);
     // Fail early: a neighbour would hang while connecting to the address of a stopped task.
-    if (slot === undefined || (!slot.near && slot.details.container.state !== 'running'))
+    if (slot === undefined || (!slot.isOnConnectedNode && slot.details.container.state !== 'running'))
       throw new StackError('not-running', `${name} is not running`);
-    return slot.near
-      ? startForwarder(engine, slot.details.container.id, forwardCommand(port))
+    return slot.isOnConnectedNode
+      ? startForwarder(engine, slot.details.container.id, portForwardCommand(port))
       : neighbours.dial(slot, port);
   }
 
@@ -38,7 +39,7 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
         const slot = remoteSlot(id);
         const { hostIp: host, hostPort } = ports.find((one) => one.port === port) ?? {};
         if (slot !== undefined && host != null && hostPort != null) {
-          const published = await nodes()[0]?.machine.reach({ via: 'published', host, port: hostPort });
+          const published = await nodes()[0]?.machine.resolveEndpoint({ via: 'published', host, port: hostPort });
           if (published != null) return published;
         }
         if ((state !== 'running' && state !== 'paused') || (slot !== undefined && !neighbours.canDial(slot)))
@@ -50,16 +51,16 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
     list: view.list,
     inspect: view.inspect,
     events: (signal, opened) => watchSwarmEvents(engine, view, signal, opened),
-    happened: async (since, until) => (await engine.happened(since, until)).map(toSlotEvent),
+    pastEvents: async (since, until) => (await engine.pastEvents(since, until)).map(toSlotEvent),
     exec: async (id, ...rest) => engine.exec(await requireAllowed(view, id, 'exec'), ...rest),
     processes: async (container) => (remoteSlot(container.id) ? [] : engine.processes(container)),
-    listening: async (container) => (remoteSlot(container.id) ? [] : engine.listening(container)),
+    listeningPorts: async (container) => (remoteSlot(container.id) ? [] : engine.listeningPorts(container)),
     peers: async (container) => (remoteSlot(container.id) ? [] : engine.peers(container)),
     async readFile(id, path) {
       const slot = await view.find(id);
       // Also needed on connected nodes: Docker 20.10 returns only the empty file on which a secret is mounted.
       const content = slot === undefined ? null : await neighbours.readFile(slot, path);
-      if (content === null && slot?.near === false)
+      if (content === null && slot?.isOnConnectedNode === false)
         throw new StackError('rejected.swarm-remote-node', `cannot read ${path}: the task runs on another Swarm node`);
       return content ?? engine.readFile(slot?.details.container.id ?? id, path);
     },
@@ -91,7 +92,7 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
 function refusal(slot: SwarmSlot | undefined, action: string): string | null {
   if (slot === undefined) return null;
   const { name, host = 'NODE' } = slot.details.container;
-  if (!slot.near)
+  if (!slot.isOnConnectedNode)
     return `${name} runs on node ${host}; connect to that node too, for example with --host ssh://${host}`;
   if (action === 'isolate')
     return `${name} is a Swarm task and could not be reconnected to its network afterwards; use a partition instead`;
@@ -119,7 +120,7 @@ function createSwarmControl(control: ContainerControl, view: SwarmView): Contain
     async start(id) {
       const slot = await view.find(id);
       if (slot === undefined) return view.hadTask(id) ? undefined : control.start(id);
-      if (slot.wanted) return;
+      if (slot.isScheduled) return;
       const service = slot.details.labels[serviceLabel];
       const message = `Swarm has stopped restarting ${service}; run docker service update --force ${service}`;
       throw new StackError('precondition.swarm-not-restarting', message);
@@ -132,7 +133,7 @@ function createSwarmControl(control: ContainerControl, view: SwarmView): Contain
     networksOf: guarded('inspect', control.networksOf),
     disconnect: guarded('isolate', control.disconnect),
     connect: guarded('connect', control.connect),
-    runBeside: guarded('exec', control.runBeside),
+    runSidecar: guarded('exec', control.runSidecar),
     command: guarded('exec', control.command),
   };
 }

@@ -1,19 +1,19 @@
-import { toDetails } from '../details.ts';
+import { toContainerDetails } from '../details.ts';
 import type { ContainerDetails } from '../types.ts';
-import type { Image, Service, SwarmNode, Task } from './manager.ts';
+import type { ImageInspectResponse, SwarmNode, SwarmService, SwarmTask } from './manager.ts';
 
-export type PlacedTask = {
-  readonly task: Task;
-  readonly service: Service;
+export type ResolvedSwarmTask = {
+  readonly task: SwarmTask;
+  readonly service: SwarmService;
   readonly node: SwarmNode | undefined;
-  readonly image: Image;
+  readonly image: ImageInspectResponse;
 };
 
 export const taskLabel = 'com.docker.swarm.task.name';
 export const serviceLabel = 'com.docker.swarm.service.name';
 
 /** Returns the task's name (`shop_db.1.k3x…`), which is also the name of its container. */
-export const taskName = ({ task, service }: PlacedTask): string =>
+export const taskName = ({ task, service }: ResolvedSwarmTask): string =>
   `${service.Spec.Name}.${task.Slot ?? task.NodeID}.${task.ID}`;
 
 export const nodeName = ({ Description, ID }: SwarmNode): string =>
@@ -23,14 +23,14 @@ export const nodeName = ({ Description, ID }: SwarmNode): string =>
 const addressOf = ({ Status, ManagerStatus }: SwarmNode): string | undefined =>
   Status.Addr === '0.0.0.0' ? ManagerStatus?.Addr.replace(/^\[|\]?:\d+$/g, '') : Status.Addr;
 
-function stateOf({ Status: { State, ContainerStatus } }: Task): string {
+function stateOf({ Status: { State, ContainerStatus } }: SwarmTask): string {
   if (!ContainerStatus?.ContainerID) return 'created';
   if (State === 'starting' || State === 'running') return 'running';
   return ['complete', 'shutdown', 'failed', 'orphaned', 'remove'].includes(State) ? 'exited' : 'created';
 }
 
 /** Builds container details from the manager's data, for a task on a node whose engine is not connected. */
-export function taskDetailsOf(placed: PlacedTask): ContainerDetails {
+export function taskDetailsOf(placed: ResolvedSwarmTask): ContainerDetails {
   const { task, service, node, image } = placed;
   const { Status, Spec } = task;
   const [spec, imageConfig] = [Spec.ContainerSpec ?? {}, image.Config ?? {}];
@@ -41,7 +41,7 @@ export function taskDetailsOf(placed: PlacedTask): ContainerDetails {
     `${TargetPort}/${Protocol}`,
     [{ HostIp, HostPort: `${PublishedPort}` }],
   ]);
-  const details = toDetails({
+  const details = toContainerDetails({
     Id: id,
     Args: [
       ...(spec.Command ?? imageConfig.Entrypoint ?? []),
@@ -71,7 +71,7 @@ export function taskDetailsOf(placed: PlacedTask): ContainerDetails {
 }
 
 /** Returns the task's networks. The aliases include all its Swarm DNS names and the service's virtual IP. */
-export function networksOf(placed: PlacedTask): ContainerDetails['networks'] {
+export function networksOf(placed: ResolvedSwarmTask): ContainerDetails['networks'] {
   const { task, service } = placed;
   const bare = (cidr: string | undefined): string | null => cidr?.replace(/\/\d+$/, '') ?? null;
   return (task.NetworksAttachments ?? [])
@@ -85,7 +85,7 @@ export function networksOf(placed: PlacedTask): ContainerDetails['networks'] {
 }
 
 /** Expands Swarm templates, which the manager stores unexpanded and the node normally fills in. */
-function expandTemplates(text: string, placed: PlacedTask): string {
+function expandTemplates(text: string, placed: ResolvedSwarmTask): string {
   const { task, service, node } = placed;
   const values: Readonly<Record<string, string | number | undefined>> = {
     'Service.ID': service.ID,

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import type { ContainerDetails, Engine } from '../types.ts';
-import { emptySwarmState, type Manager } from './manager.ts';
-import { isTask, type SwarmSlot, slotsOf } from './slots.ts';
+import { emptySwarmState, type SwarmManagerClient } from './manager.ts';
+import { buildSwarmSlots, isSwarmTask, type SwarmSlot } from './slots.ts';
 
 /** The slots of a swarm, based on the latest responses of the manager and the connected engines. */
 export type SwarmView = Pick<Engine, 'list' | 'inspect'> & {
@@ -22,7 +22,7 @@ const maxAgeMs = 1_500;
 /** Creates the view. `isConnected` returns whether `engine` includes the given node's engine. */
 export function createSwarmView(
   engine: Engine,
-  manager: Manager,
+  manager: SwarmManagerClient,
   isConnected: (nodeId: string | undefined) => boolean,
 ): SwarmView {
   let containers: Map<string, ContainerDetails> | null = null;
@@ -33,7 +33,7 @@ export function createSwarmView(
   let refreshedAt = Number.NEGATIVE_INFINITY;
 
   const slots = (): readonly SwarmSlot[] => {
-    merged ??= slotsOf([...(containers?.values() ?? [])], state, managerProblem);
+    merged ??= buildSwarmSlots([...(containers?.values() ?? [])], state, managerProblem);
     return merged;
   };
   const slot: SwarmView['slot'] = (reference) =>
@@ -59,9 +59,9 @@ export function createSwarmView(
 
   async function list(): Promise<readonly ContainerDetails[]> {
     const [all] = await Promise.all([engine.list(), refresh()]);
-    containers = new Map(all.filter(isTask).map((details) => [details.container.id, details]));
+    containers = new Map(all.filter(isSwarmTask).map((details) => [details.container.id, details]));
     merged = null;
-    return [...all.filter((details) => !isTask(details)), ...slots().map(({ details }) => details)];
+    return [...all.filter((details) => !isSwarmTask(details)), ...slots().map(({ details }) => details)];
   }
 
   async function find(reference: string): Promise<SwarmSlot | undefined> {
@@ -75,10 +75,10 @@ export function createSwarmView(
   /** Returns null for a replaced task, even though Swarm keeps its container for a while. */
   async function inspect(reference: string): Promise<ContainerDetails | null> {
     const known = await find(reference);
-    if (known !== undefined && !known.near && !isConnected(known.task?.NodeID)) return known.details;
+    if (known !== undefined && !known.isOnConnectedNode && !isConnected(known.task?.NodeID)) return known.details;
     const id = known?.details.container.id ?? reference;
     const found = await engine.inspect(id);
-    if (found !== null && !isTask(found)) return found;
+    if (found !== null && !isSwarmTask(found)) return found;
     if (found === null) containers?.delete(id);
     else containers?.set(found.container.id, found);
     merged = null;

@@ -16,7 +16,7 @@ export type ArchiveFile = {
 const namePattern = /^(.+)\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z(?:-(\d+))?\.log\.gz$/;
 
 /** Builds a name like `redis1.20261123T211057.123Z.log.gz`. The service is untrusted and sanitized against path traversal. */
-export function archiveName(service: string, startedAt: number, copy: number): string {
+export function formatArchiveName(service: string, startedAt: number, copy: number): string {
   const start = new Date(startedAt).toISOString().replace(/[-:]/g, '');
   const name = service.replace(/[^\w.-]|^\./g, '_').slice(0, 100) || '_';
   return `${name}.${start}${copy === 0 ? '' : `-${copy}`}.log.gz`;
@@ -29,7 +29,7 @@ export function parseArchiveName(name: string): ArchiveFile | null {
   return service === undefined || Number.isNaN(startedAt) ? null : { name, service, startedAt, copy: Number(copy) };
 }
 
-export function byStart(a: ArchiveFile, b: ArchiveFile): number {
+export function compareArchiveFiles(a: ArchiveFile, b: ArchiveFile): number {
   return a.startedAt - b.startedAt || a.copy - b.copy || (a.name < b.name ? -1 : 1);
 }
 
@@ -53,7 +53,7 @@ let stampedSecond = Number.NaN;
 let stampedText = '';
 
 /** Formats a timestamp as `2026-11-23T21:10:57.123456789Z`. */
-export function stampText({ ms, ns }: LogTimestamp): string {
+export function formatLogTimestamp({ ms, ns }: LogTimestamp): string {
   const second = Math.floor(ms / 1_000);
   if (second !== stampedSecond) {
     stampedSecond = second;

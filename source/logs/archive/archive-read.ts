@@ -8,7 +8,7 @@ import {
   type ArchivedStream,
   type ArchiveFile,
   archivedLineReader,
-  byStart,
+  compareArchiveFiles,
   parseArchiveHeader,
   parseArchiveName,
 } from './archive-format.ts';
@@ -21,7 +21,7 @@ export type LogArchive = {
   /** Sorted by service, then by container. */
   readonly sources: readonly ArchivedSource[];
   /** Names of the files in the directory that are not log archive files. */
-  readonly foreign: readonly string[];
+  readonly otherFiles: readonly string[];
 };
 
 /** Lists the log archive in a directory. Throws StackError `precondition` if the directory cannot be read. */
@@ -45,9 +45,9 @@ export async function openArchive(dir: string): Promise<LogArchive> {
     sources.set(key, source);
     source.files.push(file);
   }
-  for (const { files } of sources.values()) files.sort(byStart);
+  for (const { files } of sources.values()) files.sort(compareArchiveFiles);
   const ordered = [...sources].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, source]) => source);
-  return { dir, sources: ordered, foreign: foreign.sort() };
+  return { dir, sources: ordered, otherFiles: foreign.sort() };
 }
 
 /** Reads a file's header. null: not an archive file. 'empty': e.g. the writer was killed before its first flush. */
@@ -71,13 +71,13 @@ export type ArchiveReadOptions = {
   /** Backpressure: awaited after each chunk, resolves when the consumer can take more. */
   readonly ready: () => Promise<void>;
   /** Prints a one-line warning about a file that cannot be read to its end. */
-  readonly say: (line: string) => void;
+  readonly print: (line: string) => void;
   readonly signal: AbortSignal;
 };
 
 /** Reads the archived lines of one container in the order they were written, oldest first. */
 export async function readArchivedLines(options: ArchiveReadOptions): Promise<void> {
-  const { dir, since, tail, line, ready, say, signal } = options;
+  const { dir, since, tail, line, ready, print, signal } = options;
   const files = options.files.filter((_, index) => {
     // A file's lines are all older than the start of the next file, but may be slightly out of order.
     const next = options.files[index + 1];
@@ -101,7 +101,7 @@ export async function readArchivedLines(options: ArchiveReadOptions): Promise<vo
   for (const { name } of files.slice(first)) {
     if (signal.aborted) return;
     const readError = await readFile(name, read, ready);
-    if (readError !== null) say(`${name} is damaged (${readError}); skipping the rest of the file`);
+    if (readError !== null) print(`${name} is damaged (${readError}); skipping the rest of the file`);
   }
 
   function readFile(name: string, reader: typeof read, onChunk?: typeof ready): Promise<string | null> {

@@ -6,11 +6,11 @@ import { constants, createGzip, type Gzip } from 'node:zlib';
 import type { LogLine } from '../types.ts';
 import {
   type ArchivedStream,
-  archiveName,
-  byStart,
+  compareArchiveFiles,
   formatArchiveHeader,
+  formatArchiveName,
+  formatLogTimestamp,
   parseArchiveName,
-  stampText,
 } from './archive-format.ts';
 
 export type ArchiveWriterOptions = {
@@ -19,7 +19,7 @@ export type ArchiveWriterOptions = {
   readonly limit: number;
   readonly sourceOf: (source: number) => ArchivedStream;
   /** Prints a one-line notice about files that were removed to stay below the limit. */
-  readonly say: (line: string) => void;
+  readonly print: (line: string) => void;
   /** A file is rotated after this many uncompressed bytes or this many ms. Defaults: 8 MiB, 1 h. */
   readonly rotateBytes?: number;
   readonly rotateMs?: number;
@@ -63,7 +63,7 @@ const maxBacklogBytes = 8 * 2 ** 20;
 
 /** Creates the directory and returns a writer that stores each source's lines in a series of gzip files. */
 export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<ArchiveWriter> {
-  const { dir, limit, sourceOf, say, rotateBytes = 8 * 2 ** 20, rotateMs = 3_600_000, now = Date.now } = options;
+  const { dir, limit, sourceOf, print, rotateBytes = 8 * 2 ** 20, rotateMs = 3_600_000, now = Date.now } = options;
   const streams = new Map<number, Stream>();
   let backlogBytes = 0;
   let failure: unknown = null;
@@ -84,7 +84,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
 
   function add({ source, kind, at, text, cut }: LogLine): boolean {
     const stream = streamOf(source);
-    const head = `${stampText(at)} ${kind} `;
+    const head = `${formatLogTimestamp(at)} ${kind} `;
     const tail = cut === 0 ? '\n' : ` … ${cut} bytes left out\n`;
     const length = head.length + text.length + Buffer.byteLength(tail);
     if (stream.used + length > stream.pending.length) {
@@ -131,7 +131,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
 
   async function begin(archived: ArchivedStream, startedAt: number): Promise<OpenArchiveFile> {
     for (let copy = 0; ; copy++) {
-      const name = archiveName(archived.service, startedAt, copy);
+      const name = formatArchiveName(archived.service, startedAt, copy);
       try {
         const file = await open(join(dir, name), 'wx', 0o600);
         const gzip = createGzip();
@@ -166,7 +166,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     for (const stream of streams.values()) {
       const { current } = stream;
       if (current === null || names.includes(current.name)) continue;
-      say(`${current.name} was deleted while it was being written; continuing in a new file`);
+      print(`${current.name} was deleted while it was being written; continuing in a new file`);
       await end(stream);
     }
     const files = names.map(parseArchiveName).filter((file) => file !== null);
@@ -178,7 +178,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     let removed = 0;
     let freed = 0;
     let last = 0;
-    for (const { file, bytes } of sized.sort((a, b) => byStart(a.file, b.file))) {
+    for (const { file, bytes } of sized.sort((a, b) => compareArchiveFiles(a.file, b.file))) {
       if (over <= 0) break;
       if (open.has(file.name)) continue;
       await rm(join(dir, file.name), { force: true });
@@ -190,7 +190,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     if (removed > 0) {
       const files = removed === 1 ? 'the oldest file' : `the ${removed} oldest files`;
       const details = `${formatMebibytes(freed)}, started no later than ${new Date(last).toISOString()}`;
-      say(`removed ${files} (${details}) to stay within the limit of ${formatMebibytes(limit)}`);
+      print(`removed ${files} (${details}) to stay within the limit of ${formatMebibytes(limit)}`);
     }
   }
 

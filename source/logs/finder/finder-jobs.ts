@@ -1,9 +1,9 @@
-import type { SharedLines } from '../types.ts';
+import type { SharedLogMemory } from '../types.ts';
 
 /** The protocol between the main thread and the search worker. One job runs at a time. */
 
 /** Indexes into the shared Int32Array (of size `length`) through which the threads communicate during a job. */
-export const controlIndex = {
+export const searchControlIndex = {
   /** Incremented by the main thread to cancel the current job. */
   generation: 0,
   /** Written by the worker: the 1-based number of the line being tested; 0: not started; -1: done. */
@@ -22,10 +22,10 @@ export type MatchRanges = readonly (readonly [number, number])[];
 
 /** Shared memory, sent to a worker once, for searching a log buffer. Holding jobs and results here avoids garbage. */
 export type SearchWorkspace = {
-  readonly lines: Omit<SharedLines, 'chunks'>;
-  /** The slots to test; `verdicts` receives the result for each. */
+  readonly lines: Omit<SharedLogMemory, 'chunks'>;
+  /** The slots to test; `results` receives the result for each. */
   readonly slots: Int32Array<SharedArrayBuffer>;
-  readonly verdicts: Uint8Array<SharedArrayBuffer>;
+  readonly results: Uint8Array<SharedArrayBuffer>;
 };
 
 export type SearchWork =
@@ -34,7 +34,7 @@ export type SearchWork =
       readonly kind: 'slots';
       readonly count: number;
       /** The workspace and chunks that the worker has not received yet. null if it already has the workspace. */
-      readonly desk: SearchWorkspace | null;
+      readonly workspace: SearchWorkspace | null;
       readonly chunks: readonly SharedArrayBuffer[];
     }
   | { readonly kind: 'texts'; readonly texts: readonly string[] }
@@ -53,9 +53,9 @@ export const searchFailureMessages: Record<SearchFailure, string> = {
   closed: 'was cancelled',
 };
 
-/** `tested` and `verdicts` may cover fewer lines than requested; the caller must resubmit the rest. */
+/** `tested` and `results` may cover fewer lines than requested; the caller must resubmit the rest. */
 export type SearchJobResult =
   | { readonly kind: 'tested'; readonly count: number }
-  | { readonly kind: 'verdicts'; readonly verdicts: Uint8Array }
-  | { readonly kind: 'marks'; readonly marks: readonly MatchRanges[] }
+  | { readonly kind: 'verdicts'; readonly results: Uint8Array }
+  | { readonly kind: 'marks'; readonly ranges: readonly MatchRanges[] }
   | { readonly kind: 'failed'; readonly failure: SearchFailure };

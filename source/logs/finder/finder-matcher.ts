@@ -20,7 +20,7 @@ export type RegexMatcher = {
  */
 export function createRegexMatcher(pattern: string): RegexMatcher {
   const expression = parseSearchPattern(pattern);
-  if ('trouble' in expression) throw new StackError('usage.invalid-regex', expression.trouble);
+  if ('error' in expression) throw new StackError('usage.invalid-regex', expression.error);
   const parsed: RegexSpec = expression;
   const thread = createSearchThread({ keepsAlive: true });
   let last: Promise<unknown> = Promise.resolve();
@@ -37,8 +37,8 @@ export function createRegexMatcher(pattern: string): RegexMatcher {
 
   async function testBatch(texts: readonly string[]): Promise<readonly boolean[]> {
     const startedAt = performance.now();
-    const answer = await thread.ask(parsed, () => ({ kind: 'texts', texts }));
-    if (answer.kind === 'verdicts') return Array.from(answer.verdicts, (given) => given === matchResult.hit);
+    const answer = await thread.run(parsed, () => ({ kind: 'texts', texts }));
+    if (answer.kind === 'verdicts') return Array.from(answer.results, (given) => given === matchResult.hit);
     const tookMs = performance.now() - startedAt;
     const failure = answer.kind === 'failed' ? answer.failure : 'too-complex';
     if (failure === 'closed') throw new StackError('closed', 'the search was cancelled', { tookMs });

@@ -1,10 +1,10 @@
 import { Worker } from 'node:worker_threads';
 import {
-  controlIndex,
   type RegexSpec,
   type SearchControlArray,
   type SearchJobResult,
   type SearchWork,
+  searchControlIndex,
 } from './finder-jobs.ts';
 
 /** Timeout for matching one line: for a current job, and for a job that has been superseded. */
@@ -16,7 +16,7 @@ const pollIntervalMs = 50;
 /** The search worker. It is started by the first job and replaced if it hangs. */
 export type SearchThread = {
   /** Runs one job at a time and never rejects. `fresh` is true if the worker is new and has no state from earlier jobs. */
-  ask(expression: RegexSpec, makeWork: (fresh: boolean) => SearchWork): Promise<SearchJobResult>;
+  run(expression: RegexSpec, makeWork: (fresh: boolean) => SearchWork): Promise<SearchJobResult>;
   /** Cancels the current job. The worker returns its partial results before it tests the next line. */
   supersede(): void;
   close(): void;
@@ -24,7 +24,7 @@ export type SearchThread = {
 
 /** If `keepsAlive` is true, a pending job keeps the process from exiting. */
 export function createSearchThread({ keepsAlive }: { readonly keepsAlive: boolean }): SearchThread {
-  const control: SearchControlArray = new Int32Array(new SharedArrayBuffer(controlIndex.length * 4));
+  const control: SearchControlArray = new Int32Array(new SharedArrayBuffer(searchControlIndex.length * 4));
   let worker: Worker | null = null;
   let closed = false;
   let awaited: { readonly resolve: (result: SearchJobResult) => void; readonly watch: NodeJS.Timeout } | null = null;
@@ -51,7 +51,7 @@ export function createSearchThread({ keepsAlive }: { readonly keepsAlive: boolea
     let lastLine = 0;
     let since = performance.now();
     const checkProgress = () => {
-      const line = Atomics.load(control, controlIndex.line);
+      const line = Atomics.load(control, searchControlIndex.line);
       const now = performance.now();
       if (line !== lastLine) [lastLine, since] = [line, now];
       const limit = line === 0 ? startTimeoutMs : superseded ? lineTimeoutMs.superseded : lineTimeoutMs.wanted;
@@ -71,14 +71,14 @@ export function createSearchThread({ keepsAlive }: { readonly keepsAlive: boolea
   }
 
   return {
-    ask(expression, makeWork) {
+    run(expression, makeWork) {
       if (closed) return Promise.resolve({ kind: 'failed', failure: 'closed' });
       const fresh = worker === null;
       const activeWorker = worker ?? start();
       worker = activeWorker;
       superseded = false;
-      Atomics.store(control, controlIndex.line, 0);
-      const generation = Atomics.load(control, controlIndex.generation);
+      Atomics.store(control, searchControlIndex.line, 0);
+      const generation = Atomics.load(control, searchControlIndex.generation);
       activeWorker.postMessage({ generation, expression, work: makeWork(fresh) });
       if (keepsAlive) activeWorker.ref();
       return new Promise((resolve) => {
@@ -87,7 +87,7 @@ export function createSearchThread({ keepsAlive }: { readonly keepsAlive: boolea
     },
     supersede() {
       superseded = true;
-      Atomics.add(control, controlIndex.generation, 1);
+      Atomics.add(control, searchControlIndex.generation, 1);
     },
     close() {
       closed = true;

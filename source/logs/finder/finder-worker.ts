@@ -1,7 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { stripEscapeSequences } from '../ansi.ts';
 import {
-  controlIndex,
   type MatchRanges,
   matchResult,
   type SearchControlArray,
@@ -9,6 +8,7 @@ import {
   type SearchJobResult,
   type SearchWork,
   type SearchWorkspace,
+  searchControlIndex,
 } from './finder-jobs.ts';
 
 /** The search worker, the only place where a user's regex is run. Only the compiled regex is cached between jobs. */
@@ -31,33 +31,36 @@ parentPort?.on('message', (job: SearchJob) => {
     // A regex throws on use if it is too large to compile or overflows its stack.
     answer = { kind: 'failed', failure: 'too-complex' };
   }
-  Atomics.store(control, controlIndex.line, -1);
+  Atomics.store(control, searchControlIndex.line, -1);
   parentPort?.postMessage(answer);
 });
 
 function run({ generation, expression: { source, flags }, work }: SearchJob): SearchJobResult {
-  Atomics.store(control, controlIndex.line, 1);
-  const isWanted = () => Atomics.load(control, controlIndex.generation) === generation;
+  Atomics.store(control, searchControlIndex.line, 1);
+  const isWanted = () => Atomics.load(control, searchControlIndex.generation) === generation;
   const key = `${flags}/${source}`;
   last = last?.key === key ? last : { key, expression: new RegExp(source, flags) };
   const { expression } = last;
   if (work.kind === 'slots') return { kind: 'tested', count: testSlots(expression, work, isWanted) };
-  if (work.kind === 'texts') return { kind: 'verdicts', verdicts: testTexts(expression, work.texts, isWanted) };
+  if (work.kind === 'texts') return { kind: 'verdicts', results: testTexts(expression, work.texts, isWanted) };
   const globalRegex = new RegExp(source, `${flags}g`);
-  return { kind: 'marks', marks: work.texts.map((text, index) => findMatchRanges(globalRegex, text, index, isWanted)) };
+  return {
+    kind: 'marks',
+    ranges: work.texts.map((text, index) => findMatchRanges(globalRegex, text, index, isWanted)),
+  };
 }
 
 function testSlots(expression: RegExp, work: SearchWork & { kind: 'slots' }, isWanted: () => boolean): number {
-  workspace = work.desk ?? workspace;
+  workspace = work.workspace ?? workspace;
   for (const chunk of work.chunks) chunks.push(Buffer.from(chunk));
   if (workspace === null) return 0;
-  const { lines, slots, verdicts } = workspace;
+  const { lines, slots, results } = workspace;
   const until = performance.now() + sliceMs;
   let done = 0;
   while (done < work.count && isWanted()) {
     const text = textOf(lines, slots[done] ?? 0);
-    Atomics.store(control, controlIndex.line, done + 1);
-    verdicts[done] = text === null ? matchResult.none : matchLine(expression, text);
+    Atomics.store(control, searchControlIndex.line, done + 1);
+    results[done] = text === null ? matchResult.none : matchLine(expression, text);
     done++;
     if (done % 8 === 0 && performance.now() > until) break;
   }
@@ -78,7 +81,7 @@ function testTexts(expression: RegExp, texts: readonly string[], isWanted: () =>
   const verdicts = new Uint8Array(texts.length);
   for (const [index, text] of texts.entries()) {
     if (!isWanted()) break;
-    Atomics.store(control, controlIndex.line, index + 1);
+    Atomics.store(control, searchControlIndex.line, index + 1);
     verdicts[index] = matchLine(expression, text);
   }
   return verdicts;
@@ -91,7 +94,7 @@ function matchLine(expression: RegExp, text: string): number {
 function findMatchRanges(globalRegex: RegExp, text: string, index: number, isWanted: () => boolean): MatchRanges {
   const marks: [number, number][] = [];
   if (!isWanted()) return marks;
-  Atomics.store(control, controlIndex.line, index + 1);
+  Atomics.store(control, searchControlIndex.line, index + 1);
   for (const match of text.matchAll(globalRegex)) {
     if (match[0] !== '') marks.push([match.index, match.index + match[0].length]);
     if (marks.length === maxHighlights) break;

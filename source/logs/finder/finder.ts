@@ -1,4 +1,4 @@
-import type { LogBuffer, LogFinder, LogSearchState, SharedLines } from '../types.ts';
+import type { LogBuffer, LogFinder, LogSearchState, SharedLogMemory } from '../types.ts';
 import {
   type RegexSpec,
   type SearchFailure,
@@ -20,7 +20,7 @@ const progressMs = 100;
 type ActiveSearch = {
   readonly pattern: string;
   readonly expression: RegexSpec | null;
-  readonly trouble: string | null;
+  readonly error: string | null;
   caughtUp: boolean;
 };
 
@@ -65,7 +65,7 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
     isWorking = true;
     await Promise.resolve();
     for (;;) {
-      if (running === null || running.expression === null || running.trouble !== null) break;
+      if (running === null || running.expression === null || running.error !== null) break;
       // These texts belong to the current search: no other search can start before the job is submitted.
       const texts = marks.take();
       if (texts.length > 0) await markTexts(running, running.expression, texts);
@@ -86,21 +86,21 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
   }
 
   async function markTexts(search: ActiveSearch, expression: RegexSpec, texts: readonly string[]): Promise<void> {
-    const answer = await thread.ask(expression, (fresh) => {
+    const answer = await thread.run(expression, (fresh) => {
       if (fresh) workspace = null;
       return { kind: 'marks', texts };
     });
     if (search !== running) return;
-    if (answer.kind === 'marks') marks.put(texts, answer.marks);
+    if (answer.kind === 'marks') marks.put(texts, answer.ranges);
     if (answer.kind === 'failed') fail(search, answer.failure);
   }
 
   async function testSlots(search: ActiveSearch, expression: RegexSpec, slots: Int32Array): Promise<void> {
     verdicts.sent(slots);
-    const answer = await thread.ask(expression, (fresh) => slotsWork(slots, fresh));
+    const answer = await thread.run(expression, (fresh) => slotsWork(slots, fresh));
     if (search !== running) return;
     if (answer.kind === 'tested' && workspace !== null)
-      queue.putBack(verdicts.put(slots, workspace.verdicts, answer.count));
+      queue.putBack(verdicts.put(slots, workspace.results, answer.count));
     if (answer.kind === 'failed') fail(search, answer.failure);
   }
 
@@ -111,11 +111,11 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
     workspace.slots.set(slots);
     const chunks = shared.chunks.slice(sentChunkCount);
     sentChunkCount += chunks.length;
-    return { kind: 'slots', count: slots.length, desk: given === null ? workspace : null, chunks };
+    return { kind: 'slots', count: slots.length, workspace: given === null ? workspace : null, chunks };
   }
 
   function fail(search: ActiveSearch, failure: SearchFailure): void {
-    begin({ ...search, trouble: searchFailureMessages[failure] });
+    begin({ ...search, error: searchFailureMessages[failure] });
   }
 
   /** Switches to `search` and discards the results and queues of the previous search. */
@@ -131,12 +131,12 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
     search(pattern) {
       // An empty pattern clears the search. An unchanged pattern does not restart it.
       const wanted = pattern === '' ? null : pattern;
-      if (wanted === (running?.pattern ?? null) && (running?.trouble ?? null) === null) return;
+      if (wanted === (running?.pattern ?? null) && (running?.error ?? null) === null) return;
       thread.supersede();
       if (wanted === null) begin(null);
       else {
         const parsed = parseSearchPattern(wanted);
-        const outcome = 'source' in parsed ? { expression: parsed, trouble: null } : { expression: null, ...parsed };
+        const outcome = 'source' in parsed ? { expression: parsed, error: null } : { expression: null, ...parsed };
         begin({ pattern: wanted, caughtUp: false, ...outcome });
         if (outcome.expression !== null) queueAll();
       }
@@ -146,21 +146,21 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
     get state() {
       if (running === null) return null;
       if (cachedState?.version === buffer.version) return cachedState.state;
-      const { pattern, trouble, caughtUp } = running;
-      const state = { pattern, ...verdicts.count(), total: buffer.size, caughtUp, trouble };
+      const { pattern, error, caughtUp } = running;
+      const state = { pattern, ...verdicts.count(), total: buffer.size, caughtUp, error };
       cachedState = { state, version: buffer.version };
       return state;
     },
     matches: verdicts.isHit,
     test(slots) {
-      if (running === null || running.trouble !== null) return;
+      if (running === null || running.error !== null) return;
       queue.push(slots);
       // If lines arrive faster than they can be tested, most queued slots have already been evicted.
       if (queue.length > 2 * shared.seq.length) queueAll();
       void work();
     },
-    marks(text) {
-      if (running === null || running.trouble !== null) return [];
+    matchRanges(text) {
+      if (running === null || running.error !== null) return [];
       const known = marks.get(text);
       if (known === null) void work();
       return known;
@@ -177,8 +177,8 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
   };
 }
 
-function createWorkspace({ chunk, offset, length, seq }: SharedLines): SearchWorkspace {
+function createWorkspace({ chunk, offset, length, seq }: SharedLogMemory): SearchWorkspace {
   const slots = new Int32Array(new SharedArrayBuffer(maxLinesPerJob * 4));
-  const verdicts = new Uint8Array(new SharedArrayBuffer(maxLinesPerJob));
-  return { lines: { chunk, offset, length, seq }, slots, verdicts };
+  const results = new Uint8Array(new SharedArrayBuffer(maxLinesPerJob));
+  return { lines: { chunk, offset, length, seq }, slots, results };
 }

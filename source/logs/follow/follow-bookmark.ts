@@ -54,13 +54,13 @@ export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark 
     take(at) {
       if (toSkip > 0) {
         // A newer line cannot have been delivered: the engine has discarded lines since, so fewer need skipping.
-        if (skipUntil !== null && isBefore(skipUntil, at)) toSkip = 0;
+        if (skipUntil !== null && isEarlierTimestamp(skipUntil, at)) toSkip = 0;
         else {
           toSkip--;
           return false;
         }
       }
-      if (newest === null || isBefore(newest, at)) {
+      if (newest === null || isEarlierTimestamp(newest, at)) {
         newest = at;
         if (later === null || at.ms - later.at.ms >= overlapMs) {
           earlier = later;
@@ -68,15 +68,15 @@ export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark 
         }
       }
       if (earlier === null) total++;
-      if (later !== null && !isBefore(at, later.at)) {
+      if (later !== null && !isEarlierTimestamp(at, later.at)) {
         later.count++;
         if (earlier !== null) earlier.count++;
-      } else if (earlier !== null && !isBefore(at, earlier.at)) earlier.count++;
+      } else if (earlier !== null && !isEarlierTimestamp(at, earlier.at)) earlier.count++;
       return true;
     },
   };
 }
 
-export function isBefore(a: LogTimestamp, b: LogTimestamp): boolean {
+export function isEarlierTimestamp(a: LogTimestamp, b: LogTimestamp): boolean {
   return a.ms === b.ms ? a.ns < b.ns : a.ms < b.ms;
 }

@@ -4,7 +4,7 @@ export type PausableStream = { pause(): void; resume(): void };
  * Keeps the keyboard responsive during a log flood. All streams share a byte budget per event loop iteration. Once it
  * is spent, streams are paused and then resumed one per iteration.
  */
-export type ReadThrottle = { taken(flow: PausableStream, bytes: number): void };
+export type ReadThrottle = { consume(flow: PausableStream, bytes: number): void };
 
 export function createReadThrottle(bytesPerTurn = 64 * 1024): ReadThrottle {
   const waiting: PausableStream[] = [];
@@ -19,7 +19,7 @@ export function createReadThrottle(bytesPerTurn = 64 * 1024): ReadThrottle {
   }
 
   return {
-    taken(flow, bytes) {
+    consume(flow, bytes) {
       remainingBytes -= bytes;
       if (remainingBytes > 0) return;
       flow.pause();

@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts';
 import type { Engine, LogRange, LogStream } from '../../engine/types.ts';
 import { createLineAssembler } from '../assemble.ts';
 import type { LogSink, LogTimestamp } from '../types.ts';
-import { createLogBookmark, isBefore } from './follow-bookmark.ts';
+import { createLogBookmark, isEarlierTimestamp } from './follow-bookmark.ts';
 import { createDuplicateLineDetector } from './follow-repeats.ts';
 import type { PausableStream, ReadThrottle } from './follow-throttle.ts';
 
@@ -20,7 +20,7 @@ export type LogFollower = {
    */
   attach(engine: Engine, options: { readonly follow: boolean; readonly signal: AbortSignal }): Promise<void>;
   /** Pauses (true) or resumes (false) the delivery of lines. */
-  hold(on: boolean): void;
+  setPaused(on: boolean): void;
   /** The newest timestamp delivered. */
   readonly newest: LogTimestamp | null;
 };
@@ -28,29 +28,29 @@ export type LogFollower = {
 type Options = {
   readonly id: string;
   readonly source: number;
-  readonly first: InitialLogRange;
+  readonly initialRange: InitialLogRange;
   readonly sink: LogSink;
   readonly tracker: () => EntryTracker;
-  readonly turns: ReadThrottle;
+  readonly throttle: ReadThrottle;
   readonly now: () => number;
 };
 
 /** Delivers each log line of a container exactly once, however often the stream ends or breaks. */
-export function followContainer({ id, source, first, sink, tracker, turns, now }: Options): LogFollower {
-  const position = createLogBookmark(first.tail);
+export function followContainerLog({ id, source, initialRange, sink, tracker, throttle, now }: Options): LogFollower {
+  const position = createLogBookmark(initialRange.tail);
   /** The first line delivered, which marks the start of the tail. */
   let head: { readonly at: LogTimestamp; readonly text: Buffer } | null = null;
   let isPaused = false;
   let flow: PausableStream | null = null;
   const entryOf = { out: tracker(), err: tracker() };
 
-  function range(follow: boolean): LogRange {
-    const since = position.since ?? first.since;
+  function range(afterIntent: boolean): LogRange {
+    const since = position.since ?? initialRange.since;
     return {
-      follow,
+      afterIntent,
       ...(since === undefined ? {} : { since: formatEngineTime(since) }),
-      ...(first.until === undefined ? {} : { until: formatEngineTime(first.until) }),
-      ...(position.isFresh && first.tail !== undefined ? { tail: first.tail } : {}),
+      ...(initialRange.until === undefined ? {} : { until: formatEngineTime(initialRange.until) }),
+      ...(position.isFresh && initialRange.tail !== undefined ? { tail: initialRange.tail } : {}),
     };
   }
 
@@ -70,17 +70,17 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
     }
     position.rewind();
     // Podman 4.3 and 5.4 timestamp in whole seconds, so resuming at a tail's first line also returns earlier lines.
-    let sought = opened.stampsParts && first.tail !== undefined ? head : null;
+    let sought = opened.timestampsEachPart && initialRange.tail !== undefined ? head : null;
     const isRepeated = { out: createDuplicateLineDetector(), err: createDuplicateLineDetector() };
     const lines = createLineAssembler({
       ...opened,
       now,
-      written(kind, at, text, cut) {
+      onLine(kind, at, text, cut) {
         // Not for Podman, which gives all lines of one read the same timestamp and reads its files differently.
-        if (!opened.stampsParts && isRepeated[kind](at, text)) return;
+        if (!opened.timestampsEachPart && isRepeated[kind](at, text)) return;
         // Swarm's task logs do not support `until`.
-        if (first.until !== undefined && isBefore(first.until, at)) return;
-        if (sought !== null && !isBefore(sought.at, at) && !sought.text.equals(text)) return;
+        if (initialRange.until !== undefined && isEarlierTimestamp(initialRange.until, at)) return;
+        if (sought !== null && !isEarlierTimestamp(sought.at, at) && !sought.text.equals(text)) return;
         sought = null;
         head ??= { at, text: Buffer.from(text) };
         if (position.take(at)) sink({ source, kind, at, entry: entryOf[kind](text, at), text, cut });
@@ -97,7 +97,7 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
     try {
       await drain(stream, signal, (chunk) => {
         lines.push(chunk);
-        turns.taken(gate, chunk.length);
+        throttle.consume(gate, chunk.length);
         if (isPaused) gate.pause();
       });
       // A followed stream may end because the engine stopped, so leave a partial line for the next read.
@@ -109,7 +109,7 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
 
   return {
     attach,
-    hold(on) {
+    setPaused(on) {
       isPaused = on;
       if (on) flow?.pause();
       else flow?.resume();

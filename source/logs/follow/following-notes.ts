@@ -1,18 +1,18 @@
 import type { EngineEvent } from '../../engine/types.ts';
 import type { LogLine, LogSink, LogTimestamp } from '../types.ts';
-import { isBefore } from './follow-bookmark.ts';
+import { isEarlierTimestamp } from './follow-bookmark.ts';
 
 /** Inserts paws-top's own notes into a container's log, e.g. that the container exited or restarted. */
 export type ContainerNotes = {
   /** The sink that the container's lines must pass through. */
   readonly sink: LogSink;
-  tell(text: string, at: LogTimestamp): void;
+  add(text: string, at: LogTimestamp): void;
   /**
    * Notes a restart at `at`. The first log lines may predate the start event, so the note is held back and inserted
    * before the first line that is newer than the exit. The wait is short, because the container may log nothing.
    */
-  began(text: string, at: LogTimestamp): void;
-  ended(text: string, at: LogTimestamp): void;
+  addStart(text: string, at: LogTimestamp): void;
+  addExit(text: string, at: LogTimestamp): void;
   /** Sets whether the container is followed. Notes made while it is not are queued until it is followed again. */
   follow(on: boolean): void;
 };
@@ -43,20 +43,20 @@ export function createContainerNotes({ source, sink, after }: Options): Containe
     const { text, at, cancel } = start;
     start = null;
     cancel();
-    addNote(text, before !== null && isBefore(before, at) ? before : at);
+    addNote(text, before !== null && isEarlierTimestamp(before, at) ? before : at);
   }
 
   return {
-    tell: addNote,
+    add: addNote,
     sink(line: LogLine) {
-      if (start !== null && (end === null || isBefore(end, line.at))) release(line.at);
+      if (start !== null && (end === null || isEarlierTimestamp(end, line.at))) release(line.at);
       sink(line);
     },
-    began(text, at) {
+    addStart(text, at) {
       release(null);
       start = { text, at, cancel: after(firstLineTimeoutMs, () => release(null)) };
     },
-    ended(text, at) {
+    addExit(text, at) {
       release(null);
       end = at;
       addNote(text, at);
@@ -81,9 +81,9 @@ export function toLogTimestamp(epochMs: number): LogTimestamp {
 export function describeContainerExit(event: EngineEvent, before: ReadonlySet<string>): string {
   if (before.has('oom')) return 'killed: out of memory';
   if (before.has('SIGKILL')) return 'killed';
-  return formatExited(event.attributes.exitCode ?? event.attributes.containerExitCode); // Podman uses the second name
+  return formatExitNote(event.attributes.exitCode ?? event.attributes.containerExitCode); // Podman uses the second name
 }
 
-export function formatExited(code: string | number | null | undefined): string {
+export function formatExitNote(code: string | number | null | undefined): string {
   return code === undefined || code === null || code === '' ? 'exited' : `exited (${code})`;
 }

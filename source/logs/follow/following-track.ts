@@ -2,38 +2,38 @@ import { toProblem } from '../../base/errors.ts';
 import { isNotFound } from '../../engine/request.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import type { LogSink, LogSource, LogSourceState } from '../types.ts';
-import { type EntryTracker, followContainer, type InitialLogRange, type LogFollower } from './follow.ts';
+import { type EntryTracker, followContainerLog, type InitialLogRange, type LogFollower } from './follow.ts';
 import type { ReadThrottle } from './follow-throttle.ts';
-import { createContainerNotes, describeContainerExit, formatExited, toLogTimestamp } from './following-notes.ts';
+import { createContainerNotes, describeContainerExit, formatExitNote, toLogTimestamp } from './following-notes.ts';
 
 /** Follows one log source while its container stops, restarts or is recreated under the same name. */
-export type LogSourceTrack = {
+export type LogSourceReader = {
   readonly source: LogSource;
   readonly state: LogSourceState['state'];
   /** Why the log cannot be read although the engine is reachable; null if it can be read. */
-  readonly trouble: string | null;
+  readonly error: string | null;
   /** True while the engine rejects requests for this log, so that no more lines are to be expected. */
   readonly refused: boolean;
   readonly id: string;
   /** Updates the state from a container listing, and adds notes for restarts and exits that no event reported. */
-  found(details: ContainerDetails): void;
+  update(details: ContainerDetails): void;
   /** Handles an engine event for this container or its replacement. */
-  happened(event: EngineEvent): void;
+  handleEvent(event: EngineEvent): void;
   /** Resumes reading until the signal aborts or, without `follow`, until the log ends. Never throws. */
   pump(engine: Engine, signal: AbortSignal): Promise<void>;
   /** Marks the source as lost because the engine is unreachable. */
-  lose(): void;
-  hold(on: boolean): void;
+  markLost(): void;
+  setPaused(on: boolean): void;
 };
 
-export type LogSourceTrackOptions = {
+export type LogSourceReaderOptions = {
   readonly follow: boolean;
-  readonly first: () => InitialLogRange;
+  readonly initialRange: () => InitialLogRange;
   /** Returns the source's name, which changes when its service is scaled up. */
   readonly name: () => string;
   readonly sink: LogSink;
   readonly tracker: () => EntryTracker;
-  readonly turns: ReadThrottle;
+  readonly throttle: ReadThrottle;
   readonly now: () => number;
   readonly after: (ms: number, callback: () => void) => () => void;
   readonly changed: () => void;
@@ -47,12 +47,12 @@ const quietMs = 100;
 /** How long to wait for a replaced container's log stream to end before aborting it. */
 const oldLogTimeoutMs = 2_000;
 
-export function createLogSourceTrack(
+export function createLogSourceReader(
   source: LogSource,
   details: ContainerDetails,
-  options: LogSourceTrackOptions,
-): LogSourceTrack {
-  const { follow, first, tracker, turns, now, after, changed } = options;
+  options: LogSourceReaderOptions,
+): LogSourceReader {
+  const { follow, initialRange, tracker, throttle, now, after, changed } = options;
   const notes = createContainerNotes({ source: source.index, sink: options.sink, after });
   /** SIGKILL and OOM events since the container started. */
   const killEvents = new Set<string>();
@@ -60,7 +60,7 @@ export function createLogSourceTrack(
   let running = isRunning(details);
   /** Last start time in epoch ms, or the finish time if only that is known. 0: never started. */
   let startedAt = details.container.startedAt ?? details.container.finishedAt ?? 0;
-  let state: LogSourceTrack['state'] = 'waiting';
+  let state: LogSourceReader['state'] = 'waiting';
   let readError: string | null = null;
   let refused = false;
   let follower: LogFollower | null = null;
@@ -74,7 +74,7 @@ export function createLogSourceTrack(
   let version = 0;
   let woken = Promise.withResolvers<void>();
 
-  function set(next: LogSourceTrack['state'], problem: string | null = null): void {
+  function set(next: LogSourceReader['state'], problem: string | null = null): void {
     if (state === next && readError === problem) return;
     state = next;
     readError = problem;
@@ -96,40 +96,40 @@ export function createLogSourceTrack(
     if (old !== null) stopOld = after(oldLogTimeoutMs, () => old.abort());
   }
 
-  function found({ container, ...rest }: ContainerDetails): void {
+  function update({ container, ...rest }: ContainerDetails): void {
     const [before, isNew] = [running, container.id !== id];
     running = isRunning({ container, ...rest });
     if (isNew) replace(container.id);
     if (running && (isNew || (container.startedAt ?? 0) > startedAt)) {
       const since = container.startedAt ?? now();
-      if (isNew || startedAt > 0) notes.tell(isNew ? 'recreated' : 'restarted', toLogTimestamp(since));
+      if (isNew || startedAt > 0) notes.add(isNew ? 'recreated' : 'restarted', toLogTimestamp(since));
       startedAt = since;
       killEvents.clear();
     } else if (before && !running && !isNew) {
-      notes.ended(formatExited(container.exitCode), toLogTimestamp(container.finishedAt ?? now()));
+      notes.addExit(formatExitNote(container.exitCode), toLogTimestamp(container.finishedAt ?? now()));
     }
     wake();
   }
 
-  function happened(event: EngineEvent): void {
+  function handleEvent(event: EngineEvent): void {
     const at = toLogTimestamp(event.at);
     const { action, containerId } = event;
     if (action === 'start') {
       const isNew = containerId !== id;
       if (isNew && isPumping) fresh = containerId;
       if (isNew) replace(containerId);
-      if (isNew || startedAt > 0) notes.began(isNew ? 'recreated' : 'restarted', at);
+      if (isNew || startedAt > 0) notes.addStart(isNew ? 'recreated' : 'restarted', at);
       startedAt = event.at;
       killEvents.clear();
       running = true;
     } else if (containerId !== id) return;
     else if (action === 'die') {
-      notes.ended(describeContainerExit(event, killEvents), at);
+      notes.addExit(describeContainerExit(event, killEvents), at);
       running = false;
     } else if (action === 'destroy') running = false;
     else if (action === 'kill' && /^(9|SIGKILL)$/.test(event.attributes.signal ?? '')) killEvents.add('SIGKILL');
     else if (action === 'oom') killEvents.add('oom');
-    else if (action === 'pause' || action === 'unpause') notes.tell(`${action}d`, at);
+    else if (action === 'pause' || action === 'unpause') notes.add(`${action}d`, at);
     wake();
   }
 
@@ -183,9 +183,9 @@ export function createLogSourceTrack(
     notes.follow(true);
     let waitMs = minRetryDelayMs;
     while (!signal.aborted) {
-      const common = { id, source: source.index, sink: notes.sink, tracker, turns, now };
-      follower ??= followContainer({ ...common, first: fresh === id ? {} : first() });
-      follower.hold(isPaused);
+      const common = { id, source: source.index, sink: notes.sink, tracker, throttle, now };
+      follower ??= followContainerLog({ ...common, initialRange: fresh === id ? {} : initialRange() });
+      follower.setPaused(isPaused);
       const current = follower;
       const live = follow && running;
       const began = now();
@@ -232,7 +232,7 @@ export function createLogSourceTrack(
     get state() {
       return state;
     },
-    get trouble() {
+    get error() {
       return readError;
     },
     get refused() {
@@ -241,13 +241,13 @@ export function createLogSourceTrack(
     get id() {
       return id;
     },
-    found,
-    happened,
+    update,
+    handleEvent,
     pump,
-    lose: () => set('lost'),
-    hold(on) {
+    markLost: () => set('lost'),
+    setPaused(on) {
       isPaused = on;
-      follower?.hold(on);
+      follower?.setPaused(on);
     },
   };
 }

@@ -1,24 +1,24 @@
 import { toProblem } from '../../base/errors.ts';
-import { finalName } from '../../base/replicas.ts';
-import { serviceAt } from '../../base/topology.ts';
+import { stripComposeTempPrefix } from '../../base/replicas.ts';
+import { serviceWithHostSuffix } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import { chooseStack } from '../../systems/find/choose.ts';
 import { createEntryTracker } from '../entries.ts';
-import { isSelected, nameReplicas, sourceName } from '../source-names.ts';
+import { isLogSourceSelected, logSourceName, nameReplicas } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';
 import type { InitialLogRange } from './follow.ts';
 import { createReadThrottle } from './follow-throttle.ts';
-import { createLogSourceTrack, type LogSourceTrack } from './following-track.ts';
+import { createLogSourceReader, type LogSourceReader } from './following-track.ts';
 
 export type StackLogFollowerOptions = {
-  /** Connects to the engine. Called on the first `choose`, and again whenever the connection is lost. */
+  /** Connects to the engine. Called on the first `select`, and again whenever the connection is lost. */
   readonly connect: () => Promise<Engine>;
   /** Returns the project name for discovery; null selects the stack with the most members. Called on every source lookup. */
   readonly project: () => string | null;
   readonly sink: LogSink;
   /** Total number of lines retained for all sources. It limits how much history is read. */
-  readonly bound: number;
-  /** Lines of history to read per source. Default: derived from `bound` and the number of sources. */
+  readonly maxLines: number;
+  /** Lines of history to read per source. Default: derived from `maxLines` and the number of sources. */
   readonly tail?: number;
   /** `since` and `until` limit the time range. `since` may be a function of the container name. */
   readonly since?: LogTimestamp | ((container: string) => LogTimestamp);
@@ -34,9 +34,9 @@ export type StackLogFollowerOptions = {
 /** `StackLogFollower` plus the controls that the non-interactive `logs` command needs. */
 export type HeadlessLogFollower = StackLogFollower & {
   /** Pauses (true) or resumes (false) a source. */
-  hold(source: number, on: boolean): void;
+  setPaused(source: number, on: boolean): void;
   /** Whether the engine rejects requests for this source's log. */
-  refuses(source: number): boolean;
+  isRejected(source: number): boolean;
   /** Resolves when all selected sources have been read to the end. Never resolves in follow mode. */
   readonly done: Promise<void>;
 };
@@ -47,15 +47,15 @@ const minTailLines = 1_000;
 
 /** Streams the logs of a stack's containers into one sink, across container restarts and lost engine connections. */
 export function createStackLogFollower(options: StackLogFollowerOptions): HeadlessLogFollower {
-  const { connect, project, bound, since, until, follow = true, after } = options;
+  const { connect, project, maxLines, since, until, follow = true, after } = options;
   const stopping = new AbortController();
   const listeners = new Set<() => void>();
-  const tracks = new Map<string, LogSourceTrack>();
+  const tracks = new Map<string, LogSourceReader>();
   /** The current or most recent read loop of each track. */
-  const pumps = new Map<LogSourceTrack, { readonly leave: AbortController; ended: Promise<void> }>();
+  const pumps = new Map<LogSourceReader, { readonly leave: AbortController; ended: Promise<void> }>();
   const known = new Map<string, ContainerDetails>();
   const failedInspectIds = new Set<string>();
-  const turns = createReadThrottle();
+  const throttle = createReadThrottle();
   const done = Promise.withResolvers<void>();
   let session: { readonly engine: Engine; readonly signal: AbortSignal } | null = null;
   let hasStarted = false;
@@ -70,14 +70,15 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
     for (const listener of [...listeners]) listener();
   }
 
-  const isChosen = ({ source }: LogSourceTrack): boolean =>
-    hasStarted && isSelected(named[source.index] ?? source, chosen);
+  const isChosen = ({ source }: LogSourceReader): boolean =>
+    hasStarted && isLogSourceSelected(named[source.index] ?? source, chosen);
 
   function first(container: string): InitialLogRange {
     const count = Math.max(1, [...tracks.values()].filter(isChosen).length);
-    const tail = options.tail ?? (since === undefined ? Math.max(minTailLines, Math.ceil((2 * bound) / count)) : null);
+    const tail =
+      options.tail ?? (since === undefined ? Math.max(minTailLines, Math.ceil((2 * maxLines) / count)) : null);
     return {
-      ...(tail === null ? {} : { tail: options.tail ?? Math.min(tail, bound) }),
+      ...(tail === null ? {} : { tail: options.tail ?? Math.min(tail, maxLines) }),
       ...(since === undefined ? {} : { since: typeof since === 'function' ? since(container) : since }),
       ...(until === undefined ? {} : { until }),
     };
@@ -87,7 +88,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
   function syncSources(touched: ReadonlySet<string> | null): void {
     const { containers } = chooseStack([...known.values()], project());
     const found = containers
-      .map(({ details }) => ({ details, name: finalName(details.container.name) }))
+      .map(({ details }) => ({ details, name: stripComposeTempPrefix(details.container.name) }))
       .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
     const best = new Map<string, ContainerDetails>();
     for (const { details, name } of found) {
@@ -97,21 +98,28 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
     for (const [name, details] of best) {
       const track = trackOf(name, details.container.id);
       if (track === undefined) add(name, details);
-      else if (touched === null || touched.has(details.container.id)) track.found(details);
+      else if (touched === null || touched.has(details.container.id)) track.update(details);
     }
     if (named.length < tracks.size) named = nameReplicas([...tracks.values()].map(({ source }) => source));
     start();
     changed();
   }
 
-  const trackOf = (name: string, id: string): LogSourceTrack | undefined =>
+  const trackOf = (name: string, id: string): LogSourceReader | undefined =>
     tracks.get(name) ?? [...tracks.values()].find((track) => track.id === id);
 
   function add(name: string, details: ContainerDetails): void {
-    const source: LogSource = { index: tracks.size, container: name, service: serviceAt(details.container) ?? name };
-    const common = { ...options, follow, tracker: createEntryTracker, turns, changed };
-    const currentName = () => sourceName(named[source.index] ?? source);
-    tracks.set(name, createLogSourceTrack(source, details, { ...common, first: () => first(name), name: currentName }));
+    const source: LogSource = {
+      index: tracks.size,
+      container: name,
+      service: serviceWithHostSuffix(details.container) ?? name,
+    };
+    const common = { ...options, follow, tracker: createEntryTracker, throttle, changed };
+    const currentName = () => logSourceName(named[source.index] ?? source);
+    tracks.set(
+      name,
+      createLogSourceReader(source, details, { ...common, initialRange: () => first(name), name: currentName }),
+    );
   }
 
   /** Starts reading the selected sources that are not being read yet, and stops reading the deselected ones. */
@@ -140,7 +148,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
       } catch (error) {
         if (stopping.signal.aborted) break;
         problem = toProblem(error).message;
-        for (const track of tracks.values()) if (isChosen(track)) track.lose();
+        for (const track of tracks.values()) if (isChosen(track)) track.markLost();
         changed();
       } finally {
         engine?.close();
@@ -193,9 +201,9 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
     const details = known.get(containerId);
     if (details === undefined) return;
     if (action === 'destroy') known.delete(containerId);
-    const track = trackOf(finalName(details.container.name), containerId);
+    const track = trackOf(stripComposeTempPrefix(details.container.name), containerId);
     if (track === undefined && mayAddSource) syncSources(new Set());
-    else if (track !== undefined && (action === 'start' || track.id === containerId)) track.happened(event);
+    else if (track !== undefined && (action === 'start' || track.id === containerId)) track.handleEvent(event);
   }
 
   /** Refreshes a container's details. A failed inspect call is retried on the next heartbeat. */
@@ -241,7 +249,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
   }
 
   return {
-    choose(services) {
+    select(services) {
       chosen = services;
       if (!hasStarted) void run();
       hasStarted = true;
@@ -252,20 +260,18 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
       sources ??= [...tracks.values()].map(({ source, state }) => ({ source: named[source.index] ?? source, state }));
       return sources;
     },
-    get trouble() {
-      return (
-        problem ?? [...tracks.values()].find((track) => track.trouble !== null && isChosen(track))?.trouble ?? null
-      );
+    get error() {
+      return problem ?? [...tracks.values()].find((track) => track.error !== null && isChosen(track))?.error ?? null;
     },
     subscribe(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);
     },
     stop: () => stopping.abort(),
-    hold(source, on) {
-      for (const track of tracks.values()) if (track.source.index === source) track.hold(on);
+    setPaused(source, on) {
+      for (const track of tracks.values()) if (track.source.index === source) track.setPaused(on);
     },
-    refuses: (source) => [...tracks.values()].some((track) => track.source.index === source && track.refused),
+    isRejected: (source) => [...tracks.values()].some((track) => track.source.index === source && track.refused),
     done: done.promise,
   };
 }

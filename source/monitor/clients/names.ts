@@ -1,9 +1,9 @@
 import { networkInterfaces } from 'node:os';
-import { list } from '../../base/format.ts';
-import { hostOf, memberAt } from '../../base/members.ts';
+import { formatList } from '../../base/format.ts';
+import { findMemberByAddress, hostOf } from '../../base/members.ts';
 import { displayName } from '../../base/replicas.ts';
 import { withReplicaNames } from '../../engine/replicas.ts';
-import type { Access, ContainerDetails } from '../../engine/types.ts';
+import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
 import type { Session } from '../../systems/kit/sessions.ts';
 import type { ProgramSocket } from './programs.ts';
 
@@ -14,7 +14,7 @@ export function containersByAddress(containers: readonly ContainerDetails[]): Re
       .flatMap(({ address, ipv6 }) => [address, ipv6].filter((at) => at != null))
       .map((at) => ({ at, name: displayName(container) })),
   );
-  return new Map([...Map.groupBy(all, ({ at }) => at)].map(([at, of]) => [at, list(of.map(({ name }) => name))]));
+  return new Map([...Map.groupBy(all, ({ at }) => at)].map(([at, of]) => [at, formatList(of.map(({ name }) => name))]));
 }
 
 /** Returns this host's IP addresses, including container bridges: clients of a published port appear to come from those. */
@@ -23,10 +23,10 @@ export const ownAddresses = (): ReadonlySet<string> =>
 
 /** Finds the member that a peer address refers to, by the member's own address or by a port it publishes on this host. */
 export function accessForPeer(
-  accessList: readonly Access[],
+  accessList: readonly MemberAccess[],
   peer: string,
   own: ReadonlySet<string>,
-): Access | undefined {
+): MemberAccess | undefined {
   const host = hostOf(peer);
   const byPort = accessList.find(({ endpoint, postgres }) => {
     const listener = postgres?.endpoint ?? endpoint;
@@ -35,7 +35,7 @@ export function accessForPeer(
   });
   if (byPort !== undefined || own.has(host)) return byPort;
   const members = accessList.map((access) => access.member);
-  const member = memberAt(members, peer);
+  const member = findMemberByAddress(members, peer);
   return accessList.find((access) => access.member === member);
 }
 

@@ -1,12 +1,12 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { sanitizeLine } from '../../base/format.ts';
-import { connectionsIn, type Socket, socketsOf } from '../../engine/processes.ts';
+import { parseTcpConnections, readTcpSocketTables, type TcpConnectionEnd } from '../../engine/processes.ts';
 import { readTextOrNull } from '../../engine/search-context.ts';
 
 /** A process on this machine. `name` is like `node (pid 812)`; `startedS` is its start time in seconds after boot. */
 export type LocalProgram = { readonly name: string; readonly startedS: number };
-export type ProgramSocket = Socket & { readonly program: LocalProgram };
+export type ProgramSocket = TcpConnectionEnd & { readonly program: LocalProgram };
 type Owner = { readonly pid: number; readonly program: LocalProgram };
 
 const maxCachedOwners = 20_000;
@@ -28,9 +28,9 @@ export function createLocalProgramFinder({ catchesBrief = false } = {}) {
     const user = process.geteuid?.();
     const isVisible = (uid: number): boolean => user === 0 || uid === user;
     const before = servers.flatMap(socketsHeldBy);
-    const table = await socketsOf({ id: '', pid: process.pid }, null);
+    const table = await readTcpSocketTables({ id: '', pid: process.pid }, null);
     const held = new Map([...before, ...servers.flatMap(socketsHeldBy)]);
-    const sockets = connectionsIn(table).filter(
+    const sockets = parseTcpConnections(table).filter(
       ({ peer, uid, inode }) => inode !== '0' && isVisible(uid) && isRelevantPeer(peer),
     );
     const listening = catchesBrief ? listeningIn(table).filter(({ uid }) => isVisible(uid)) : [];
@@ -49,7 +49,7 @@ export function createLocalProgramFinder({ catchesBrief = false } = {}) {
 }
 
 /** Parses the rows of /proc/net/tcp that are in state LISTEN (0A). */
-const listeningIn = (table: string): readonly Pick<Socket, 'uid' | 'inode'>[] =>
+const listeningIn = (table: string): readonly Pick<TcpConnectionEnd, 'uid' | 'inode'>[] =>
   [...table.matchAll(/^ *\d+: \S+ \S+ 0A \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm)].map(([, uid, inode = '']) => ({
     uid: Number(uid),
     inode,

@@ -2,26 +2,26 @@ import { uptime } from 'node:os';
 import { StackError } from '../../base/errors.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { SystemName as Name } from '../../base/topology.ts';
-import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
 import type { Snapshot, StrandedClient } from '../../stack/snapshot.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { accessForPeer, containersByAddress, ownAddresses, programsBySession } from './names.ts';
 import { createLocalProgramFinder } from './programs.ts';
 
-/** A leader change. `ways` holds the endpoints from before it, because a stopped container has no address or port. */
+/** A leader change. `connections` holds the endpoints from before it, because a stopped container has no address or port. */
 export type LeaderChange = {
   readonly system: Name;
   readonly from: string;
   readonly to: string;
-  readonly ways: readonly Access[];
+  readonly connections: readonly MemberAccess[];
 };
 
 export type ClientLookupContext = {
   readonly engine: Pick<Engine, 'peers' | 'logs'>;
   readonly snapshot: Snapshot;
   readonly details: readonly ContainerDetails[];
-  readonly access: readonly Access[];
+  readonly access: readonly MemberAccess[];
 };
 
 type StrandedClients = readonly StrandedClient[];
@@ -29,7 +29,7 @@ type StrandedClients = readonly StrandedClient[];
 export type LocatedClients = {
   readonly stranded: StrandedClients;
   /** The clients that are connected to the new leader. */
-  readonly following: readonly Pick<StrandedClient, 'client' | 'system' | 'leader'>[];
+  readonly connectedToLeader: readonly Pick<StrandedClient, 'client' | 'system' | 'leader'>[];
 };
 
 const timeoutMs = 500;
@@ -80,10 +80,10 @@ export function createStrandedClientFinder() {
    */
   async function locate(changes: readonly LeaderChange[], context: ClientLookupContext): Promise<LocatedClients> {
     const own = ownAddresses();
-    const memberNameAt = ({ system, ways }: LeaderChange, peer: string): string | undefined => {
-      const inSystem = ({ member }: Access) => member.system === system;
-      const among = (all: readonly Access[]) => accessForPeer(all.filter(inSystem), peer, own);
-      return (among(context.access) ?? among(ways))?.member.name;
+    const memberNameAt = ({ system, connections }: LeaderChange, peer: string): string | undefined => {
+      const inSystem = ({ member }: MemberAccess) => member.system === system;
+      const among = (all: readonly MemberAccess[]) => accessForPeer(all.filter(inSystem), peer, own);
+      return (among(context.access) ?? among(connections))?.member.name;
     };
     const clients = await clientsOf(context, (peer) =>
       changes.some((change) => memberNameAt(change, peer) !== undefined),
@@ -98,12 +98,12 @@ export function createStrandedClientFinder() {
         return { client, system: change.system, connections: length, member: change.from, leader: change.to };
       });
     });
-    const following = changes.flatMap((change) =>
+    const connectedToLeader = changes.flatMap((change) =>
       clients
         .filter(({ peers }) => peers.some((peer) => memberNameAt(change, peer) === change.to))
         .map(({ client }) => ({ client, system: change.system, leader: change.to })),
     );
-    return { stranded, following };
+    return { stranded, connectedToLeader };
   }
 
   return {
@@ -120,7 +120,7 @@ export function createStrandedClientFinder() {
         const { sessions, writing } = (await clients?.()) ?? {};
         if (connection === undefined || sessions === undefined || writing === undefined) return [];
         const probe = sessions(connection, timeoutMs);
-        const all = await probe.ask().finally(() => probe.close());
+        const all = await probe.query().finally(() => probe.close());
         const queriedAtUptimeS = uptime();
         const local = all.filter(({ address }) => own.has(address ?? ''));
         const sockets =
@@ -143,7 +143,7 @@ export function createStrandedClientFinder() {
     /** Whether the client's member was the leader shortly before monitoring began. */
     async hasLed(one: StrandedClient, context: ClientLookupContext): Promise<boolean> {
       const { log, clients } = memberOf(one, context);
-      return (await clients?.())?.hasLed?.(one, context.snapshot, log).catch(fallbackOnStackError(false)) ?? false;
+      return (await clients?.())?.wasLeader?.(one, context.snapshot, log).catch(fallbackOnStackError(false)) ?? false;
     },
   };
 }

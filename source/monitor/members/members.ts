@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { neverRead, nextStatusChangeAt, type Reading, toReading } from '../../base/reading.ts';
+import { emptyReading, nextStatusChangeAt, type Reading, toReading } from '../../base/reading.ts';
 import { type Container, isTunnel, type Member, type SystemName } from '../../base/topology.ts';
-import type { Access } from '../../engine/types.ts';
+import type { MemberAccess } from '../../engine/types.ts';
 import { probeKeysOf } from '../../systems/by-system.ts';
 import type { Probe } from '../../systems/kit/probe.ts';
 import type { MembersBySystem } from '../../systems/systems.ts';
@@ -13,7 +13,7 @@ export type OpenMemberProbe = typeof openProbe;
 
 /** One poller per query. The first query is named after the system. */
 type Pollers = ReadonlyMap<string, Poller<unknown>>;
-type Entry = { readonly access: Access; readonly key: string; readonly pollers: Pollers };
+type Entry = { readonly access: MemberAccess; readonly key: string; readonly pollers: Pollers };
 
 /** Manages the pollers of all members, and updates their connections from discovery results. */
 export function createMemberPollers(
@@ -26,7 +26,7 @@ export function createMemberPollers(
   const idOf = (member: Member): string => `${member.system}:${member.name}`;
   const allPollers = () => [...entries.values()].flatMap(({ pollers }) => [...pollers.values()]);
 
-  function open(access: Access, before: Entry | undefined): Entry {
+  function open(access: MemberAccess, before: Entry | undefined): Entry {
     const questions = probeKeysOf(access.member.system);
     const poller = (question: ProbeKind) =>
       createPoller<unknown>(
@@ -35,13 +35,13 @@ export function createMemberPollers(
             ? openMemberProbe(question, access, timeoutMs).then(withDelayedFailure)
             : openMemberProbe(question, access, timeoutMs),
         now,
-        before?.pollers.get(question)?.attempts,
+        before?.pollers.get(question)?.history,
         () => tunnelProblemOf(access),
       );
     return {
       access,
       key: JSON.stringify(access),
-      pollers: new Map(questions.map(({ question }) => [question, poller(question)])),
+      pollers: new Map(questions.map(({ probe }) => [probe, poller(probe)])),
     };
   }
 
@@ -57,7 +57,7 @@ export function createMemberPollers(
 
   return {
     /** Applies a discovery result: adds new members, reconnects changed ones and closes removed ones. */
-    update(found: readonly Access[]): void {
+    update(found: readonly MemberAccess[]): void {
       const foundIds = new Set<string>();
       for (const access of found) {
         const id = idOf(access.member);
@@ -97,9 +97,9 @@ export function createMemberPollers(
       return own.map((member) => {
         const entry = entries.get(idOf(member));
         const present = member.container === '' || isContainerUp(containers.get(member.container));
-        const readings = probeKeysOf(system).map(({ question, key }): [string, Reading<unknown>] => {
-          const poller = entry?.pollers.get(question);
-          return [key, poller === undefined ? neverRead : toReading(poller.attempts, at, intervalMs, present)];
+        const readings = probeKeysOf(system).map(({ probe, key }): [string, Reading<unknown>] => {
+          const poller = entry?.pollers.get(probe);
+          return [key, poller === undefined ? emptyReading : toReading(poller.history, at, intervalMs, present)];
         });
         return {
           name: member.name,
@@ -113,18 +113,18 @@ export function createMemberPollers(
       }) as unknown as MembersBySystem[SystemName];
     },
     /** Whether any member's first poll is still pending. On a remote stack it can take longer than the poll interval. */
-    isAnyUnheard: (): boolean =>
-      allPollers().some(({ attempts, asking }) => asking && attempts.at === null && attempts.problem === null),
+    isAnyFirstPollPending: (): boolean =>
+      allPollers().some(({ history, isPolling }) => isPolling && history.at === null && history.problem === null),
     /** Whether a member behind a tunnel has not responded, which may mean that the tunnel is down. */
     isTunnelSilent: (): boolean =>
       [...entries.values()].some(
         ({ access, pollers }) =>
           isTunnel(access.endpoint?.via) &&
-          [...pollers.values()].some(({ attempts, asking }) => asking || attempts.problem?.kind === 'timeout'),
+          [...pollers.values()].some(({ history, isPolling }) => isPolling || history.problem?.kind === 'timeout'),
       ),
     /** Returns when the next reading changes status purely through age, in epoch ms; null: never. */
     nextChange(at: number, intervalMs: number): number | null {
-      const changes = allPollers().flatMap((poller) => nextStatusChangeAt(poller.attempts, at, intervalMs) ?? []);
+      const changes = allPollers().flatMap((poller) => nextStatusChangeAt(poller.history, at, intervalMs) ?? []);
       return changes.length === 0 ? null : Math.min(...changes);
     },
     close(): void {
@@ -138,7 +138,7 @@ const failureDelayMs = 100;
 
 /** Delays failures. When ssh exits, all its connections drop at once, and the engine's loss must be detected first. */
 const withDelayedFailure = (probe: Probe<unknown>): Probe<unknown> => ({
-  ask: () => probe.ask().catch((error: unknown) => sleep(failureDelayMs).then(() => Promise.reject(error))),
+  query: () => probe.query().catch((error: unknown) => sleep(failureDelayMs).then(() => Promise.reject(error))),
   close: () => probe.close(),
 });
 

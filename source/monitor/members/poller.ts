@@ -6,8 +6,8 @@ import type { Probe } from '../../systems/kit/probe.ts';
 export type Poller<T> = {
   /** Polls now and resolves true. If a poll is already in flight, the call is dropped, not queued, and resolves false. */
   poll(): Promise<boolean>;
-  readonly attempts: ProbeHistory<T>;
-  readonly asking: boolean;
+  readonly history: ProbeHistory<T>;
+  readonly isPolling: boolean;
   /** Closes the connection but keeps the last results. */
   close(): void;
 };
@@ -35,7 +35,7 @@ export function createPoller<T>(
     try {
       probe ??= await open();
       if (closed) return probe.close();
-      const value = await probe.ask();
+      const value = await probe.query();
       attempts = { value, at: now(), tookMs: now() - started, problem: null };
     } catch (error) {
       attempts = { ...attempts, problem: tunnelProblem() ?? toProblem(error, now() - started) };
@@ -43,13 +43,13 @@ export function createPoller<T>(
   }
 
   return {
-    get attempts() {
+    get history() {
       // Store the problem: the tunnel may recover before the next poll, and its failure is not the member's fault.
       const problem = tunnelProblem();
       if (problem !== null) attempts = { ...attempts, problem };
       return attempts;
     },
-    get asking() {
+    get isPolling() {
       return isPolling;
     },
     async poll() {

@@ -1,10 +1,10 @@
 import type { Problem } from '../../base/errors.ts';
 import { type Container, isTunnel } from '../../base/topology.ts';
-import type { Access } from '../../engine/types.ts';
+import type { MemberAccess } from '../../engine/types.ts';
 import type { EngineView } from '../../stack/snapshot.ts';
 
 /** Returns a problem if our own tunnel to a member is down, so that its errors are not blamed on the member; else null. */
-export type TunnelProblemCheck = (access: Access) => Problem | null;
+export type TunnelProblemCheck = (access: MemberAccess) => Problem | null;
 
 type GetState = () => { readonly view: EngineView | undefined; readonly containers: ReadonlyMap<string, Container> };
 

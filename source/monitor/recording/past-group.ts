@@ -44,7 +44,7 @@ export function createSnapshotGroup() {
       times.push(snapshot.at);
     },
     /** Discards the snapshots taken after `at` and closes the group. */
-    cut(at: number): void {
+    truncate(at: number): void {
       close();
       times = times.filter((time) => time <= at);
       ends = ends.slice(0, times.length);

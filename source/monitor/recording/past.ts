@@ -62,7 +62,7 @@ export function createSnapshotHistory(): SnapshotHistory & {
       if (opened?.group !== best.group) opened = { group: best.group, snapshot: best.group.open() };
       return opened.snapshot(best.index);
     },
-    beside(at, by) {
+    adjacentTime(at, by) {
       const found = tierStores.map((tier) => (by === 1 ? tier.after(at) : (tier.before(at, false)?.at ?? null)));
       const times = found.filter((time) => time !== null);
       if (times.length === 0) return null;
@@ -120,7 +120,7 @@ function createTierStore({ everyMs, groupMs, keptMs }: RetentionTier) {
     },
     first: (): number => groups[0]?.times[0] ?? Number.POSITIVE_INFINITY,
     cut(at: number): void {
-      for (const group of groups) if ((group.times.at(-1) ?? at) > at) group.cut(at);
+      for (const group of groups) if ((group.times.at(-1) ?? at) > at) group.truncate(at);
       groups = groups.filter(({ times }) => times.length > 0);
       if (lastAt > at) current = null;
       lastAt = Math.min(lastAt, at);

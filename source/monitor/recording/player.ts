@@ -1,6 +1,6 @@
 import { toProblem } from '../../base/errors.ts';
 import type { StackEvent } from '../../base/events.ts';
-import { report as assess } from '../../stack/assess.ts';
+import { assessSnapshot as assess } from '../../stack/assess.ts';
 import { type Incident, incidentsOf } from '../../stack/incidents.ts';
 import { createStore } from '../store.ts';
 import { adjacentTime, countUntil, eventObservedAt, firstSnapshotTimeFrom, isSnapshotGap } from '../time-steps.ts';
@@ -18,7 +18,7 @@ export type PlayerOptions = {
   readonly at: number | null;
   readonly speed: number;
   /** An optional one-sentence warning to show when the recording opens. */
-  readonly trouble?: string | undefined;
+  readonly warning?: string | undefined;
   /** A monotonic real-time clock, in ms. */
   readonly clock: { now(): number; after(ms: number, callback: () => void): () => void };
 };
@@ -52,7 +52,7 @@ export function createPlayer(options: PlayerOptions): Player {
   let since: number | null = null;
   let speed = clampSpeed(options.speed);
   let cancel = (): void => {};
-  let trouble = options.trouble === undefined ? null : { text: options.trouble };
+  let trouble = options.warning === undefined ? null : { text: options.warning };
 
   function at(): number {
     return since === null ? from : clamped(from + (clock.now() - since) * speed);
@@ -62,7 +62,7 @@ export function createPlayer(options: PlayerOptions): Player {
     attempt(() => {
       cancel();
       from = clamped(to);
-      const next = shouldPlay ? past.beside(from, 1) : null;
+      const next = shouldPlay ? past.adjacentTime(from, 1) : null;
       since = next === null ? null : clock.now();
       if (next === null && shouldPlay && past.range !== null) from = past.range.to;
       show();
@@ -109,7 +109,7 @@ export function createPlayer(options: PlayerOptions): Player {
 
   return {
     store,
-    position: () => ({ at: at(), range: past.range, moves: since !== null }),
+    position: () => ({ at: at(), range: past.range, isAdvancing: since !== null }),
     step(unit, by) {
       attempt(() => {
         const to = adjacentTime({ past, ...log.all() }, at(), unit, by);
@@ -123,14 +123,14 @@ export function createPlayer(options: PlayerOptions): Player {
       get speed() {
         return speed;
       },
-      get trouble() {
+      get warning() {
         return trouble;
       },
       toggle() {
-        const ended = since === null && past.beside(from, 1) === null;
+        const ended = since === null && past.adjacentTime(from, 1) === null;
         seek(ended ? (past.range?.from ?? from) : at(), since === null);
       },
-      faster(by) {
+      changeSpeed(by) {
         const shouldPlay = since !== null;
         const to = at();
         speed = clampSpeed(nextSpeed(speed, by));

@@ -66,7 +66,7 @@ export function startRecorder({ path, store, now, version, drillReports, onEnd }
   };
 
   const metricsRecorder = createMetricsRecorder((minute, kept) =>
-    append(recordKinds.figures, minute * minuteMs, compressJson(kept)),
+    append(recordKinds.metrics, minute * minuteMs, compressJson(kept)),
   );
 
   function recordCurrentView(): void {

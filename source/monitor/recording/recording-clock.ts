@@ -21,7 +21,7 @@ export function createRecordedClock(onClockSetBack: (from: number, to: number, l
       return shiftMs;
     },
     /** Advances to the next record's time. Returns its playback time, which is never before that of an earlier record. */
-    reach(at: number): number {
+    advance(at: number): number {
       const isBack = at < before - clockToleranceMs;
       if (isBack || at > before + minuteMs) {
         shiftBefore = shiftMs;

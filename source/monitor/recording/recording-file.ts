@@ -18,7 +18,7 @@ export const recordKinds = {
   /** A drill report, as compressed JSON. */
   drill: 5,
   /** The values of every metric in the minute that starts at the record's time, as compressed JSON (`MinuteMetrics`). */
-  figures: 6,
+  metrics: 6,
 } as const;
 export type RecordKind = (typeof recordKinds)[keyof typeof recordKinds];
 

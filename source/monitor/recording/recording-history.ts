@@ -3,13 +3,13 @@ import type { GraphSpan, MetricHistory } from '../types.ts';
 import { minuteMs } from './recording-metrics.ts';
 import { createMinuteMetricsCache, type MetricResolution, type RecordedMetrics } from './recording-minutes.ts';
 
-type HistoryWindow = { readonly minutes: number; readonly fineness: MetricResolution };
+type HistoryWindow = { readonly minutes: number; readonly resolution: MetricResolution };
 /** How far back a view reaches, and the resolution to compute from snapshots. A full day of them takes minutes to read. */
-const recent: HistoryWindow = { minutes: 10, fineness: 12 };
+const recent: HistoryWindow = { minutes: 10, resolution: 12 };
 const windowsBySpan: Readonly<Record<GraphSpan, HistoryWindow>> = {
-  '10m': { minutes: 10, fineness: 60 },
-  '2h': { minutes: 120, fineness: 1 },
-  '24h': { minutes: 1_440, fineness: 1 },
+  '10m': { minutes: 10, resolution: 60 },
+  '2h': { minutes: 120, resolution: 1 },
+  '24h': { minutes: 1_440, resolution: 1 },
 };
 /** Time slice for reading snapshots, and thus the longest that this can delay a key press. */
 const sliceMs = 15;
@@ -40,8 +40,8 @@ export function createRecordedHistory(recordedMetrics: RecordedMetrics): Recorde
   let onLoaded: (() => void) | undefined;
 
   const historyAsOf = createHistoryView({
-    open: () => range && Math.floor(range.to / 1_000),
-    lineOf(key) {
+    currentSecond: () => range && Math.floor(range.to / 1_000),
+    seriesOf(key) {
       const line = lines.get(key) ?? { key };
       lines.set(key, line);
       return line;
@@ -79,10 +79,11 @@ export function createRecordedHistory(recordedMetrics: RecordedMetrics): Recorde
     else timer = setImmediate(continueReading);
   }
 
-  function requestWindow(at: number, { minutes: count, fineness }: HistoryWindow): void {
+  function requestWindow(at: number, { minutes: count, resolution }: HistoryWindow): void {
     const last = Math.floor(at / minuteMs);
     for (let minute = last - count; minute <= last; minute += 1) {
-      if (!minutes.isKnown(minute, fineness) && (wanted.get(minute) ?? 0) < fineness) wanted.set(minute, fineness);
+      if (!minutes.isKnown(minute, resolution) && (wanted.get(minute) ?? 0) < resolution)
+        wanted.set(minute, resolution);
     }
     if (wanted.size === 0) return;
     if (onLoaded === undefined) readFor(Number.POSITIVE_INFINITY);

@@ -1,5 +1,5 @@
 import type { StackEvent } from '../../base/events.ts';
-import { duration, plural } from '../../base/format.ts';
+import { formatDuration, plural } from '../../base/format.ts';
 import type { RecordingMeta } from './recorder.ts';
 import { createRecordedClock } from './recording-clock.ts';
 import { type CorruptRange, type RecordingFile, recordKinds } from './recording-file.ts';
@@ -21,11 +21,11 @@ export type SnapshotIndexEntry = {
 export type RecordingIndex = {
   readonly meta: RecordingMeta | null;
   /** The snapshots in file order. Each is decoded starting from the last keyframe at or before it. */
-  readonly places: readonly SnapshotIndexEntry[];
+  readonly snapshots: readonly SnapshotIndexEntry[];
   readonly events: readonly StackEvent[];
   readonly drills: readonly unknown[];
   /** The location of each minute's metrics. Minutes are numbered from the epoch. */
-  readonly figures: ReadonlyMap<number, Pick<SnapshotIndexEntry, 'offset' | 'length'>>;
+  readonly metrics: ReadonlyMap<number, Pick<SnapshotIndexEntry, 'offset' | 'length'>>;
   /** User-facing notes about unreadable data and shifted times. */
   readonly notes: readonly string[];
 };
@@ -35,10 +35,10 @@ type Loss = { readonly bytes: number; snapshots: number };
 /** Scans the whole file without decoding its snapshots. */
 export function indexRecording(file: RecordingFile): RecordingIndex {
   let meta: RecordingMeta | null = null;
-  const places: SnapshotIndexEntry[] = [];
+  const snapshots: SnapshotIndexEntry[] = [];
   const events: StackEvent[] = [];
   const drills: unknown[] = [];
-  const figures = new Map<number, Pick<SnapshotIndexEntry, 'offset' | 'length'>>();
+  const metrics = new Map<number, Pick<SnapshotIndexEntry, 'offset' | 'length'>>();
   const notes: string[] = [];
   /** Set after corruption: the deltas up to the next keyframe depend on unreadable data and are skipped. */
   let lost: Loss | null = null;
@@ -53,22 +53,22 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
     ({ kind, at, offset, length }, payload) => {
       if (kind === recordKinds.key || kind === recordKinds.delta) {
         const key = kind === recordKinds.key;
-        const playbackAt = clock.reach(at);
+        const playbackAt = clock.advance(at);
         if (key) endLoss(iso(playbackAt));
         if (lost !== null) lost.snapshots += 1;
-        else if (key || places.length > 0) {
+        else if (key || snapshots.length > 0) {
           last = playbackAt;
-          places.push({ at: playbackAt, shiftMs: clock.shiftMs, key, offset, length });
+          snapshots.push({ at: playbackAt, shiftMs: clock.shiftMs, key, offset, length });
         }
       } else if (kind === recordKinds.meta) {
         meta = JSON.parse(payload.toString('utf8')) as RecordingMeta;
       } else if (kind === recordKinds.events) {
-        clock.reach(at);
+        clock.advance(at);
         for (const event of decompressJson(payload) as readonly StackEvent[]) events.push(clock.event(event));
       } else if (kind === recordKinds.drill) {
         drills.push(decompressJson(payload));
-      } else if (kind === recordKinds.figures) {
-        figures.set(Math.floor((at + clock.shiftMs) / minuteMs), { offset, length });
+      } else if (kind === recordKinds.metrics) {
+        metrics.set(Math.floor((at + clock.shiftMs) / minuteMs), { offset, length });
       }
     },
     (damage: CorruptRange) => {
@@ -77,7 +77,7 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
     },
   );
   endLoss('the end');
-  return { meta, places, events, drills, figures, notes };
+  return { meta, snapshots, events, drills, metrics, notes };
 }
 
 const iso = (at: number): string => new Date(at).toISOString();
@@ -88,7 +88,7 @@ function describeCorruption({ bytes, snapshots }: Loss, last: number, until: str
 }
 
 const describeClockSetBack = (last: number, at: number, laterMs: number): string =>
-  `The clock was set back from ${iso(last)} to ${iso(at)} during the recording: times after that are shown ${duration(laterMs)} later.`;
+  `The clock was set back from ${iso(last)} to ${iso(at)} during the recording: times after that are shown ${formatDuration(laterMs)} later.`;
 
 const describeTruncation = (count: number): string =>
   `Skipped ${plural(count, 'byte')} at the end of the recording: the recorder was interrupted while writing.`;

@@ -1,8 +1,8 @@
-import { report as assess } from '../../stack/assess.ts';
+import { assessSnapshot as assess } from '../../stack/assess.ts';
 import type { Report } from '../../stack/report.ts';
 import { createHistory } from '../history.ts';
 import { forEachMetricRow, trackedMetrics } from '../tracked-metrics.ts';
-import type { RecordedPast } from './recording-past.ts';
+import type { RecordedSnapshots } from './recording-past.ts';
 
 export const minuteMs = 60_000;
 
@@ -19,9 +19,9 @@ export function metricKeysOf(report: Report): readonly string[] {
 }
 
 /** Cheaply estimates a minute's metrics from one snapshot, if none were recorded. Minutes are numbered from the epoch. */
-export function* estimateMinuteMetrics(past: RecordedPast, minute: number): Generator<void, MinuteMetrics> {
+export function* estimateMinuteMetrics(past: RecordedSnapshots, minute: number): Generator<void, MinuteMetrics> {
   const from = minute * minuteMs;
-  const next = past.beside(from - 0.5, 1);
+  const next = past.adjacentTime(from - 0.5, 1);
   if (next === null || next >= from + minuteMs) return {};
   // Prefer a keyframe, which can be decoded without any other snapshot.
   const snapshot = past.snapshotAt(past.keysBetween(from - minuteMs, from + minuteMs - 1).at(-1) ?? next);
@@ -36,7 +36,7 @@ export function* estimateMinuteMetrics(past: RecordedPast, minute: number): Gene
 
 /** Computes per-second metrics for a minute from its snapshots, yielding after each snapshot. */
 export function* computePerSecondMetrics(
-  past: RecordedPast,
+  past: RecordedSnapshots,
   minute: number,
   intervalMs: number,
 ): Generator<void, MinuteMetrics> {
@@ -45,7 +45,7 @@ export function* computePerSecondMetrics(
   const history = createHistory(intervalMs);
   const keys = new Set<string>();
   // Include a snapshot before the minute (a value covers the time since then) and one after, to end the last second.
-  for (const snapshot of past.between(from - 2 * intervalMs, past.beside(to - 0.5, 1) ?? to)) {
+  for (const snapshot of past.between(from - 2 * intervalMs, past.adjacentTime(to - 0.5, 1) ?? to)) {
     const report = assess(snapshot);
     history.record(report, snapshot.at);
     for (const key of metricKeysOf(report)) keys.add(key);

@@ -1,6 +1,6 @@
 import { meanOfSlots } from '../history-rings.ts';
 import { computePerSecondMetrics, estimateMinuteMetrics, type MinuteMetrics, minuteMs } from './recording-metrics.ts';
-import type { RecordedPast } from './recording-past.ts';
+import type { RecordedSnapshots } from './recording-past.ts';
 
 /** Cache sizes in minutes: two days of coarse data (about 10 kB each with 13 members), and per-second data (50 kB each). */
 const maxCoarseMinutes = 2_880;
@@ -8,11 +8,11 @@ const maxPerSecondMinutes = 30;
 
 /** The number of values per minute: 1 from a single snapshot, 12 as recorded, or 60 for one per second. */
 export type MetricResolution = 1 | 12 | 60;
-type CachedMinute = { readonly fineness: MetricResolution; readonly figures: MinuteMetrics };
+type CachedMinute = { readonly resolution: MetricResolution; readonly metrics: MinuteMetrics };
 
 /** The metric data of a recording. Minutes are numbered from the epoch. */
 export type RecordedMetrics = {
-  readonly past: RecordedPast;
+  readonly past: RecordedSnapshots;
   /** Returns the metrics recorded for a minute, or null if there are none. @throws StackError if they cannot be read */
   readonly recorded: (minute: number) => MinuteMetrics | null;
   readonly intervalMs: number;
@@ -27,11 +27,11 @@ export function createMinuteMetricsCache({ past, recorded, intervalMs }: Recorde
   /** Returns the metrics that are available without decoding snapshots, or null. */
   function loadRecorded(minute: number): CachedMinute | null {
     try {
-      const figures = recorded(minute);
-      if (figures !== null) return { fineness: 12, figures };
+      const metrics = recorded(minute);
+      if (metrics !== null) return { resolution: 12, metrics };
     } catch {} // fall back to the minute's snapshots
-    const next = past.beside(minute * minuteMs - 0.5, 1);
-    return next === null || next >= (minute + 1) * minuteMs ? { fineness: 60, figures: {} } : null;
+    const next = past.adjacentTime(minute * minuteMs - 0.5, 1);
+    return next === null || next >= (minute + 1) * minuteMs ? { resolution: 60, metrics: {} } : null;
   }
 
   function coarseOf(minute: number): CachedMinute | null {
@@ -43,24 +43,25 @@ export function createMinuteMetricsCache({ past, recorded, intervalMs }: Recorde
     /** Returns the mean over `seconds` starting at `second`, within one minute. NaN: no data, or not loaded yet. */
     valueAt(key: string, second: number, seconds: number): number {
       const minute = Math.floor(second / 60);
-      const figures = (seconds === 1 ? perSecond.get(minute) : undefined) ?? coarseOf(minute)?.figures;
+      const figures = (seconds === 1 ? perSecond.get(minute) : undefined) ?? coarseOf(minute)?.metrics;
       const values = figures?.[key];
       return values === undefined ? Number.NaN : meanOf(values, second % 60, seconds);
     },
     isKnown: (minute: number, fineness: MetricResolution): boolean =>
-      (fineness === 60 && perSecond.has(minute)) || (coarseOf(minute)?.fineness ?? 0) >= fineness,
+      (fineness === 60 && perSecond.has(minute)) || (coarseOf(minute)?.resolution ?? 0) >= fineness,
     /** Computes a minute's metrics from its snapshots, yielding after each. If they are unreadable, keeps the known values. */
-    *read(minute: number, fineness: MetricResolution): Generator<void, void> {
+    *read(minute: number, resolution: MetricResolution): Generator<void, void> {
       const known = coarseOf(minute);
-      let figures = known?.figures ?? {};
+      let metrics = known?.metrics ?? {};
       try {
-        figures = yield* fineness === 1
+        metrics = yield* resolution === 1
           ? estimateMinuteMetrics(past, minute)
           : computePerSecondMetrics(past, minute, intervalMs);
       } catch {} // the error is reported when that snapshot is displayed
-      if (fineness !== 1) putInCache(perSecond, minute, figures, maxPerSecondMinutes);
-      const kept: CachedMinute = fineness === 1 ? { fineness, figures } : { fineness: 12, figures: meansOf(figures) };
-      if ((known?.fineness ?? 0) < kept.fineness) putInCache(coarse, minute, kept, maxCoarseMinutes);
+      if (resolution !== 1) putInCache(perSecond, minute, metrics, maxPerSecondMinutes);
+      const kept: CachedMinute =
+        resolution === 1 ? { resolution, metrics } : { resolution: 12, metrics: meansOf(metrics) };
+      if ((known?.resolution ?? 0) < kept.resolution) putInCache(coarse, minute, kept, maxCoarseMinutes);
     },
   };
 }

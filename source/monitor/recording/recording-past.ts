@@ -11,7 +11,7 @@ import { createSnapshotDecoder } from './snapshot-codec.ts';
 /** Size of the LRU cache of decoded minutes. Each takes about 3 MB with 13 members. */
 const maxCachedMinutes = 3;
 
-export type RecordedPast = SnapshotHistory & {
+export type RecordedSnapshots = SnapshotHistory & {
   /** Yields the snapshots in (from, to], oldest first. */
   between(from: number, to: number): Iterable<Snapshot>;
   /** Returns the times of the keyframes in (from, to]. There is about one per minute. */
@@ -19,7 +19,10 @@ export type RecordedPast = SnapshotHistory & {
 };
 
 /** Reads snapshots from a recording, decoding each one's minute from its keyframe only as far as needed. */
-export function createRecordedPast(file: RecordingFile, indexEntries: readonly SnapshotIndexEntry[]): RecordedPast {
+export function createRecordedSnapshots(
+  file: RecordingFile,
+  indexEntries: readonly SnapshotIndexEntry[],
+): RecordedSnapshots {
   const minutes = new Map<number, (nth: number) => Snapshot>();
   const [first, last] = [indexEntries[0], indexEntries.at(-1)];
 
@@ -46,7 +49,7 @@ export function createRecordedPast(file: RecordingFile, indexEntries: readonly S
       const count = countAt(at);
       return count === 0 ? null : nth(count - 1);
     },
-    beside(at, by) {
+    adjacentTime(at, by) {
       if (by === 1) return indexEntries[countAt(at)]?.at ?? null;
       let index = countAt(at) - 1;
       while (indexEntries[index]?.at === at) index -= 1;

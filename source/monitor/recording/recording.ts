@@ -9,7 +9,7 @@ import { createRecordedHistory, type RecordedHistory } from './recording-history
 import { indexRecording } from './recording-index.ts';
 import type { MinuteMetrics } from './recording-metrics.ts';
 import { decompressJson } from './recording-pack.ts';
-import { createRecordedPast } from './recording-past.ts';
+import { createRecordedSnapshots } from './recording-past.ts';
 
 export type OpenedRecording = {
   readonly meta: RecordingMeta;
@@ -31,17 +31,17 @@ export type OpenedRecording = {
  */
 export function openRecording(path: string): OpenedRecording {
   const file = openRecordingFile(path);
-  const { meta, places, events: recordedEvents, drills, figures, notes } = indexRecording(file);
+  const { meta, snapshots, events: recordedEvents, drills, metrics, notes } = indexRecording(file);
   const events = upgradeEvents(recordedEvents);
-  if (places.length === 0) {
+  if (snapshots.length === 0) {
     file.close();
     throw new StackError('precondition.empty-recording', `${path} has no data: recording ended before the first poll`);
   }
-  const past = createRecordedPast(file, places);
+  const past = createRecordedSnapshots(file, snapshots);
   const history = createRecordedHistory({
     past,
     recorded(minute) {
-      const place = figures.get(minute);
+      const place = metrics.get(minute);
       return place === undefined ? null : (decompressJson(file.payload(place)) as MinuteMetrics);
     },
     intervalMs: meta?.intervalMs || 1_000,

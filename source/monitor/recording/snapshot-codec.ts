@@ -41,9 +41,9 @@ function encodeDelta(before: Snapshot, after: Snapshot, write: ReturnType<typeof
   head.signed(elapsedMs);
   head.varint(changes.length);
   let next = 0;
-  for (const { place, before: was, after: is } of changes) {
-    head.varint((place - next) * kindCount + write(was, is, elapsedMs, values));
-    next = place + 1;
+  for (const { index, before: was, after: is } of changes) {
+    head.varint((index - next) * kindCount + write(was, is, elapsedMs, values));
+    next = index + 1;
   }
   return Buffer.concat([head.bytes(), values.bytes()]);
 }

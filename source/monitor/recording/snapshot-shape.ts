@@ -1,7 +1,7 @@
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
-/** One changed node. `place` is its pre-order index in the old tree. */
-export type JsonChange = { readonly place: number; readonly before: Json; readonly after: Json };
+/** One changed node. `index` is its pre-order index in the old tree. */
+export type JsonChange = { readonly index: number; readonly before: Json; readonly after: Json };
 
 const isTree = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
@@ -42,16 +42,16 @@ function sameShape(before: object, after: object, keys: readonly string[] | null
 /** Returns the smallest subtrees that differ, by ascending index. Identical objects are not traversed. */
 export function diffJson(before: unknown, after: unknown): readonly JsonChange[] {
   const changes: JsonChange[] = [];
-  let place = 0;
+  let index = 0;
   const walk = (was: unknown, is: unknown): void => {
     if (was === is) {
-      place += sizeOf(was);
+      index += sizeOf(was);
       return;
     }
     if (isTree(was) && isTree(is)) {
       const keys = Array.isArray(was) ? null : keysOf(was);
       if (sameShape(was, is, keys)) {
-        place += 1;
+        index += 1;
         const [from, to] = [was, is] as unknown as Readonly<Record<string | number, unknown>>[];
         if (keys === null) for (let at = 0; at < (was as Json[]).length; at++) walk(from?.[at], to?.[at]);
         else for (const key of keys) walk(from?.[key], to?.[key]);
@@ -60,8 +60,8 @@ export function diffJson(before: unknown, after: unknown): readonly JsonChange[]
     }
     const [old, now] = [asJson(was), asJson(is)];
     // 0 and -0 are equal here, as are two values that both become null in JSON.
-    if (old !== now) changes.push({ place, before: old, after: now });
-    place += sizeOf(was);
+    if (old !== now) changes.push({ index, before: old, after: now });
+    index += sizeOf(was);
   };
   walk(before, after);
   return changes;

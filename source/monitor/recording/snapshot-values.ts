@@ -8,11 +8,11 @@ const kinds = {
   true: 2,
   false: 3,
   /** An integer, as the difference from the previous value. */
-  whole: 4,
+  integer: 4,
   /** An integer, as the difference in memory pages. */
   pages: 5,
   /** A timestamp, as the difference from the previous value minus the elapsed time. */
-  moment: 6,
+  timestamp: 6,
   tenths: 7,
   hundredths: 8,
   thousandths: 9,
@@ -66,12 +66,12 @@ function writeNumber(before: number, value: number, elapsedMs: number, to: ByteW
     const difference = value - wholeOf(before);
     if (value > minTimestamp && before > minTimestamp && fits(difference - elapsedMs)) {
       to.signed(difference - elapsedMs);
-      return kinds.moment;
+      return kinds.timestamp;
     }
     if (fits(difference)) {
       const inPages = difference % pageBytes === 0;
       to.signed(inPages ? difference / pageBytes : difference);
-      return inPages ? kinds.pages : kinds.whole;
+      return inPages ? kinds.pages : kinds.integer;
     }
   }
   for (const [kind, scale] of scales) {
@@ -106,9 +106,9 @@ export function createValueReader() {
     if (kind === kinds.null) return null;
     if (kind === kinds.true) return true;
     if (kind === kinds.false) return false;
-    if (kind === kinds.whole) return wholeOf(was) + from.signed();
+    if (kind === kinds.integer) return wholeOf(was) + from.signed();
     if (kind === kinds.pages) return wholeOf(was) + pageBytes * from.signed();
-    if (kind === kinds.moment) return wholeOf(was) + from.signed() + elapsedMs;
+    if (kind === kinds.timestamp) return wholeOf(was) + from.signed() + elapsedMs;
     if (kind === kinds.float) return from.float();
     if (kind === kinds.json) return JSON.parse(from.text()) as Json;
     const text = kind === kinds.text ? from.text() : kind === kinds.known ? texts[from.varint()] : undefined;

@@ -1,11 +1,11 @@
 import type { Fact } from '../../base/events.ts';
-import type { Difference } from '../../stack/differences.ts';
+import type { ChangeEvent } from '../../stack/differences.ts';
 import type { EtcdReport } from '../../stack/report.ts';
-import { createDifference, fact, formatTransition, pairRowsByName } from '../kit/changes.ts';
-import type { FactMeaning } from '../system.ts';
+import { createDifference, eventFactFields, formatTransition, pairRowsByName } from '../kit/changes.ts';
+import type { FactInterpretation } from '../system.ts';
 
 /** Lists changes of quorum, leader and alarms. */
-export function etcdChanges(old: EtcdReport, now: EtcdReport): Difference[] {
+export function diffEtcdReports(old: EtcdReport, now: EtcdReport): ChangeEvent[] {
   const hasQuorum = (report: EtcdReport) => report.quorum.healthy >= report.quorum.needed;
   const isQuorumLost = (report: EtcdReport) => report.verdict === 'down' && !hasQuorum(report);
   const ratio = `${now.quorum.healthy}/${now.quorum.size}`;
@@ -28,8 +28,8 @@ export function etcdChanges(old: EtcdReport, now: EtcdReport): Difference[] {
   ];
 }
 
-function leaderChanges(old: EtcdReport, { leader, term }: EtcdReport): Difference[] {
-  const leaderFact = fact('etcd.leader', leader === null ? null : `${leader} term ${term ?? '?'}`);
+function leaderChanges(old: EtcdReport, { leader, term }: EtcdReport): ChangeEvent[] {
+  const leaderFact = eventFactFields('etcd.leader', leader === null ? null : `${leader} term ${term ?? '?'}`);
   const terms = `term ${formatTransition(old.term, term)}`;
   if (leader !== old.leader) {
     if (leader === null) return [{ ...createDifference('etcd.leader-lost', 'bad', 'no leader'), ...leaderFact }];
@@ -50,7 +50,7 @@ function leaderChanges(old: EtcdReport, { leader, term }: EtcdReport): Differenc
 }
 
 /** etcd members detect a lost leader and elect a new one themselves, so a new leader implies all phases at once. */
-export function interpretEtcdFact({ topic, value }: Fact): FactMeaning {
+export function interpretEtcdFact({ topic, value }: Fact): FactInterpretation {
   if (topic !== 'etcd.leader') return {};
-  return value === null ? { taken: false } : { detected: true, elected: true, taken: true };
+  return value === null ? { acceptsWrites: false } : { detected: true, elected: true, acceptsWrites: true };
 }

@@ -1,16 +1,16 @@
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { type Cluster, firstSortedName, mergeOverlappingGroups } from '../kit/clusters.ts';
-import { memberOfPeer } from './rules.ts';
+import { findMemberForEtcdPeer } from './rules.ts';
 
 /** Groups members into clusters by their member lists. A member that no list mentions goes into the first cluster. */
-export function etcdClusters(snapshot: Snapshot): readonly Cluster[] {
+export function splitEtcdClusters(snapshot: Snapshot): readonly Cluster[] {
   const nodes = snapshot.etcd ?? [];
   const sets = mergeOverlappingGroups(
     nodes.flatMap(({ name, reading: { value } }) => {
       if (value?.roster == null) return [];
       // Skip the member's own entry: with default addresses, different members can have the same id.
       const peers = value.roster.filter(({ memberId }) => memberId !== value.memberId);
-      return [[name, ...peers.flatMap((peer) => memberOfPeer(peer, nodes)?.name ?? [])]];
+      return [[name, ...peers.flatMap((peer) => findMemberForEtcdPeer(peer, nodes)?.name ?? [])]];
     }),
   );
   if (sets.length < 2) return [{ name: firstSortedName(sets.flat()), snapshot }];

@@ -1,10 +1,10 @@
-import type { Access } from '../../engine/types.ts';
+import type { MemberAccess } from '../../engine/types.ts';
 import {
   buildConnectionString,
   type ConnectionStringsBuilder,
   connectionsOfSystem,
-  credentialsOf,
-  hostPort,
+  firstCredentialsWithPassword,
+  formatHostPort,
   localAddressesOf,
   type MemberAddress,
   networkAddressesOf,
@@ -12,20 +12,24 @@ import {
 } from '../kit/connection-parts.ts';
 import type { ConnectionString } from '../kit/console-types.ts';
 
-export const etcdConnections: ConnectionStringsBuilder = (connections) => {
+export const buildEtcdConnectionStrings: ConnectionStringsBuilder = (connections) => {
   const members = connectionsOfSystem('etcd', connections);
   return {
-    here: variables('etcd', localAddressesOf(members), members),
-    inside: variables('inside the network: etcd', networkAddressesOf(members, connections, 2_379), members),
+    local: variables('etcd', localAddressesOf(members), members),
+    inNetwork: variables('inside the network: etcd', networkAddressesOf(members, connections, 2_379), members),
   };
 };
 
 /** Builds the etcdctl environment variables. Other clients take the same endpoints and find the leader themselves. */
-function variables(title: string, addresses: readonly MemberAddress[], members: readonly Access[]): ConnectionString[] {
+function variables(
+  title: string,
+  addresses: readonly MemberAddress[],
+  members: readonly MemberAccess[],
+): ConnectionString[] {
   if (addresses.length === 0) return [];
   const scheme = members.some(({ tls }) => tls) ? 'https' : 'http';
-  const { username, password: secret } = credentialsOf(members);
-  const endpoints = addresses.map((address) => `${scheme}://${hostPort(address)}`).join(',');
+  const { username, password: secret } = firstCredentialsWithPassword(members);
+  const endpoints = addresses.map((address) => `${scheme}://${formatHostPort(address)}`).join(',');
   const format = (password: PasswordFormatter) => {
     const user =
       secret === null ? '' : ` ETCDCTL_USER=${shellQuote(username ?? 'root')}:${password(secret, shellQuote)}`;

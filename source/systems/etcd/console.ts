@@ -1,6 +1,6 @@
-import type { Access, ContainerDetails } from '../../engine/types.ts';
+import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
 import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
-import { portInside } from '../kit/connection-parts.ts';
+import { containerPortOf } from '../kit/connection-parts.ts';
 
 export const etcdConsole: SystemConsole = {
   clients: ['etcdctl'],
@@ -14,8 +14,11 @@ export const etcdConsole: SystemConsole = {
   }),
 };
 
-function etcdEnv({ endpoint, credentials, tls }: Access, details: ContainerDetails): Readonly<Record<string, string>> {
-  const port = portInside(endpoint, details, 2_379);
+function etcdEnv(
+  { endpoint, credentials, tls }: MemberAccess,
+  details: ContainerDetails,
+): Readonly<Record<string, string>> {
+  const port = containerPortOf(endpoint, details, 2_379);
   const clientCertEnv = typeof tls === 'object' ? { ETCDCTL_CERT: tls.files.cert, ETCDCTL_KEY: tls.files.key } : {};
   return {
     ETCDCTL_API: '3',

@@ -1,50 +1,55 @@
 import type { EtcdProbeResult } from '../../base/usage.ts';
 import type { EtcdReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
-import { etcdChanges, interpretEtcdFact } from './changes.ts';
-import { etcdClusters } from './clusters.ts';
+import { diffEtcdReports, interpretEtcdFact } from './changes.ts';
+import { splitEtcdClusters } from './clusters.ts';
 import type { EtcdFacts } from './doctor/facts.ts';
 import { etcdDiscovery } from './find.ts';
 import { etcdMetrics } from './metrics.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
 import { assessEtcd, type QuorumState } from './rules.ts';
 
-type Etcd = { claims: { etcd: EtcdProbeResult }; report: EtcdReport; tells: QuorumState; examined: EtcdFacts };
+type Etcd = {
+  probeResults: { etcd: EtcdProbeResult };
+  report: EtcdReport;
+  shared: QuorumState;
+  doctorFacts: EtcdFacts;
+};
 
 export const etcd: System<Etcd> = {
   title: 'etcd',
-  find: etcdDiscovery,
-  clusters: etcdClusters,
-  judge: (snapshot) => {
+  discovery: etcdDiscovery,
+  clusters: splitEtcdClusters,
+  assess: (snapshot) => {
     const judged = assessEtcd(snapshot);
-    return judged && { ...judged, tells: judged.quorum };
+    return judged && { ...judged, shared: judged.quorum };
   },
   canLose: ({ quorum }) => quorum.canLose,
   leader: ({ leader }) => leader,
-  changes: etcdChanges,
-  means: interpretEtcdFact,
-  status: async () => (await import('./status.ts')).status,
-  figures: etcdMetrics,
+  changes: diffEtcdReports,
+  interpretFact: interpretEtcdFact,
+  status: async () => (await import('./status.ts')).etcdStatusTable,
+  metrics: etcdMetrics,
   counters: ['raftIndex', 'appliedIndex'],
   pane: etcdPane,
-  hearsay: etcdPeerReports,
+  peerReports: etcdPeerReports,
   probes: { etcd: async () => (await import('./ask/probe.ts')).openEtcdProbe },
-  keep: async (emit) => (await import('./ask/watch.ts')).watchEtcdOnDemand(emit),
-  clock: async (connections, emit) => (await import('./ask/watch.ts')).watchEtcd(connections, emit),
+  subscribe: async (emit) => (await import('./ask/watch.ts')).watchEtcdLeaderOnDemand(emit),
+  subscribeToFailover: async (connections, emit) => (await import('./ask/watch.ts')).watchEtcdLeader(connections, emit),
   writes: {
     role: 'leader',
-    ledger: async () => (await import('./drills/ledger.ts')).openEtcdStore,
+    ledger: async () => (await import('./drills/ledger.ts')).openEtcdLedgerStore,
     targetMs: 20_000,
     loss: 'none',
   },
-  operations: async () => (await import('./operations.ts')).operations,
-  doctor: async () => (await import('./doctor/doctor.ts')).examination,
+  operations: async () => (await import('./operations.ts')).etcdOperations,
+  doctor: async () => (await import('./doctor/doctor.ts')).etcdDoctor,
   requests: {
     'etcd-move-leader': {
-      does: (member) => `Transfers etcd leadership away from ${member}.`,
-      handsOver: true,
+      describe: (member) => `Transfers etcd leadership away from ${member}.`,
+      movesLeader: true,
       run: async (_, { access }) => (await import('./actions/move-leader.ts')).moveEtcdLeader({ access, to: null }),
     },
   },
-  drills: async () => (await import('./drills/drills.ts')).drills,
+  drills: async () => (await import('./drills/drills.ts')).etcdDrills,
 };

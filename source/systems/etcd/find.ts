@@ -1,6 +1,12 @@
 import { optionValue } from '../find/command.ts';
-import { type MemberConfig, onlyAbsolutePath, parseYaml, readFirstExisting, textAt } from '../find/config.ts';
-import { type Discovery, noCredentials } from '../find/discovery-types.ts';
+import {
+  absolutePathOrEmpty,
+  type MemberConfig,
+  parseYamlConfig,
+  readFirstExisting,
+  stringAtPath,
+} from '../find/config.ts';
+import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { portOf } from '../find/ports.ts';
 
 const isClientCertAuthFlag = (arg: string): boolean => /^--?client-cert-auth(=true)?$/.test(arg);
@@ -8,26 +14,26 @@ const isClientCertAuthFlag = (arg: string): boolean => /^--?client-cert-auth(=tr
 const tlsSetting = ({ args, env, file }: MemberConfig, name: string): string | null =>
   optionValue(args, name) ??
   env[`ETCD_${name.toUpperCase().replaceAll('-', '_')}`] ??
-  textAt(file, 'client-transport-security', name);
+  stringAtPath(file, 'client-transport-security', name);
 
-export const etcdDiscovery: Discovery = {
-  runs: ({ program }) => program === 'etcd',
-  words: ['etcd'],
-  shows: ({ env }) => env.ETCD_NAME !== undefined && env.ETCD_INITIAL_CLUSTER !== undefined,
+export const etcdDiscovery: DiscoveryRules = {
+  matchesCommand: ({ program }) => program === 'etcd',
+  imageKeywords: ['etcd'],
+  matchesClues: ({ env }) => env.ETCD_NAME !== undefined && env.ETCD_INITIAL_CLUSTER !== undefined,
   ports: [2379, 2380],
 
   readsEnvironment: true,
-  file: async ({ args, env }, read) =>
-    parseYaml(
-      await readFirstExisting(onlyAbsolutePath(optionValue(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read),
+  readConfigFile: async ({ args, env }, read) =>
+    parseYamlConfig(
+      await readFirstExisting(absolutePathOrEmpty(optionValue(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read),
     ),
   names({ args, env, file }) {
     const advertised =
       optionValue(args, 'advertise-client-urls') ??
       env.ETCD_ADVERTISE_CLIENT_URLS ??
-      textAt(file, 'advertise-client-urls') ??
+      stringAtPath(file, 'advertise-client-urls') ??
       '';
-    const name = optionValue(args, 'name') ?? env.ETCD_NAME ?? textAt(file, 'name');
+    const name = optionValue(args, 'name') ?? env.ETCD_NAME ?? stringAtPath(file, 'name');
     return [name, ...advertised.split(',').map((url) => URL.parse(url.trim())?.hostname ?? null)];
   },
   port: 2379,
@@ -46,9 +52,11 @@ export const etcdDiscovery: Discovery = {
     const clientCa = tlsSetting(config, 'trusted-ca-file') ?? config.env.ETCDCTL_CACERT ?? null;
     return { own: cert === null ? null : { cert, clientCa } };
   },
-  door({ args, env, file }) {
+  listenConfig({ args, env, file }) {
     const listen =
-      optionValue(args, 'listen-client-urls') ?? env.ETCD_LISTEN_CLIENT_URLS ?? textAt(file, 'listen-client-urls');
+      optionValue(args, 'listen-client-urls') ??
+      env.ETCD_LISTEN_CLIENT_URLS ??
+      stringAtPath(file, 'listen-client-urls');
     const urls = (listen ?? '').split(',').map((text) => text.trim());
     // Prefer a non-loopback URL, because we cannot reach the container's loopback address.
     const url = urls.find((text) => !/\/\/(127\.|localhost)/.test(text)) ?? urls[0] ?? '';
@@ -61,6 +69,6 @@ export const etcdDiscovery: Discovery = {
     return { port: portOf(url), tls, ...(tlsPort === null ? {} : { tlsPort }), credentials };
   },
   // etcd requires no client certificate or password by default. ETCD_ROOT_PASSWORD is used by the Bitnami image.
-  trusts: ({ argv, env }) =>
+  allowsUnauthenticated: ({ argv, env }) =>
     !argv.some(isClientCertAuthFlag) && env.ETCD_CLIENT_CERT_AUTH !== 'true' && (env.ETCD_ROOT_PASSWORD ?? '') === '',
 };

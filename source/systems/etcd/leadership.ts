@@ -1,23 +1,23 @@
-import { describeDowntimeEnd, type Leadership } from '../kit/actions/operations.ts';
+import { describeDowntimeEnd, type LeadershipOperations } from '../kit/actions/operations.ts';
 import type { StackState } from '../kit/types.ts';
 
-export const etcdLeadership: Leadership = {
+export const etcdLeadership: LeadershipOperations = {
   leader: ({ etcd }) => etcd?.leader ?? null,
-  heirs: ({ report: { etcd } }, without) =>
+  candidates: ({ report: { etcd } }, without) =>
     (etcd?.members ?? [])
       .filter(({ name, reading, learner }) => reading === 'ok' && !learner && name !== etcd?.leader)
       .flatMap(({ name }) => (without.includes(name) ? [] : [name])),
-  stops: (leader, { away, heir }) =>
-    heir
-      ? `${leader} is the etcd leader: electing a new one takes about 1 s, which you can avoid by switching over before you ${away.verb} it.`
-      : `${leader} is the etcd leader and no member can take over: etcd rejects writes ${describeDowntimeEnd(away)}.`,
-  handsOver: 'is the etcd leader and transfers leadership first, so clients are not affected.',
-  literal: ({ candidate }, seen) => [
+  describeLeaderLoss: (leader, { outage, hasCandidate }) =>
+    hasCandidate
+      ? `${leader} is the etcd leader: electing a new one takes about 1 s, which you can avoid by switching over before you ${outage.verb} it.`
+      : `${leader} is the etcd leader and no member can take over: etcd rejects writes ${describeDowntimeEnd(outage)}.`,
+  switchoverImpact: 'is the etcd leader and transfers leadership first, so clients are not affected.',
+  switchoverCommands: ({ candidate }, seen) => [
     `POST /v3/maintenance/transfer-leadership ${JSON.stringify({ targetID: idOf(candidate, seen) })}   # ${candidate}`,
   ],
-  async move({ means }, { candidate }) {
+  async switchover({ dependencies }, { candidate }) {
     const { moveEtcdLeader } = await import('./actions/move-leader.ts');
-    await moveEtcdLeader({ access: await means.access(), to: candidate });
+    await moveEtcdLeader({ access: await dependencies.access(), to: candidate });
   },
 };
 

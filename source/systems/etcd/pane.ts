@@ -1,5 +1,5 @@
-import { bytes, count } from '../../base/format.ts';
-import { memberAt } from '../../base/members.ts';
+import { formatBytes, formatCount } from '../../base/format.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import type { EtcdRow } from '../../stack/report.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
@@ -7,7 +7,7 @@ import type { Column } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
   latencyColumn,
-  memberColumn,
+  memberNameColumn,
   memberTable,
   type PeerReport,
   type PeerReports,
@@ -17,11 +17,11 @@ import {
 export const etcdPane: SystemPane = {
   title: 'etcd',
   key: { label: 'etcd', help: 'Go to the etcd pane' },
-  usualLines: 4,
+  typicalLines: 4,
   present: (report) => report.etcd !== null,
   content(view, options) {
     const etcd = view.report.etcd;
-    if (etcd === null) return { level: 'ok', facts: [], sections: [], empty: 'no etcd in this stack' };
+    if (etcd === null) return { level: 'ok', facts: [], sections: [], emptyMessage: 'no etcd in this stack' };
     const { healthy, size, needed } = etcd.quorum;
     const rows = applyFilter(options.filter, etcd.members, (row) => `${row.name} ${roleOf(row)} ${row.container}`);
     return {
@@ -32,24 +32,24 @@ export const etcdPane: SystemPane = {
         etcd.term === null ? null : span(`term ${etcd.term}`),
       ].filter((fact) => fact !== null),
       sections: [memberTable('etcd', { columns, rows }, view, options)],
-      empty: etcd.members.length === 0 ? 'no members found' : 'no member matches the filter',
+      emptyMessage: etcd.members.length === 0 ? 'no members found' : 'no member matches the filter',
     };
   },
 };
 
 const roleOf = (row: EtcdRow): string => (row.learner ? 'learner' : row.leader ? 'leader' : 'follower');
 
-const numeric = (field: 'term' | 'dbBytes' | 'lag' | 'raftIndex', format = count) =>
+const numeric = (field: 'term' | 'dbBytes' | 'lag' | 'raftIndex', format = formatCount) =>
   ({ kind: 'figure', cell: (row: EtcdRow) => format(row[field]), sort: (row: EtcdRow) => row[field] }) as const;
 
 const columns: readonly Column<EtcdRow>[] = [
-  memberColumn((row) => row.leader && row.reading === 'ok'),
+  memberNameColumn((row) => row.leader && row.reading === 'ok'),
   {
     id: 'role',
     title: 'ROLE',
     kind: 'identity',
     width: 8,
-    keep: 90,
+    priority: 90,
     cell: (row) => (row.term === null ? '–' : roleOf(row)),
     sort: roleOf,
   },
@@ -58,7 +58,7 @@ const columns: readonly Column<EtcdRow>[] = [
     title: 'VERSION',
     kind: 'figure',
     width: 7,
-    keep: 20,
+    priority: 20,
     cell: (row) => sanitizeText(row.version ?? '–'),
     sort: (row) => row.version,
   },
@@ -67,14 +67,14 @@ const columns: readonly Column<EtcdRow>[] = [
     title: 'ALARM',
     kind: 'figure',
     width: 7,
-    keep: 30,
+    priority: 30,
     cell: (row) => (row.alarms.length === 0 ? span('–', 'faint') : span(sanitizeText(row.alarms.join(' ')), 'bad')),
     sort: (row) => row.alarms.join(' '),
   },
-  { id: 'term', title: 'TERM', width: 4, keep: 25, ...numeric('term') },
-  { id: 'db', title: 'SIZE', width: 5, keep: 50, ...numeric('dbBytes', bytes) },
-  { id: 'lag', title: 'LAG', width: 4, keep: 60, ...numeric('lag') },
-  { id: 'raft', title: 'INDEX', width: 8, keep: 70, ...numeric('raftIndex') },
+  { id: 'term', title: 'TERM', width: 4, priority: 25, ...numeric('term') },
+  { id: 'db', title: 'SIZE', width: 5, priority: 50, ...numeric('dbBytes', formatBytes) },
+  { id: 'lag', title: 'LAG', width: 4, priority: 60, ...numeric('lag') },
+  { id: 'raft', title: 'INDEX', width: 8, priority: 70, ...numeric('raftIndex') },
   latencyColumn(),
 ];
 
@@ -85,7 +85,7 @@ export const etcdPeerReports: PeerReports = ({ etcd }, self) => {
     .map((row): PeerReport => {
       const status = row.reading.value;
       const peer = status?.roster?.find(
-        (entry) => entry.memberId === own || memberAt(etcd ?? [], entry.name)?.name === self,
+        (entry) => entry.memberId === own || findMemberByAddress(etcd ?? [], entry.name)?.name === self,
       );
       const id = own ?? peer?.memberId;
       const role = status?.leaderId !== null && status?.leaderId === id ? 'leader' : 'not the leader';

@@ -1,7 +1,7 @@
-import { bytes, count, list, plural, sanitizeLine } from '../../base/format.ts';
+import { formatBytes, formatCount, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberReasons } from '../../base/member-reasons.ts';
-import { maxOrNull, memberAt, mostFrequent } from '../../base/members.ts';
+import { findMemberByAddress, maxOrNull, mostFrequent } from '../../base/members.ts';
 import {
   isKnownDown,
   isStartingOrPending,
@@ -31,7 +31,7 @@ export function assessEtcd(
   const nodes = withPresence(snapshot.etcd, snapshot);
   const peers = latestMemberList(nodes);
   const voters = nodes.filter((node) => isVoter(node, peers));
-  const unknownVoters = (peers ?? []).filter((peer) => !peer.learner && memberOfPeer(peer, nodes) === null);
+  const unknownVoters = (peers ?? []).filter((peer) => !peer.learner && findMemberForEtcdPeer(peer, nodes) === null);
   const size = voters.length + unknownVoters.length;
   const needed = majorityOf(size);
   const agreed = agreedLeader(nodes);
@@ -45,7 +45,7 @@ export function assessEtcd(
   const leaderNode = nodes.find((node) => node.name === leader);
   const liveLeader = leaderNode !== undefined && isKnownDown(leaderNode) ? null : leader;
   const members = rows(nodes, liveLeader, peers, alarms, snapshot.at);
-  const term = agreed?.term ?? maxOrNull(nodes.map((node) => node.claim?.term ?? null));
+  const term = agreed?.term ?? maxOrNull(nodes.map((node) => node.status?.term ?? null));
   const quorum = { size, needed, healthy, canLose };
   const reasons = [
     ...quorumReasons(state, voters, size, needed),
@@ -68,24 +68,24 @@ export function assessEtcd(
 /** Returns the member list of the member furthest in the Raft log, which knows the latest membership change. */
 function latestMemberList(nodes: readonly EtcdNode[]): MemberList {
   let best: EtcdProbeResult | null = null;
-  for (const { claim } of nodes) {
-    if (claim?.roster == null || claim.roster.length === 0) continue;
-    if (best === null || claim.term > best.term || (claim.term === best.term && claim.raftIndex > best.raftIndex))
-      best = claim;
+  for (const { status } of nodes) {
+    if (status?.roster == null || status.roster.length === 0) continue;
+    if (best === null || status.term > best.term || (status.term === best.term && status.raftIndex > best.raftIndex))
+      best = status;
   }
   return best?.roster ?? null;
 }
 
 /** Finds the member for a member list entry: by id if the member reported its id, otherwise by name or address. */
-export function memberOfPeer<M extends EtcdMember>(peer: EtcdPeer, nodes: readonly M[]): M | null {
+export function findMemberForEtcdPeer<M extends EtcdMember>(peer: EtcdPeer, nodes: readonly M[]): M | null {
   const byId = nodes.find((node) => node.reading.value?.memberId === peer.memberId);
   const addresses = [peer.name, ...peer.peerUrls, ...peer.clientUrls];
-  return byId ?? addresses.map((address) => memberAt(nodes, address)).find((node) => node !== null) ?? null;
+  return byId ?? addresses.map((address) => findMemberByAddress(nodes, address)).find((node) => node !== null) ?? null;
 }
 
 function isVoter(node: EtcdNode, peers: MemberList): boolean {
   if (peers === null) return node.reading.value?.learner !== true;
-  return peers.some((peer) => !peer.learner && memberOfPeer(peer, [node]) !== null);
+  return peers.some((peer) => !peer.learner && findMemberForEtcdPeer(peer, [node]) !== null);
 }
 
 type AgreedLeader = { readonly leaderId: string; readonly term: number };
@@ -93,8 +93,8 @@ type AgreedLeader = { readonly leaderId: string; readonly term: number };
 /** Returns the leader named by the most members; the later term breaks a tie. Null if a majority knows no leader. */
 function agreedLeader(nodes: readonly EtcdNode[]): AgreedLeader | null {
   const current = nodes.filter((node) => node.presence === 'current' && node.reading.value?.learner === false);
-  const reporters = current.length > 0 ? current : nodes.filter((node) => node.claim !== null);
-  const statuses = reporters.flatMap((node) => node.claim ?? []).toSorted((a, b) => b.term - a.term);
+  const reporters = current.length > 0 ? current : nodes.filter((node) => node.status !== null);
+  const statuses = reporters.flatMap((node) => node.status ?? []).toSorted((a, b) => b.term - a.term);
   const named = mostFrequent(
     statuses.map((status) => (status.leaderId === null ? null : `${status.leaderId} ${status.term}`)),
   );
@@ -110,7 +110,7 @@ function nameOf(id: string, nodes: readonly EtcdNode[], peers: MemberList): stri
   const own = nodes.find((node) => node.reading.value?.memberId === id);
   if (own !== undefined) return own.name;
   const peer = peers?.find((entry) => entry.memberId === id);
-  return (peer && memberOfPeer(peer, nodes)?.name) ?? peer?.name ?? id;
+  return (peer && findMemberForEtcdPeer(peer, nodes)?.name) ?? peer?.name ?? id;
 }
 
 /** `refuses`: there is a quorum, but an alarm makes etcd reject writes. */
@@ -121,7 +121,7 @@ export type QuorumState = 'held' | 'refuses' | 'lost' | 'leaderless' | 'unknown'
  * by any member makes all members reject puts (etcd server/etcdserver/apply.go, applierV3Capped and applierV3Corrupt).
  */
 function raisedAlarms(nodes: readonly EtcdNode[]): readonly EtcdAlarm[] {
-  const known = nodes.flatMap((node) => (node.presence === 'current' ? (node.claim?.alarms ?? []) : []));
+  const known = nodes.flatMap((node) => (node.presence === 'current' ? (node.status?.alarms ?? []) : []));
   return [...new Map(known.map((raised) => [`${raised.memberId} ${raised.alarm}`, raised])).values()];
 }
 
@@ -134,7 +134,7 @@ function alarmReason({ memberId, alarm }: EtcdAlarm, nodes: readonly EtcdNode[],
   const name = memberId === wholeClusterId ? 'etcd' : nameOf(memberId, nodes, peers);
   const down = (code: ReasonCode, text: string) => createReason(code, 'down', node?.name ?? null, `${name} ${text}`);
   if (alarm === 'NOSPACE') {
-    const size = node?.reading.value ? ` (${bytes(node.reading.value.dbBytes)})` : '';
+    const size = node?.reading.value ? ` (${formatBytes(node.reading.value.dbBytes)})` : '';
     const effect = 'etcd rejects all writes until you compact, defragment and disarm the NOSPACE alarm';
     return down('etcd.no-space', `is out of space${size}: ${effect}`);
   }
@@ -173,9 +173,9 @@ function nodeReasons(nodes: readonly EtcdNode[], leader: string | null, state: Q
   return memberReasons(nodes, {
     system: 'etcd',
     role: (node) => (node.name === leader ? 'leader' : isLearner(node) ? 'learner' : null),
-    unknown: state === 'unknown',
+    isSystemUnknown: state === 'unknown',
     canLose: state === 'held' ? canLose : null,
-    special: (node) =>
+    override: (node) =>
       node.name === leader && isKnownDown(node) && state === 'held'
         ? { code: 'etcd.leader-down', level: 'degraded', ending: '; the others have not elected a new leader yet' }
         : null,
@@ -185,13 +185,13 @@ function nodeReasons(nodes: readonly EtcdNode[], leader: string | null, state: Q
 function disagreement(nodes: readonly EtcdNode[], peers: MemberList): readonly Reason[] {
   const views = new Map<string, { term: number; by: string[] }>();
   for (const node of nodes) {
-    if (node.presence !== 'current' || node.claim?.leaderId == null) continue;
-    const view = views.get(node.claim.leaderId) ?? { term: node.claim.term, by: [] };
-    views.set(node.claim.leaderId, { term: Math.max(view.term, node.claim.term), by: [...view.by, node.name] });
+    if (node.presence !== 'current' || node.status?.leaderId == null) continue;
+    const view = views.get(node.status.leaderId) ?? { term: node.status.term, by: [] };
+    views.set(node.status.leaderId, { term: Math.max(view.term, node.status.term), by: [...view.by, node.name] });
   }
   const descriptions = [...views].map(
     ([id, view]) =>
-      `${list(view.by)} ${view.by.length > 1 ? 'follow' : 'follows'} ${nameOf(id, nodes, peers)} (term ${view.term})`,
+      `${formatList(view.by)} ${view.by.length > 1 ? 'follow' : 'follows'} ${nameOf(id, nodes, peers)} (term ${view.term})`,
   );
   const text = `etcd members disagree on the leader: ${descriptions.join(', ')}`;
   return descriptions.length > 1 ? [createReason('etcd.leader-disagreement', 'degraded', null, text)] : [];
@@ -200,7 +200,7 @@ function disagreement(nodes: readonly EtcdNode[], peers: MemberList): readonly R
 /** Lists the problems that responding members report about themselves. */
 function conditionReasons(nodes: readonly EtcdNode[], members: readonly EtcdRow[], peers: MemberList): Reason[] {
   return nodes.flatMap((node, index) => {
-    const status = node.presence === 'current' ? node.claim : null;
+    const status = node.presence === 'current' ? node.status : null;
     if (status === null) return [];
     const degraded = (code: ReasonCode, text: string) => [
       createReason(code, 'degraded', node.name, `${node.name} ${text}`),
@@ -209,7 +209,7 @@ function conditionReasons(nodes: readonly EtcdNode[], members: readonly EtcdRow[
     const listed = peers === null || peers.some((peer) => peer.memberId === status.memberId);
     return [
       ...(status.leaderId === null && !status.learner ? degraded('etcd.member-no-leader', 'has no leader') : []),
-      ...(lag > maxLagEntries ? degraded('etcd.replica-lagging', `is ${count(lag)} Raft entries behind`) : []),
+      ...(lag > maxLagEntries ? degraded('etcd.replica-lagging', `is ${formatCount(lag)} Raft entries behind`) : []),
       ...(listed ? [] : degraded('etcd.not-a-member', "is not in the cluster's member list")),
     ];
   });
@@ -222,11 +222,11 @@ function rows(
   alarms: readonly EtcdAlarm[],
   now: number,
 ): readonly EtcdRow[] {
-  const furthest = maxOrNull(nodes.map((node) => node.claim?.raftIndex ?? null));
+  const furthest = maxOrNull(nodes.map((node) => node.status?.raftIndex ?? null));
   const answered = nodes.some((node) => node.presence === 'current');
   return nodes.map((node) => {
     const last = node.reading.value;
-    const peer = peers?.find((entry) => memberOfPeer(entry, [node]) !== null);
+    const peer = peers?.find((entry) => findMemberForEtcdPeer(entry, [node]) !== null);
     return {
       ...rowReading(node, now),
       leader: node.name === leader,

@@ -3,7 +3,7 @@ import type { EtcdReport } from '../../stack/report.ts';
 import { cell, rightCell } from '../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
-export const status: StatusTableSpec<EtcdReport> = {
+export const etcdStatusTable: StatusTableSpec<EtcdReport> = {
   facts: ({ quorum, leader, term }) => [
     `quorum ${quorum.healthy}/${quorum.size}, ${quorum.needed} required`,
     `leader ${leader ?? 'none'}`,
@@ -12,10 +12,10 @@ export const status: StatusTableSpec<EtcdReport> = {
   columns: ['MEMBER', 'ROLE', rightCell('INDEX'), rightCell('LAG'), rightCell('SIZE'), rightCell('RTT'), 'NOTE'],
   cells: (row) => [
     nameCell(row, row.leader),
-    cell(valueIfCurrent(row, row.leader ? 'leader' : row.learner ? 'learner' : 'follower') ?? format.none),
-    rightCell(format.count(valueIfCurrent(row, row.raftIndex))),
-    rightCell(format.count(valueIfCurrent(row, row.lag))),
-    rightCell(format.bytes(valueIfCurrent(row, row.dbBytes))),
+    cell(valueIfCurrent(row, row.leader ? 'leader' : row.learner ? 'learner' : 'follower') ?? format.missingValue),
+    rightCell(format.formatCount(valueIfCurrent(row, row.raftIndex))),
+    rightCell(format.formatCount(valueIfCurrent(row, row.lag))),
+    rightCell(format.formatBytes(valueIfCurrent(row, row.dbBytes))),
     rightCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
     noteCell(row, ...row.alarms),
   ],

@@ -1,16 +1,16 @@
 import { isIP } from 'node:net';
-import { type Member, type SystemName, withoutHost } from '../../base/topology.ts';
+import { type Member, type SystemName, withoutHostSuffix } from '../../base/topology.ts';
 import { isWildcardAddress } from '../../engine/machine.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { systems } from '../systems.ts';
 import type { MemberConfig } from './config.ts';
-import { withPort } from './ports.ts';
+import { joinHostPort } from './ports.ts';
 
 const loopback = /^(localhost|127\..*|::1|0\.0\.0\.0|::)$/;
 export const isLoopback = (alias: string): boolean => loopback.test(alias);
 
 /** Lists every name and address that others may use for a member. `machine` holds the addresses of the engine's host. */
-export function aliasesOf(
+export function memberAliasesOf(
   system: SystemName,
   { container, hostname, networks, ports }: ContainerDetails,
   config: MemberConfig,
@@ -20,14 +20,14 @@ export function aliasesOf(
   const published = ports.flatMap(({ hostPort, hostIp }) =>
     hostPort === null
       ? []
-      : (hostIp === null || isWildcardAddress(hostIp) ? machine : [hostIp]).map((host) => withPort(host, hostPort)),
+      : (hostIp === null || isWildcardAddress(hostIp) ? machine : [hostIp]).map((host) => joinHostPort(host, hostPort)),
   );
   const names = [
     container.service,
-    withoutHost(container.name),
+    withoutHostSuffix(container.name),
     hostname,
     ...networks.flatMap(({ address, aliases }) => [...aliases, address]),
-    ...systems[system].find.names(config),
+    ...systems[system].discovery.names(config),
     ...(isOnHost ? machine : published),
   ];
   return [...new Set(names.flatMap((name) => (name ? name.toLowerCase() : [])))];
@@ -52,13 +52,13 @@ export function disambiguateAliases(
   const withPorts = (member: Member, aliases: readonly string[], isShared: (alias: string) => boolean) => {
     const { port } = placementOf(member);
     return aliases.flatMap((alias) =>
-      !isShared(alias) ? alias : port === null || hasPort(alias) ? [] : withPort(alias, port),
+      !isShared(alias) ? alias : port === null || hasPort(alias) ? [] : joinHostPort(alias, port),
     );
   };
   const first = members.map((member) => {
     const { shared, port, loopbacks = shared ? ['127.0.0.1', 'localhost'] : [] } = placementOf(member);
     const own = member.aliases.filter((alias) => !loopback.test(alias));
-    const loopbackAliases = port === null ? [] : loopbacks.map((host) => withPort(host, port));
+    const loopbackAliases = port === null ? [] : loopbacks.map((host) => joinHostPort(host, port));
     return { ...member, aliases: [...new Set([...own, ...loopbackAliases])] };
   });
   const ambiguous = ambiguousAmong(first);

@@ -1,7 +1,7 @@
 import type { ContainerRole } from '../../base/topology.ts';
 import { isOneOff } from '../../engine/replicas.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
-import { recognise } from './recognise.ts';
+import { recogniseContainerRole } from './recognise.ts';
 
 /** The containers of one stack, each with its role. */
 export type ContainerGroup = {
@@ -27,7 +27,7 @@ const membersIn = ({ containers }: ContainerGroup): number =>
   containers.filter(({ role }) => role !== null && role !== 'backend').length;
 
 function groupsOf(all: readonly ContainerDetails[]): ContainerGroup[] {
-  const known = all.map((details) => ({ details, role: recognise(details) }));
+  const known = all.map((details) => ({ details, role: recogniseContainerRole(details) }));
   const byProject = Map.groupBy(known, ({ details }) => details.container.project);
   const standalone = byProject.get(null) ?? [];
   byProject.delete(null);

@@ -1,10 +1,10 @@
-import { memberAt } from '../../base/members.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import type { Member } from '../../base/topology.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import type { Discovery } from './discovery-types.ts';
+import type { DiscoveryRules } from './discovery-types.ts';
 
-export type ClusterConfig = ReturnType<NonNullable<Discovery['cluster']>>;
+export type ClusterConfig = ReturnType<NonNullable<DiscoveryRules['cluster']>>;
 
 /** Sets the configured `cluster` and `keptBy` (the members that store its state) where they differ between members. */
 export function assignClusters(
@@ -12,12 +12,14 @@ export function assignClusters(
   configured: (member: Member) => ClusterConfig | undefined,
 ): readonly Member[] {
   return members.map((member) => {
-    const { name = null, keptBy = [] } = configured(member) ?? {};
+    const { name = null, storeAddresses = [] } = configured(member) ?? {};
     const peers = members.filter(({ system }) => system === member.system);
     const isAlone = new Set(peers.map((peer) => configured(peer)?.name ?? null)).size < 2;
-    const { standsOn = [] }: System = systems[member.system];
-    const storeMembers = members.filter(({ system }) => standsOn.includes(system));
-    const named = storeMembers.filter((store) => keptBy.some((address) => memberAt([store], address) !== null));
+    const { dependsOn = [] }: System = systems[member.system];
+    const storeMembers = members.filter(({ system }) => dependsOn.includes(system));
+    const named = storeMembers.filter((store) =>
+      storeAddresses.some((address) => findMemberByAddress([store], address) !== null),
+    );
     const isSubset = named.length > 0 && named.length < storeMembers.length;
     return {
       ...member,

@@ -32,7 +32,7 @@ const shells = new Set(['sh', 'bash', 'ash', 'dash', 'zsh']);
 const interpreters = /^(python[\d.]*|perl|ruby)$/;
 
 /** Extracts the commands from a container's argv, looking through init wrappers, entrypoint scripts and `sh -c`. */
-export function commandsOf(argv: readonly string[], env: Readonly<Record<string, string>>): ProgramCommand[] {
+export function extractCommands(argv: readonly string[], env: Readonly<Record<string, string>>): ProgramCommand[] {
   const tokens = unwrap(argv);
   const path = tokens[0];
   if (path === undefined) return [];
@@ -42,17 +42,17 @@ export function commandsOf(argv: readonly string[], env: Readonly<Record<string,
     const at = args.findIndex((arg) => /^-[a-z]*c$/.test(arg));
     const script = args[at + 1];
     if (at !== -1 && script !== undefined)
-      return simpleCommands(script, env).flatMap((tokens) => commandsOf(tokens, env));
-    return commandsOf(withoutOptions(args), env);
+      return simpleCommands(script, env).flatMap((tokens) => extractCommands(tokens, env));
+    return extractCommands(withoutOptions(args), env);
   }
   if (interpreters.test(program)) {
     const module = args.indexOf('-m');
-    return commandsOf(module === -1 ? withoutOptions(args) : args.slice(module + 1), env);
+    return extractCommands(module === -1 ? withoutOptions(args) : args.slice(module + 1), env);
   }
   const command = { program, path, args };
   // An entrypoint script conventionally ends in `exec "$@"`, so its arguments are a command too.
   const isScript = /\.sh$|entrypoint|^(run|start|init|launch)$/.test(program);
-  return isScript ? [command, ...commandsOf(args, env)] : [command];
+  return isScript ? [command, ...extractCommands(args, env)] : [command];
 }
 
 /** Returns the value of `--name value`, `--name=value` or `-name=value`; the last one wins. Null if it is not given. */

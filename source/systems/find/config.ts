@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { isShipped } from '../../engine/compose/shipped.ts';
-import { environmentOf } from '../../engine/processes.ts';
+import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
+import { readProcessEnvironment } from '../../engine/processes.ts';
 import type { Certificate, ContainerDetails, Engine } from '../../engine/types.ts';
-import { commandsOf, withoutScriptExtension } from './command.ts';
-import type { CertificateFiles, Discovery } from './discovery-types.ts';
+import { extractCommands, withoutScriptExtension } from './command.ts';
+import type { CertificateFiles, DiscoveryRules } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
 import { cachePerContainerStart } from './start-cache.ts';
 
@@ -29,24 +29,28 @@ export type ReadFile = {
   list?(path: string): Promise<readonly string[]>;
 };
 
-type Configs = ReturnType<typeof cachePerContainerStart<MemberConfig, [Discovery]>>;
+type Configs = ReturnType<typeof cachePerContainerStart<MemberConfig, [DiscoveryRules]>>;
 /** One cache per system, because a container may run several systems. */
-const configs = new Map<Discovery, Configs>();
+const configs = new Map<DiscoveryRules, Configs>();
 
 /** Reads a member's configuration, cached per container start. Rejects if the engine does not respond. */
-export function memberConfig(engine: Engine, details: ContainerDetails, discovery: Discovery): Promise<MemberConfig> {
+export function readMemberConfig(
+  engine: Engine,
+  details: ContainerDetails,
+  discovery: DiscoveryRules,
+): Promise<MemberConfig> {
   const known = configs.get(discovery) ?? cachePerContainerStart(load);
   configs.set(discovery, known);
   return known.read(engine, details, discovery);
 }
 
 /** Drops the cached configuration of containers that no longer exist. */
-export function forgetConfigs(engine: Engine, details: readonly ContainerDetails[]): void {
+export function pruneConfigCache(engine: Engine, details: readonly ContainerDetails[]): void {
   for (const { keepOnly } of configs.values()) keepOnly(engine, details);
 }
 
 /** Returns the configuration from the arguments and environment alone, for when the engine cannot be queried. */
-export function configWithoutFiles(details: LaunchDetails, discovery: Discovery): MemberConfig {
+export function configWithoutFiles(details: LaunchDetails, discovery: DiscoveryRules): MemberConfig {
   return { args: argsOf(discovery, details, details.env), env: details.env, file: null };
 }
 
@@ -58,7 +62,7 @@ export const fallbackOnStackError =
     throw error;
   };
 
-async function load(engine: Engine, details: ContainerDetails, discovery: Discovery): Promise<MemberConfig> {
+async function load(engine: Engine, details: ContainerDetails, discovery: DiscoveryRules): Promise<MemberConfig> {
   const named = JSON.stringify([details.argv, details.env, details.processes]);
   // A file on tmpfs, such as one generated at startup, can only be read from inside the container.
   const read: ReadFile = async (path) =>
@@ -79,10 +83,10 @@ async function load(engine: Engine, details: ContainerDetails, discovery: Discov
   const { container, pid } = details;
   // Listing ports can require an exec in the container. Skip it if the shipped stack publishes the default port.
   const isShippedDefaultPort =
-    isShipped(details.labels) && details.ports.some((one) => one.port === discovery.port && one.hostPort);
-  const needsPortLookup = pid !== null && !isShippedDefaultPort && discovery.door(config)?.port === null;
+    isShippedStackContainer(details.labels) && details.ports.some((one) => one.port === discovery.port && one.hostPort);
+  const needsPortLookup = pid !== null && !isShippedDefaultPort && discovery.listenConfig(config)?.port === null;
   const listening = needsPortLookup
-    ? { listening: (await engine.listening({ id: container.id, pid }).catch(nullIfRejected)) ?? [] }
+    ? { listening: (await engine.listeningPorts({ id: container.id, pid }).catch(nullIfRejected)) ?? [] }
     : {};
   const { own = null, postgres = null } = discovery.certificates?.(config) ?? {};
   const certificates = {
@@ -90,7 +94,7 @@ async function load(engine: Engine, details: ContainerDetails, discovery: Discov
     ...(await certificateIn('postgres', postgres, read)),
   };
   // The shipped stack has no TLS, and each file costs the engine some 45 ms.
-  const files = isShipped(details.labels) ? undefined : await discovery.serverFiles?.(config, read);
+  const files = isShippedStackContainer(details.labels) ? undefined : await discovery.serverFiles?.(config, read);
   const servers =
     files === undefined ? {} : { servers: await (await import('./server-trust.ts')).readServerTrust(files, read) };
   return { ...config, ...listening, ...servers, ...(Object.keys(certificates).length > 0 ? { certificates } : {}) };
@@ -112,7 +116,7 @@ async function certificateIn(
 async function configFrom(
   given: Readonly<Record<string, string>>,
   details: ContainerDetails,
-  discovery: Discovery,
+  discovery: DiscoveryRules,
   read: ReadFile,
 ): Promise<MemberConfig> {
   const env: Record<string, string> = { ...given };
@@ -123,40 +127,40 @@ async function configFrom(
     if (content !== null) env[plain] = content.trim();
   }
   const args = await Promise.all(argsOf(discovery, details, env).map((arg) => withSecrets(arg, read)));
-  return { args, env, file: await discovery.file({ args, env }, read) };
+  return { args, env, file: await discovery.readConfigFile({ args, env }, read) };
 }
 
 /** Whether we can skip reading the process's environment, to which an entrypoint may have added variables. */
-const canSkipProcessEnv = (config: MemberConfig, { argv, labels, pid }: ContainerDetails, discovery: Discovery) =>
+const canSkipProcessEnv = (config: MemberConfig, { argv, labels, pid }: ContainerDetails, discovery: DiscoveryRules) =>
   discovery.readsEnvironment !== true ||
   pid === null ||
-  isShipped(labels) ||
-  discovery.runs(withoutScriptExtension(commandsOf(argv, config.env)[0] ?? emptyCommand)) ||
-  (discovery.door(config)?.port !== null && discovery.postgres?.(config).credentials.password !== null);
+  isShippedStackContainer(labels) ||
+  discovery.matchesCommand(withoutScriptExtension(extractCommands(argv, config.env)[0] ?? emptyCommand)) ||
+  (discovery.listenConfig(config)?.port !== null && discovery.postgres?.(config).credentials.password !== null);
 const emptyCommand = { program: '', path: '', args: [] };
 
 async function readProcessEnv(
   engine: Engine,
   { container, pid, processes }: ContainerDetails,
-  discovery: Discovery,
+  discovery: DiscoveryRules,
 ): Promise<Readonly<Record<string, string>> | null> {
   const own = (processes ?? (await engine.processes({ id: container.id, pid }))).find(({ argv }) =>
-    commandsOf(argv, {}).some((command) => discovery.runs(withoutScriptExtension(command))),
+    extractCommands(argv, {}).some((command) => discovery.matchesCommand(withoutScriptExtension(command))),
   );
-  return own === undefined ? null : environmentOf(engine, container.id, own);
+  return own === undefined ? null : readProcessEnvironment(engine, container.id, own);
 }
 
 type LaunchDetails = Pick<ContainerDetails, 'argv' | 'env' | 'processes'>;
 
 /** Returns the arguments of the member's program, or else of the last command, since an entrypoint forwards its own. */
 function argsOf(
-  discovery: Discovery,
+  discovery: DiscoveryRules,
   { argv, processes = [] }: LaunchDetails,
   env: LaunchDetails['env'],
 ): readonly string[] {
-  const commands = commandsOf(argv, env);
-  const running = processes.flatMap((process) => commandsOf(process.argv, {}));
-  const own = [...commands, ...running].find((command) => discovery.runs(withoutScriptExtension(command)));
+  const commands = extractCommands(argv, env);
+  const running = processes.flatMap((process) => extractCommands(process.argv, {}));
+  const own = [...commands, ...running].find((command) => discovery.matchesCommand(withoutScriptExtension(command)));
   return (own ?? commands.at(-1))?.args ?? [];
 }
 
@@ -179,7 +183,7 @@ function nullIfRejected(error: unknown): null {
 }
 
 /** Returns the argument as a one-element list if it is an absolute path, otherwise an empty list. */
-export const onlyAbsolutePath = (arg: string | null | undefined): readonly string[] =>
+export const absolutePathOrEmpty = (arg: string | null | undefined): readonly string[] =>
   arg?.startsWith('/') ? [arg] : [];
 
 /** Returns the content of the first file that exists; null if none does. */
@@ -191,15 +195,15 @@ export async function readFirstExisting(paths: readonly string[], read: ReadFile
   return null;
 }
 
-export const parseYaml = async (text: string | null): Promise<MemberConfig['file']> =>
+export const parseYamlConfig = async (text: string | null): Promise<MemberConfig['file']> =>
   text === null ? null : (await import('../../engine/yaml.ts')).parseYaml(text);
 
 /** Returns the string at a key path in a tree; null if there is none. Numbers and booleans are converted to strings. */
-export const textAt = (tree: MemberConfig['file'], ...path: readonly string[]): string | null =>
+export const stringAtPath = (tree: MemberConfig['file'], ...path: readonly string[]): string | null =>
   asText(valueAt(tree, path));
 
-/** Like `textAt`, for a list or a single value. */
-export function textsAt(tree: MemberConfig['file'], ...path: readonly string[]): readonly string[] {
+/** Like `stringAtPath`, for a list or a single value. */
+export function stringsAtPath(tree: MemberConfig['file'], ...path: readonly string[]): readonly string[] {
   const value = valueAt(tree, path);
   return (Array.isArray(value) ? value : [value]).flatMap((entry: unknown) => asText(entry) ?? []);
 }

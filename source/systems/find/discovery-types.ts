@@ -1,28 +1,28 @@
 import type { SystemName } from '../../base/topology.ts';
 import type { ConfiguredSettings } from '../../engine/project-file.ts';
-import type { Access, ContainerDetails, Credentials } from '../../engine/types.ts';
+import type { ContainerDetails, Credentials, MemberAccess } from '../../engine/types.ts';
 import type { ProgramCommand } from './command.ts';
 import type { MemberConfig, ReadFile } from './config.ts';
 
 /** Describes how to recognise a system's members among containers, and how to connect to them. */
-export type Discovery = {
+export type DiscoveryRules = {
   /** Whether the command (without `.py` or `.sh`) is this system's program. A match is conclusive. */
-  runs(command: ProgramCommand): boolean;
+  matchesCommand(command: ProgramCommand): boolean;
   /** Keywords that appear in the system's image names. */
-  readonly words: readonly string[];
+  readonly imageKeywords: readonly string[];
   /** Checks for other evidence, such as an environment variable that only this system reads. */
-  shows?(clues: DiscoveryClues): boolean;
+  matchesClues?(clues: DiscoveryClues): boolean;
   /** A combination of ports that is specific to this system; the last resort, for custom images. */
   readonly ports?: readonly number[];
 
   /** The system is also configured by environment variables, which an entrypoint may add to those of the container. */
   readonly readsEnvironment?: true;
   /** Finds and parses the configuration file; null if there is none or it is not needed (each read costs about 45 ms). */
-  file(given: Omit<MemberConfig, 'file'>, read: ReadFile): Promise<MemberConfig['file']>;
+  readConfigFile(given: Omit<MemberConfig, 'file'>, read: ReadFile): Promise<MemberConfig['file']>;
   /** Returns the member's names within its cluster, and the host names that it advertises. */
   names(config: MemberConfig): readonly (string | null)[];
   /** Returns the configured cluster name, and the addresses of the servers that store the cluster's state. */
-  cluster?(config: MemberConfig): { readonly name: string | null; readonly keptBy: readonly string[] };
+  cluster?(config: MemberConfig): { readonly name: string | null; readonly storeAddresses: readonly string[] };
   readonly port: number;
   /** Paths of client certificates that the member and its PostgreSQL would accept; null if none is required. */
   certificates?(config: MemberConfig): Readonly<Record<'own' | 'postgres', CertificateFiles | null>>;
@@ -34,13 +34,13 @@ export type Discovery = {
   /** The member's own port speaks the PostgreSQL protocol, in which TLS is negotiated. */
   readonly speaksPostgres?: true;
   /** Returns the port and credentials for querying the member; null if it has no monitoring endpoint. */
-  door(config: MemberConfig): ListenConfig | null;
+  listenConfig(config: MemberConfig): ListenConfig | null;
   /** Whether the member gives full access without authentication; omitted if unknown. */
-  trusts?(given: Pick<ContainerDetails, 'argv' | 'env'>): boolean;
+  allowsUnauthenticated?(given: Pick<ContainerDetails, 'argv' | 'env'>): boolean;
   /** Lists members from the system's external store, each with its address and equivalent environment variables. */
-  members?(access: readonly Access[]): Promise<readonly RegisteredMember[]>;
+  members?(access: readonly MemberAccess[]): Promise<readonly RegisteredMember[]>;
   /** Returns the credentials that the member uses to connect to other members, by their names or addresses. */
-  knows?(config: MemberConfig): readonly InheritedCredentials[];
+  peerCredentials?(config: MemberConfig): readonly InheritedCredentials[];
   /** The PostgreSQL server behind the member, if it needs a separate connection. */
   postgres?(config: MemberConfig): ListenConfig & { readonly port: number; readonly database: string };
 };
@@ -67,12 +67,14 @@ export type RegisteredMember = {
 
 export type InheritedCredentials = {
   readonly system: SystemName;
-  readonly at: readonly string[];
+  readonly addresses: readonly string[];
   readonly credentials: Credentials;
 };
 
-/** Evidence that is used when the program does not identify the system. `words` are the parts of the image name. */
-export type DiscoveryClues = Pick<ContainerDetails, 'argv' | 'env' | 'ports'> & { readonly words: readonly string[] };
+/** Evidence that is used when the program does not identify the system. `imageKeywords` are the parts of the image name. */
+export type DiscoveryClues = Pick<ContainerDetails, 'argv' | 'env' | 'ports'> & {
+  readonly imageKeywords: readonly string[];
+};
 
 export type ListenConfig = {
   /** The port inside the container; null means the default. */
@@ -85,12 +87,12 @@ export type ListenConfig = {
   /** The URL path for members that are queried over HTTP; if omitted, the system's default is used. */
   readonly path?: string;
   /** Settings from the configuration file that the probe needs but cannot query. Contains no secrets. */
-  readonly told?: object;
+  readonly configured?: object;
 };
 
 export const noCredentials: Credentials = { username: null, password: null };
 
-export const credentialsOf = ({ user, password }: ConfiguredSettings): Credentials => ({
+export const credentialsFromSettings = ({ user, password }: ConfiguredSettings): Credentials => ({
   username: user ?? null,
   password: password ?? null,
 });

@@ -1,32 +1,32 @@
 import { hostOf } from '../../base/members.ts';
-import { displayName, replicaNamer } from '../../base/replicas.ts';
+import { createReplicaNamer, displayName } from '../../base/replicas.ts';
 import {
-  byName,
   type Container,
   type ContainerRole,
+  compareByName,
   type Member,
   type SystemName,
-  serviceAt,
+  serviceWithHostSuffix,
 } from '../../base/topology.ts';
-import { isShipped } from '../../engine/compose/shipped.ts';
+import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
 import type { ConfiguredSettings, ProjectFile, SslSettings } from '../../engine/project-file.ts';
-import type { Access, ContainerDetails, Discovered, Engine } from '../../engine/types.ts';
+import type { ContainerDetails, DiscoveredStack, Engine, MemberAccess } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { aliasesOf, disambiguateAliases, type MemberNetworkPlacement } from './aliases.ts';
+import { disambiguateAliases, type MemberNetworkPlacement, memberAliasesOf } from './aliases.ts';
 import { type ContainerGroup, chooseStack } from './choose.ts';
 import { assignClusters, type ClusterConfig } from './clusters.ts';
-import { configWithoutFiles, fallbackOnStackError, forgetConfigs, memberConfig } from './config.ts';
+import { configWithoutFiles, fallbackOnStackError, pruneConfigCache, readMemberConfig } from './config.ts';
 import { noCredentials } from './discovery-types.ts';
-import { endpointOf } from './endpoints.ts';
+import { resolveContainerEndpoint } from './endpoints.ts';
 import { inheritCredentials } from './inherit-credentials.ts';
 import { resolveListenConfig } from './listen-config.ts';
-import { memberPolicies } from './member-policies.ts';
-import { type NetworkedContainer, networksOf } from './network.ts';
+import { resolveMemberTlsPolicies } from './member-policies.ts';
+import { createSharedNetworkResolver, type NetworkedContainer } from './network.ts';
 import { applyListenOverrides, listenOverridesOf, serviceConfigOf } from './project-config.ts';
 import { colocatedSystems } from './recognise.ts';
 import { fallbackServerTrust, withoutExposedPasswords } from './server-trust.ts';
-import { usesTls, withPolicy } from './ssl-policy.ts';
+import { usesTls, withSslPolicy } from './ssl-policy.ts';
 
 /** The services that should exist, so that absent ones can be shown as missing. The caller keeps it between calls. */
 export type ExpectedServices = {
@@ -37,24 +37,24 @@ export type ExpectedServices = {
 type Options = {
   /** The Compose project; null selects the one with the most members. */
   readonly project: string | null;
-  readonly roster?: ExpectedServices | null;
+  readonly expectedServices?: ExpectedServices | null;
   /** The project file, whose settings override auto-discovery. */
-  readonly said?: ProjectFile | null;
+  readonly projectFile?: ProjectFile | null;
 };
 
 /** Builds the topology and each member's connection details from the engine's containers. Repeated calls are cheap. */
-export async function discover(
+export async function discoverTopology(
   engine: Engine,
   details: readonly ContainerDetails[],
-  { project, roster = null, said = null }: Options,
-): Promise<Discovered> {
-  forgetConfigs(engine, details);
+  { project, expectedServices = null, projectFile = null }: Options,
+): Promise<DiscoveredStack> {
+  pruneConfigCache(engine, details);
   const group = withoutReplaced(chooseStack(details, project));
-  const replicaOf = replicaNamer(group.containers.map(({ details }) => details.container));
-  const found: { readonly details: ContainerDetails; readonly access: Access }[] = [];
+  const replicaOf = createReplicaNamer(group.containers.map(({ details }) => details.container));
+  const found: { readonly details: ContainerDetails; readonly access: MemberAccess }[] = [];
   const places = new Map<string, MemberPlacement>();
   const unreadRemote = new Set<string>();
-  const networkOf = networksOf(details);
+  const networkOf = createSharedNetworkResolver(details);
   await Promise.all(
     group.containers.flatMap(rolesIn).map(async ({ details, role, main }) => {
       // Scaled services keep their container names, because member names appear in JSON output and metric labels.
@@ -64,9 +64,9 @@ export async function discover(
       const reached = await resolveAccess(engine, networkOf(details), {
         system: role,
         name: memberName,
-        overrides: role === main ? listenOverridesOf(said, details) : {},
-        settings: said === null || role !== main ? undefined : serviceConfigOf(said, details)?.settings,
-        defaults: said?.ssl,
+        overrides: role === main ? listenOverridesOf(projectFile, details) : {},
+        settings: projectFile === null || role !== main ? undefined : serviceConfigOf(projectFile, details)?.settings,
+        defaults: projectFile?.ssl,
       });
       if (reached === null) return;
       const { access, place, isUnreadRemote } = reached;
@@ -78,7 +78,7 @@ export async function discover(
   const access = (await inheritCredentials(engine, found)).map((one) =>
     unreadRemote.has(memberKey(one.member)) ? withoutExposedPasswords(one) : one,
   );
-  const missing = missingFrom(group, roster);
+  const missing = missingFrom(group, expectedServices);
   const members = [...found.map(({ access }) => access.member), ...missing.members].sort(bySystemAndName);
   const placeOf = (member: Member) => places.get(memberKey(member)) ?? unknownPlacement;
   const named = assignClusters(
@@ -91,11 +91,11 @@ export async function discover(
     ...replicaOf(container),
     role,
   }));
-  const containers = [...present, ...missing.containers].sort(byName);
+  const containers = [...present, ...missing.containers].sort(compareByName);
   return {
-    topology: { stack: group.name, profile: roster?.profile ?? null, containers, members: named },
+    topology: { stack: group.name, profile: expectedServices?.profile ?? null, containers, members: named },
     access: named.map((member) => ({ ...(accessByMember.get(memberKey(member)) ?? noAccess), member })),
-    ...(unreadRemote.size > 0 ? { againMs: rereadAfterMs } : {}),
+    ...(unreadRemote.size > 0 ? { rediscoverAfterMs: rereadAfterMs } : {}),
   };
 }
 
@@ -113,7 +113,8 @@ const unknownPlacement: MemberNetworkPlacement = { port: null, shared: false };
 const noAccess = { endpoint: null, credentials: noCredentials, postgres: null, tls: false };
 
 const memberKey = ({ system, container }: Member) => `${system} ${container}`;
-const bySystemAndName = (a: Member, b: Member) => (a.system < b.system ? -1 : a.system > b.system ? 1 : byName(a, b));
+const bySystemAndName = (a: Member, b: Member) =>
+  a.system < b.system ? -1 : a.system > b.system ? 1 : compareByName(a, b);
 
 /** Builds a member's connection details. Null if it has no monitoring endpoint, like a proxy without a stats page. */
 async function resolveAccess(
@@ -126,40 +127,49 @@ async function resolveAccess(
     readonly settings: ConfiguredSettings | undefined;
     readonly defaults: SslSettings | undefined;
   },
-): Promise<{ readonly access: Access; readonly place: MemberPlacement; readonly isUnreadRemote: boolean } | null> {
+): Promise<{
+  readonly access: MemberAccess;
+  readonly place: MemberPlacement;
+  readonly isUnreadRemote: boolean;
+} | null> {
   const { system, name, overrides, settings, defaults } = member;
-  const { find }: System = systems[system];
+  const { discovery }: System = systems[system];
   // If a file cannot be read right now, keep the member and only go without its password.
-  const fallback = configWithoutFiles(details, find);
-  const config = await memberConfig(engine, details, find).catch(fallbackOnStackError(fallback));
+  const fallback = configWithoutFiles(details, discovery);
+  const config = await readMemberConfig(engine, details, discovery).catch(fallbackOnStackError(fallback));
   const found = resolveListenConfig(system, config, shared);
   const listenConfig = found === null ? null : applyListenOverrides(found, overrides.own);
   if (listenConfig === null && config !== fallback) return null;
-  const own = find.postgres?.(config);
+  const own = discovery.postgres?.(config);
   const postgres = own === undefined ? undefined : applyListenOverrides(own, overrides.postgres);
   const { machine, local } = engine.hosts?.of(details.container.id) ?? engine;
-  const aliases = aliasesOf(system, details, config, [machine.name, 'host.docker.internal', ...machine.addresses]);
+  const aliases = memberAliasesOf(system, details, config, [
+    machine.name,
+    'host.docker.internal',
+    ...machine.addresses,
+  ]);
   const hasTls = Boolean(listenConfig?.tls);
-  const policies = await memberPolicies({
-    find,
+  const policies = await resolveMemberTlsPolicies({
+    discovery,
     settings,
     defaults,
     hasTls,
-    servers: config === fallback ? await fallbackServerTrust(find, fallback) : config.servers,
+    servers: config === fallback ? await fallbackServerTrust(discovery, fallback) : config.servers,
     // A published port or a tunnel is not the address that the certificate was issued for.
     hostNames: [...new Set([...aliases.map(hostOf), 'localhost', '127.0.0.1'])],
   });
   const isSecured = usesTls(policies.own, hasTls);
   const port = (isSecured && settings?.port === undefined ? listenConfig?.tlsPort : undefined) ?? listenConfig?.port;
-  const access: Access = {
+  const access: MemberAccess = {
     member: { name, system, container: details.container.name, aliases },
-    endpoint: port === undefined ? null : withPolicy(await endpointOf(engine, details, port), policies.own),
+    endpoint:
+      port === undefined ? null : withSslPolicy(await resolveContainerEndpoint(engine, details, port), policies.own),
     credentials: listenConfig?.credentials ?? noCredentials,
     postgres:
       postgres === undefined
         ? null
         : {
-            endpoint: withPolicy(await endpointOf(engine, details, postgres.port), policies.postgres),
+            endpoint: withSslPolicy(await resolveContainerEndpoint(engine, details, postgres.port), policies.postgres),
             credentials: postgres.credentials,
             database: postgres.database,
             ...(config.certificates?.postgres === undefined ? {} : { certificate: config.certificates.postgres }),
@@ -167,10 +177,10 @@ async function resolveAccess(
     // The project file may enable TLS without naming a certificate.
     tls: isSecured && (config.certificates?.own ?? true),
     ...(listenConfig?.path === undefined ? {} : { path: listenConfig.path }),
-    ...(listenConfig?.told === undefined ? {} : { told: listenConfig.told }),
+    ...(listenConfig?.configured === undefined ? {} : { configured: listenConfig.configured }),
   };
-  const place = { port: listenConfig?.port ?? null, shared, cluster: find.cluster?.(config) };
-  return { access, place, isUnreadRemote: config === fallback && !local && !isShipped(details.labels) };
+  const place = { port: listenConfig?.port ?? null, shared, cluster: discovery.cluster?.(config) };
+  return { access, place, isUnreadRemote: config === fallback && !local && !isShippedStackContainer(details.labels) };
 }
 
 /** While Compose or Swarm replaces a container, the old and the new one briefly coexist. Keeps only the newer one. */
@@ -180,7 +190,7 @@ function withoutReplaced({ name, containers }: ContainerGroup): ContainerGroup {
   for (const entry of containers) {
     const { id, name: own } = entry.details.container;
     const baseName = entry.details.labels['com.docker.swarm.task.name'] === undefined ? id : own;
-    const service = serviceAt(entry.details.container);
+    const service = serviceWithHostSuffix(entry.details.container);
     const number = entry.details.labels['com.docker.compose.container-number'];
     const place = service === null || number === undefined ? baseName : `${service} ${number}`;
     const other = places.get(place);

@@ -2,7 +2,11 @@ import { tunnelTo } from '../../engine/tunnel.ts';
 import type { ContainerDetails, Endpoint, Engine } from '../../engine/types.ts';
 
 /** Reaches a container's port through its published port, else its address, else a tunnel. Null if there is no route. */
-export async function endpointOf(engine: Engine, details: ContainerDetails, port: number): Promise<Endpoint | null> {
+export async function resolveContainerEndpoint(
+  engine: Engine,
+  details: ContainerDetails,
+  port: number,
+): Promise<Endpoint | null> {
   const own = engine.hosts?.of(details.container.id) ?? engine;
   if (engine.swarm?.has(details.container.id)) {
     return (await publishedEndpoint(own, details, port)) ?? engine.swarm.endpoint(details, port);
@@ -22,7 +26,7 @@ export async function publishedEndpoint(
   const binding = ports.find((entry) => entry.port === port);
   if (binding?.hostPort == null) return null;
   const { machine } = engine.hosts?.of(container.id) ?? engine;
-  return machine.reach({ via: 'published', host: binding.hostIp ?? '', port: binding.hostPort });
+  return machine.resolveEndpoint({ via: 'published', host: binding.hostIp ?? '', port: binding.hostPort });
 }
 
 async function addressEndpoint(
@@ -30,9 +34,10 @@ async function addressEndpoint(
   { networks }: ContainerDetails,
   port: number,
 ): Promise<Endpoint | null> {
-  if (networks.some(({ name }) => name === 'host')) return machine.reach({ via: 'address', host: '127.0.0.1', port });
+  if (networks.some(({ name }) => name === 'host'))
+    return machine.resolveEndpoint({ via: 'address', host: '127.0.0.1', port });
   const address = networks.find((network) => network.address !== null)?.address;
-  return address == null || rootless === true ? null : machine.reach({ via: 'address', host: address, port });
+  return address == null || rootless === true ? null : machine.resolveEndpoint({ via: 'address', host: address, port });
 }
 
 async function tunnelled(engine: Engine, { container, pid }: ContainerDetails, port: number): Promise<Endpoint | null> {

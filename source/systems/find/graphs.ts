@@ -3,9 +3,9 @@ import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import { publishedEndpoint } from './endpoints.ts';
 
 /** The name of the Compose project that `up --observe` starts next to a stack. */
-export const observeProjectOf = (stack: string): string => `${stack}-observe`;
+export const observabilityProjectName = (stack: string): string => `${stack}-observe`;
 /** The label set in compose/observe.yaml. It is needed because an unrelated project may have the same name. */
-export const observerLabel = 'paws-top.observe';
+export const observabilityProjectLabel = 'paws-top.observe';
 
 const graphServices = [
   ['grafana', 3000],
@@ -13,19 +13,19 @@ const graphServices = [
 ] as const;
 
 /** Finds the local port at which a browser can open the stack's graphs (Grafana, else Prometheus), if any. */
-export async function graphsOf(
+export async function findDashboardServer(
   engine: Engine,
   all: readonly ContainerDetails[],
   stack: string,
 ): Promise<{ readonly graphs?: DashboardServer }> {
   const running = all.filter(
-    ({ container }) => container.project === observeProjectOf(stack) && container.state === 'running',
+    ({ container }) => container.project === observabilityProjectName(stack) && container.state === 'running',
   );
   for (const [by, port] of graphServices) {
     const details = running.find(({ container }) => container.service === by);
     const graphEndpoint = details && (await publishedEndpoint(engine, details, port));
     if (graphEndpoint?.via === 'ssh')
-      (await import('../../engine/listeners/private-listener.ts')).allowBrowser(graphEndpoint.port);
+      (await import('../../engine/listeners/private-listener.ts')).allowBrowserConnections(graphEndpoint.port);
     if (graphEndpoint) return { graphs: { by, port: graphEndpoint.port } };
   }
   return {};

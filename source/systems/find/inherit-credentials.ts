@@ -1,25 +1,25 @@
-import { memberAt } from '../../base/members.ts';
-import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
+import { findMemberByAddress } from '../../base/members.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { fallbackOnStackError, memberConfig } from './config.ts';
+import { fallbackOnStackError, readMemberConfig } from './config.ts';
 
-type DiscoveredMember = { readonly details: ContainerDetails; readonly access: Access };
+type DiscoveredMember = { readonly details: ContainerDetails; readonly access: MemberAccess };
 
 /** Fills in missing passwords from other members' configuration, such as a Redis master's from its replicas. */
 export async function inheritCredentials(
   engine: Engine,
   found: readonly DiscoveredMember[],
-): Promise<readonly Access[]> {
+): Promise<readonly MemberAccess[]> {
   const entries = await Promise.all(
     found.map(async ({ details, access }) => {
-      const { find }: System = systems[access.member.system];
+      const { discovery }: System = systems[access.member.system];
       // A member whose configuration cannot be read right now contributes no credentials.
-      const config = await memberConfig(engine, details, find).catch(fallbackOnStackError(null));
+      const config = await readMemberConfig(engine, details, discovery).catch(fallbackOnStackError(null));
       return {
         access,
-        known: config === null ? [] : (find.knows?.(config) ?? []),
-        cluster: config === null ? null : (find.cluster?.(config).name ?? null),
+        known: config === null ? [] : (discovery.peerCredentials?.(config) ?? []),
+        cluster: config === null ? null : (discovery.cluster?.(config).name ?? null),
       };
     }),
   );
@@ -28,8 +28,8 @@ export async function inheritCredentials(
     const { member, credentials, postgres } = access;
     const peers = entries.filter((one) => one.access.member.system === member.system);
     const peerMembers = peers.map((peer) => peer.access.member);
-    const isMember = (address: string) => memberAt(peerMembers, address) === member;
-    const own = inheritable.find(({ system, at }) => system === member.system && at.some(isMember));
+    const isMember = (address: string) => findMemberByAddress(peerMembers, address) === member;
+    const own = inheritable.find(({ system, addresses }) => system === member.system && addresses.some(isMember));
     // Only inherit within a cluster, because each cluster has its own superuser.
     const peerPostgres = peers.find(
       (peer) =>

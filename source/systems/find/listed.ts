@@ -1,20 +1,20 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { hostOf } from '../../base/members.ts';
-import { byName, type Member, type SystemName as Name } from '../../base/topology.ts';
+import { compareByName, type Member, type SystemName as Name } from '../../base/topology.ts';
 import type { ConfiguredSettings, ConfiguredSystem, ProjectFile, SslSettings } from '../../engine/project-file.ts';
-import type { Access, Discovered, Endpoint } from '../../engine/types.ts';
+import type { DiscoveredStack, Endpoint, MemberAccess } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { disambiguateAliases, isLoopback } from './aliases.ts';
-import { credentialsOf } from './discovery-types.ts';
-import { memberPolicies } from './member-policies.ts';
-import { withPort } from './ports.ts';
-import { usesTls, withPolicy } from './ssl-policy.ts';
+import { credentialsFromSettings } from './discovery-types.ts';
+import { resolveMemberTlsPolicies } from './member-policies.ts';
+import { joinHostPort } from './ports.ts';
+import { usesTls, withSslPolicy } from './ssl-policy.ts';
 
 /** Builds a stack from a member list file. Resolves host names, as members refer to peers by IP. @throws StackError `usage` */
-export async function listedStack({ stack, systems: listed, ssl }: ProjectFile): Promise<Discovered> {
+export async function discoverListedMembers({ stack, systems: listed, ssl }: ProjectFile): Promise<DiscoveredStack> {
   const accessOfSystem = (system: Name) =>
     (listed[system]?.members ?? []).map((one) =>
       accessOfListedMember(system, one, listed[system]?.settings ?? {}, ssl),
@@ -32,7 +32,7 @@ export async function listedStack({ stack, systems: listed, ssl }: ProjectFile):
     (member) => places.get(member) ?? { port: null, shared: false },
   );
   return {
-    topology: { stack, profile: null, containers: [], members: members.toSorted(byName) },
+    topology: { stack, profile: null, containers: [], members: members.toSorted(compareByName) },
     access: found.map(({ access }, index) => ({ ...access, member: members[index] ?? access.member })),
   };
 }
@@ -50,12 +50,12 @@ async function accessOfListedMember(
   { name, host, ...configured }: ConfiguredSystem['members'][number],
   settings: ConfiguredSettings,
   defaults: SslSettings | undefined,
-): Promise<{ readonly access: Access; readonly host: string; readonly port: number }> {
-  const { find }: System = systems[system];
-  const port = configured.port ?? settings.port ?? find.port;
+): Promise<{ readonly access: MemberAccess; readonly host: string; readonly port: number }> {
+  const { discovery }: System = systems[system];
+  const port = configured.port ?? settings.port ?? discovery.port;
   const endpoint: Endpoint = { via: 'address', host, port };
   const resolved = isIP(host) > 0 ? [] : await lookup(host, { all: true }).catch(() => []);
-  const aliases = [name, host, withPort(host, port), ...resolved.map((one) => one.address)];
+  const aliases = [name, host, joinHostPort(host, port), ...resolved.map((one) => one.address)];
   const member: Member = {
     name,
     system,
@@ -64,17 +64,24 @@ async function accessOfListedMember(
   };
   const { postgres = {} } = settings;
   const hasTls = settings.tls ?? configured.tls;
-  const policies = await memberPolicies({ find, settings, defaults, hasTls, servers: 'unknown', hostNames: [host] });
-  const access: Access = {
+  const policies = await resolveMemberTlsPolicies({
+    discovery,
+    settings,
+    defaults,
+    hasTls,
+    servers: 'unknown',
+    hostNames: [host],
+  });
+  const access: MemberAccess = {
     member,
-    endpoint: withPolicy(endpoint, policies.own),
-    credentials: credentialsOf(settings),
+    endpoint: withSslPolicy(endpoint, policies.own),
+    credentials: credentialsFromSettings(settings),
     postgres:
-      find.postgres === undefined
+      discovery.postgres === undefined
         ? null
         : {
-            endpoint: withPolicy({ ...endpoint, port: postgres.port ?? 5432 }, policies.postgres),
-            credentials: credentialsOf({ user: 'postgres', ...postgres }),
+            endpoint: withSslPolicy({ ...endpoint, port: postgres.port ?? 5432 }, policies.postgres),
+            credentials: credentialsFromSettings({ user: 'postgres', ...postgres }),
             database: postgres.database ?? 'postgres',
           },
     tls: usesTls(policies.own, hasTls),

@@ -13,13 +13,13 @@ type ResolvedListenConfig = Omit<ListenConfig, 'port' | 'tls'> & { readonly port
  * listening ports in a shared network namespace, such as the host's.
  */
 export function resolveListenConfig(system: Name, config: MemberConfig, shared = false): ResolvedListenConfig | null {
-  const { door, port, postgres }: System['find'] = systems[system].find;
-  const configured = door(config);
+  const { listenConfig, port, postgres }: System['discovery'] = systems[system].discovery;
+  const configured = listenConfig(config);
   if (configured === null) return null;
   const found = { ...configured, tls: configured.tls && (config.certificates?.own ?? true) };
   const { listening = [] } = config;
   if (found.port !== null || shared || listening.includes(port)) return { ...found, port: found.port ?? port };
-  const taken = [postgres?.(config).port, ...Object.values<System>(systems).map(({ find }) => find.port)];
+  const taken = [postgres?.(config).port, ...Object.values<System>(systems).map(({ discovery }) => discovery.port)];
   const [only = port, ...more] = listening.filter((one) => !taken.includes(one));
   return { ...found, port: more.length === 0 ? only : port };
 }

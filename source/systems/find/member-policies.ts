@@ -1,12 +1,12 @@
 import { requiresTls } from '../../base/ssl-modes.ts';
 import type { ConfiguredSettings, SslSettings } from '../../engine/project-file.ts';
 import type { SslPolicy } from '../../engine/types.ts';
-import type { Discovery } from './discovery-types.ts';
+import type { DiscoveryRules } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
 import { sslPolicyOf } from './ssl-policy.ts';
 
 type PolicyInput = {
-  readonly find: Discovery;
+  readonly discovery: DiscoveryRules;
   /** `settings` is the member's entry in the project file; `defaults` is that file's top level. */
   readonly settings: ConfiguredSettings | undefined;
   readonly defaults: SslSettings | undefined;
@@ -17,11 +17,11 @@ type PolicyInput = {
   readonly hostNames: readonly string[];
 };
 
-export type MemberPolicies = Readonly<Record<'own' | 'postgres', SslPolicy | undefined>>;
+export type MemberTlsPolicies = Readonly<Record<'own' | 'postgres', SslPolicy | undefined>>;
 
 /** Returns the TLS policies for a member's own port and for its PostgreSQL server. @throws StackError `usage` */
-export async function memberPolicies(subject: PolicyInput): Promise<MemberPolicies> {
-  const { find, settings, defaults, hasTls, servers, hostNames } = subject;
+export async function resolveMemberTlsPolicies(subject: PolicyInput): Promise<MemberTlsPolicies> {
+  const { discovery, settings, defaults, hasTls, servers, hostNames } = subject;
   const found = servers === 'unknown' ? { own: { ca: undefined }, postgres: { ca: undefined } } : servers;
   const forPostgres = (port: 'own' | 'postgres', layers: readonly (SslSettings | undefined)[]) =>
     sslPolicyOf({
@@ -36,12 +36,13 @@ export async function memberPolicies(subject: PolicyInput): Promise<MemberPolici
   const plaintext = settings?.tls === false ? ({ sslmode: 'disable' } as const) : undefined;
   async function forOwnPort(): Promise<SslPolicy | undefined> {
     // With `tls: false`, the sslmode of a Patroni member applies only to its PostgreSQL.
-    const layers = find.postgres === undefined ? [settings, plaintext] : [plaintext, settings];
+    const layers = discovery.postgres === undefined ? [settings, plaintext] : [plaintext, settings];
     const policy = await sslPolicyOf({ hasTls, ca: found?.own?.ca, settings: layers, defaults, hostNames });
     return policy && requiresTls(policy.mode) && !hasTls ? { ...policy, isTlsAssumed: true } : policy;
   }
   return {
-    own: await (find.speaksPostgres ? forPostgres('own', [settings]) : forOwnPort()),
-    postgres: find.postgres === undefined ? undefined : await forPostgres('postgres', [settings?.postgres, settings]),
+    own: await (discovery.speaksPostgres ? forPostgres('own', [settings]) : forOwnPort()),
+    postgres:
+      discovery.postgres === undefined ? undefined : await forPostgres('postgres', [settings?.postgres, settings]),
   };
 }

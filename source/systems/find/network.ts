@@ -4,7 +4,9 @@ import type { ContainerDetails } from '../../engine/types.ts';
 export type NetworkedContainer = { readonly details: ContainerDetails; readonly shared: boolean };
 
 /** Gives a container in another container's network namespace the addresses and published ports of that container. */
-export function networksOf(all: readonly ContainerDetails[]): (details: ContainerDetails) => NetworkedContainer {
+export function createSharedNetworkResolver(
+  all: readonly ContainerDetails[],
+): (details: ContainerDetails) => NetworkedContainer {
   const ownerOf = ({ container: { network = '' } }: ContainerDetails): ContainerDetails | undefined => {
     const ownerRef = /^container:(.+)$/.exec(network)?.[1];
     return all.find(({ container: { id, name } }) => ownerRef !== undefined && (id === ownerRef || name === ownerRef));

@@ -1,6 +1,6 @@
 import type { ContainerDetails, Engine, Process } from '../../engine/types.ts';
 import { fallbackOnStackError } from './config.ts';
-import { definiteRoleOf } from './recognise.ts';
+import { conclusiveContainerRole } from './recognise.ts';
 import { cachePerContainerStart } from './start-cache.ts';
 
 /** A member's process may start late, after a script waits for other services. Processes are rechecked for this long. */
@@ -26,7 +26,7 @@ export function withProcessLists(
     [project, null].includes(watched) || project === null;
   return Promise.all(
     all.map(async (details) => {
-      if (!isInScope(details) || definiteRoleOf(details) !== undefined) return details;
+      if (!isInScope(details) || conclusiveContainerRole(details) !== undefined) return details;
       // If the container has stopped in the meantime, its engine event reports that.
       const processes = await running.read(engine, details).catch(fallbackOnStackError([]));
       return { ...details, processes };
@@ -40,4 +40,4 @@ export const hasPendingMembers = (all: readonly ContainerDetails[]): boolean =>
 
 /** Whether the container is running but neither its command nor its processes identify it. */
 const isUnidentified = (details: ContainerDetails): boolean =>
-  details.container.state === 'running' && definiteRoleOf(details) === undefined;
+  details.container.state === 'running' && conclusiveContainerRole(details) === undefined;

@@ -1,14 +1,14 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { sanitizeLine } from '../../base/format.ts';
-import { suggest } from '../../base/nearest.ts';
+import { didYouMeanSuffix } from '../../base/nearest.ts';
 import { type Member, systemLabel } from '../../base/topology.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { projectFileNames, startupEnvVars } from '../../engine/address.ts';
-import { isShipped } from '../../engine/compose/shipped.ts';
+import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
 import type { ConfiguredService, ConfiguredSettings, ProjectFile } from '../../engine/project-file.ts';
-import type { ContainerDetails, Credentials, Discovered } from '../../engine/types.ts';
-import { recognise } from './recognise.ts';
+import type { ContainerDetails, Credentials, DiscoveredStack } from '../../engine/types.ts';
+import { recogniseContainerRole } from './recognise.ts';
 
 export const [projectFileName] = projectFileNames;
 const folderLabel = 'com.docker.compose.project.working_dir';
@@ -23,7 +23,7 @@ export const projectFileIn = (folder: string): string | null =>
 
 /** True for the shipped stack, whose directory is inside the installed package, and for containers not made by Compose. */
 export const usesCurrentFolder = ({ labels }: ContainerDetails): boolean =>
-  isShipped(labels) || labels[folderLabel] === undefined;
+  isShippedStackContainer(labels) || labels[folderLabel] === undefined;
 
 /**
  * Loads the project file for the stack with these containers. It is read on every survey, so changes apply at once.
@@ -69,7 +69,7 @@ function projectFilesOf(
   return beside;
 }
 
-const isMember = (details: ContainerDetails): boolean => ![null, 'backend'].includes(recognise(details));
+const isMember = (details: ContainerDetails): boolean => ![null, 'backend'].includes(recogniseContainerRole(details));
 
 /** Returns a container's entry in the project file, but only for the file's own project: others may have a `db` too. */
 export function serviceConfigOf(
@@ -93,7 +93,7 @@ export function warnOfUnknownServices(
   const names = [...new Set([...declared, ...containers.map(({ container }) => container.service ?? container.name)])];
   for (const name of Object.keys(services)) {
     if (names.includes(name) || containers.some(({ container }) => container.name === name)) continue;
-    const problem = sanitizeLine(`unknown service "${name}"${suggest(name, names)}`);
+    const problem = sanitizeLine(`unknown service "${name}"${didYouMeanSuffix(name, names)}`);
     warnOnce(describeService?.(name, problem) ?? problem);
   }
 }
@@ -106,25 +106,25 @@ export const withConfiguredLabels = (
   containers.map((details) => {
     const system = serviceConfigOf(configured, details)?.system ?? null;
     // A label would hide other systems that run in an already recognised container.
-    if (system === null || system === recognise(details)) return details;
+    if (system === null || system === recogniseContainerRole(details)) return details;
     return { ...details, labels: { ...details.labels, [systemLabel]: system } };
   });
 
-export async function listedMembersOf(file: ProjectFile): Promise<Discovered> {
-  const found = await (await import('./listed.ts')).listedStack(file);
+export async function listedMembersOf(file: ProjectFile): Promise<DiscoveredStack> {
+  const found = await (await import('./listed.ts')).discoverListedMembers(file);
   if (file.systems.patroni === undefined || file.systems.patroni.settings.postgres?.port !== undefined) return found;
   return (await import('../patroni/ask/postgres-ports.ts')).withPostgresPorts(found);
 }
 
 /** Adds the members listed by address. A listed member that was also discovered is queried through its container. */
-export async function withListedMembers(found: Discovered, configured: ProjectFile): Promise<Discovered> {
+export async function withListedMembers(found: DiscoveredStack, configured: ProjectFile): Promise<DiscoveredStack> {
   if (Object.keys(configured.systems).length === 0) return found;
-  const { access, againMs } = await listedMembersOf(configured);
+  const { access, rediscoverAfterMs } = await listedMembersOf(configured);
   const isKnown = ({ system, name }: Member) =>
     found.topology.members.some((member) => member.system === system && member.name === name);
   const others = access.filter(({ member }) => !isKnown(member));
   return {
-    ...(againMs === undefined ? {} : { againMs }),
+    ...(rediscoverAfterMs === undefined ? {} : { rediscoverAfterMs }),
     ...found,
     topology: { ...found.topology, members: [...found.topology.members, ...others.map(({ member }) => member)] },
     access: [...found.access, ...others],

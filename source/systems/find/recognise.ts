@@ -3,8 +3,8 @@ import type { ContainerDetails, Process } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { commandsOf, type ProgramCommand, withoutScriptExtension } from './command.ts';
-import type { Discovery } from './discovery-types.ts';
+import { extractCommands, type ProgramCommand, withoutScriptExtension } from './command.ts';
+import type { DiscoveryRules } from './discovery-types.ts';
 import { isRecentlyStarted } from './start-cache.ts';
 
 /** A container, or a Compose service that has no container yet. */
@@ -15,35 +15,40 @@ type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'labels' | 'ports'> 
 };
 
 /** Identifies a container's system by its program, image, environment or ports, never by its name. Null if none. */
-export function recognise(details: Recognisable): ContainerRole {
-  const definite = definiteRoleOf(details);
+export function recogniseContainerRole(details: Recognisable): ContainerRole {
+  const definite = conclusiveContainerRole(details);
   if (definite !== undefined) return definite;
-  const words = keywordsOf(details.container.image, details.container.project);
-  const clues = { argv: details.argv, env: details.env, ports: details.ports, words };
+  const imageKeywords = keywordsOf(details.container.image, details.container.project);
+  const clues = { argv: details.argv, env: details.env, ports: details.ports, imageKeywords };
   // Matches `redis-exporter`, but not `test-redis`.
-  const isHelperImage = ({ words: own }: Discovery) =>
-    words
-      .slice(words.findLastIndex((keyword) => own.includes(keyword)) + 1)
+  const isHelperImage = ({ imageKeywords: own }: DiscoveryRules) =>
+    imageKeywords
+      .slice(imageKeywords.findLastIndex((keyword) => own.includes(keyword)) + 1)
       .some((keyword) => helperKeywords.has(keyword));
-  const byClues = findLastSystem((find) => !isHelperImage(find) && find.shows?.(clues) === true);
+  const byClues = findLastSystem((find) => !isHelperImage(find) && find.matchesClues?.(clues) === true);
   // Ignore the image and ports once the container is known to run something else.
   if (byClues !== undefined || runsOther(details)) return byClues ?? null;
   return (
-    findLastSystem((find) => !isHelperImage(find) && hasKeyword(find, words)) ??
+    findLastSystem((find) => !isHelperImage(find) && hasKeyword(find, imageKeywords)) ??
     findLastSystem((find) => !isHelperImage(find) && hasPorts(find, details.ports)) ??
     null
   );
 }
 
 /** Returns the role that the label, command or processes prove; undefined if they are inconclusive. */
-export function definiteRoleOf({ argv, env, labels, processes = [] }: Recognisable): ContainerRole | undefined {
+export function conclusiveContainerRole({
+  argv,
+  env,
+  labels,
+  processes = [],
+}: Recognisable): ContainerRole | undefined {
   const label = labels[systemLabel];
   if (label !== undefined) return isRole(label) ? label : null;
-  const commands = commandsOf(argv, env).map(withoutScriptExtension);
+  const commands = extractCommands(argv, env).map(withoutScriptExtension);
   const started = commands.map(byProgram).find((name) => name !== undefined);
   if (started !== undefined) return started;
   if (commands.some(isNonMember)) return null;
-  return mainOf(systemsRunBy(processes.flatMap((process) => commandsOf(process.argv, {}))));
+  return mainOf(systemsRunBy(processes.flatMap((process) => extractCommands(process.argv, {}))));
 }
 
 const systemsRunBy = (commands: readonly ProgramCommand[]): readonly Name[] =>
@@ -55,15 +60,18 @@ export function colocatedSystems(
   main: ContainerRole,
 ): readonly Name[] {
   if (main === null || main === 'backend' || labels[systemLabel] !== undefined) return [];
-  const commands = [...commandsOf(argv, env), ...processes.flatMap((process) => commandsOf(process.argv, {}))];
+  const commands = [
+    ...extractCommands(argv, env),
+    ...processes.flatMap((process) => extractCommands(process.argv, {})),
+  ];
   return [...new Set(systemsRunBy(commands))].filter((name) => name !== main);
 }
 
 /** Picks the main system of a container: a database rather than its proxy, Patroni rather than its etcd. */
 function mainOf(found: readonly Name[]): Name | undefined {
-  const isProxy = (name: Name) => (systems[name] as System).writes?.through !== undefined;
+  const isProxy = (name: Name) => (systems[name] as System).writes?.backend !== undefined;
   const own = found.filter((name) => !isProxy(name));
-  const dependent = own.find((name) => (systems[name] as System).standsOn?.some((below) => own.includes(below)));
+  const dependent = own.find((name) => (systems[name] as System).dependsOn?.some((below) => own.includes(below)));
   return dependent ?? own[0] ?? found[0];
 }
 
@@ -75,12 +83,12 @@ const isRole = (label: string): label is NonNullable<ContainerRole> =>
   label === 'backend' || (systemNames as readonly string[]).includes(label);
 
 /** Returns the last matching system, because a later one may support an earlier one and match its keywords too. */
-const findLastSystem = (is: (find: Discovery) => boolean): Name | undefined =>
-  systemNames.findLast((name) => is((systems[name] as System).find));
+const findLastSystem = (is: (find: DiscoveryRules) => boolean): Name | undefined =>
+  systemNames.findLast((name) => is((systems[name] as System).discovery));
 
-const hasKeyword = ({ words }: Discovery, among: readonly string[]): boolean =>
-  words.some((keyword) => among.includes(keyword));
-const hasPorts = ({ ports = [] }: Discovery, exposed: ContainerDetails['ports']): boolean =>
+const hasKeyword = ({ imageKeywords }: DiscoveryRules, among: readonly string[]): boolean =>
+  imageKeywords.some((keyword) => among.includes(keyword));
+const hasPorts = ({ ports = [] }: DiscoveryRules, exposed: ContainerDetails['ports']): boolean =>
   ports.length > 0 && ports.every((port) => exposed.some((entry) => entry.port === port));
 
 /** Bitnami images start every program through /opt/bitnami/scripts/NAME/run.sh. */
@@ -89,7 +97,9 @@ const bitnamiName = ({ path }: ProgramCommand): string | undefined =>
 
 function byProgram(command: ProgramCommand): Name | undefined {
   const script = bitnamiName(command);
-  return findLastSystem((find) => (script === undefined ? find.runs(command) : hasKeyword(find, keywordsOf(script))));
+  return findLastSystem((find) =>
+    script === undefined ? find.matchesCommand(command) : hasKeyword(find, keywordsOf(script)),
+  );
 }
 
 /** Whether the command is certainly not a member. */

@@ -1,10 +1,10 @@
-import { memberAt } from '../../base/members.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import { systemLabel } from '../../base/topology.ts';
-import type { Access, ContainerDetails } from '../../engine/types.ts';
+import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { definiteRoleOf } from './recognise.ts';
+import { conclusiveContainerRole } from './recognise.ts';
 
 type MemberRegistration = Pick<ContainerDetails, 'env' | 'labels'> & { readonly container: string };
 
@@ -14,20 +14,20 @@ const registrations = new Map<string, MemberRegistration>();
 /** Labels the unidentified containers that a system lists as members. Returns all containers, or null if none matches. */
 export async function withRegisteredMembers(
   all: readonly ContainerDetails[],
-  access: readonly Access[],
+  access: readonly MemberAccess[],
 ): Promise<readonly ContainerDetails[] | null> {
   const known = new Set(access.map(({ member }) => member.container));
   const unidentified = all.filter(
-    (details) => definiteRoleOf(details) === undefined && !known.has(details.container.name),
+    (details) => conclusiveContainerRole(details) === undefined && !known.has(details.container.name),
   );
   if (unidentified.length === 0) return null;
   const candidates = unidentified.map((one) => ({ name: one.container.name, aliases: namesOf(one), details: one }));
   const lists = systemNames.map(async (system) => {
-    const members = (await (systems[system] as System).find.members?.(access)) ?? [];
+    const members = (await (systems[system] as System).discovery.members?.(access)) ?? [];
     return members.map((member) => ({ ...member, labels: { [systemLabel]: system } }));
   });
   for (const { name, address, env, labels } of (await Promise.all(lists)).flat()) {
-    const details = memberAt(candidates, address)?.details;
+    const details = findMemberByAddress(candidates, address)?.details;
     if (details !== undefined)
       registrations.set(`${labels[systemLabel]} ${name}`, { container: details.container.id, env, labels });
   }

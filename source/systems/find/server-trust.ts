@@ -1,9 +1,9 @@
 import type { X509Certificate } from 'node:crypto';
 import { isVerifying } from '../../base/ssl-modes.ts';
 import { isTunnel } from '../../base/topology.ts';
-import type { Access } from '../../engine/types.ts';
+import type { MemberAccess } from '../../engine/types.ts';
 import type { MemberConfig, ReadFile } from './config.ts';
-import type { Discovery, ServerFiles } from './discovery-types.ts';
+import type { DiscoveryRules, ServerFiles } from './discovery-types.ts';
 import { parseCertificates } from './ssl-policy.ts';
 
 /** The ports on which a member's configuration enables TLS, each with the CAs that verify the server, if any. */
@@ -20,15 +20,15 @@ export async function readServerTrust(
 }
 
 /** Fallback while a member's files are unreadable: if its command or environment names a CA, no server is trusted. */
-export async function fallbackServerTrust(find: Discovery, config: MemberConfig): Promise<ServerTrust> {
+export async function fallbackServerTrust(find: DiscoveryRules, config: MemberConfig): Promise<ServerTrust> {
   const { own, postgres } = (await find.serverFiles?.(config, async () => null)) ?? {};
   const trust = ({ clientCa, serverCa }: ServerFiles) => ({ ca: (serverCa ?? clientCa) === null ? undefined : [] });
   return { ...(own ? { own: trust(own) } : {}), ...(postgres ? { postgres: trust(postgres) } : {}) };
 }
 
 /** Withholds the passwords of a remote member whose files could not be read, since those files may require a CA check. */
-export function withoutExposedPasswords(access: Access): Access {
-  function protect<Port extends Pick<Access, 'endpoint' | 'credentials'>>(port: Port): Port {
+export function withoutExposedPasswords(access: MemberAccess): MemberAccess {
+  function protect<Port extends Pick<MemberAccess, 'endpoint' | 'credentials'>>(port: Port): Port {
     if (port.endpoint === null || isTunnel(port.endpoint.via)) return port;
     const { mode, ca } = port.endpoint.ssl ?? {};
     // The files cannot override a verifying mode, or a mode with which the user has turned verification off.

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { isVerifying, requiresTls, type SslMode, sslModeOf, sslVariables } from '../../base/ssl-modes.ts';
 import type { SslSettings } from '../../engine/project-file.ts';
-import type { Access, Endpoint, SslPolicy } from '../../engine/types.ts';
+import type { Endpoint, MemberAccess, SslPolicy } from '../../engine/types.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -92,7 +92,7 @@ export function parseCertificates(text: string): readonly X509Certificate[] {
   });
 }
 
-export const withPolicy = (endpoint: Endpoint | null, ssl: SslPolicy | undefined): Endpoint | null =>
+export const withSslPolicy = (endpoint: Endpoint | null, ssl: SslPolicy | undefined): Endpoint | null =>
   endpoint === null || ssl === undefined ? endpoint : { ...endpoint, ssl };
 
 /** Whether to use TLS on a port whose protocol cannot negotiate it (HTTP, gRPC, Redis). */
@@ -102,15 +102,15 @@ export const usesTls = (ssl: SslPolicy | undefined, hasTls: boolean): boolean =>
 /** Makes a proxy's TCP port accept any certificate that is valid for one of these servers, or for the proxy's names. */
 export function withProxySslPolicy(
   endpoint: Endpoint | null,
-  proxy: Access,
-  servers: readonly Access[],
+  proxy: MemberAccess,
+  servers: readonly MemberAccess[],
 ): Endpoint | null {
   const policies = servers.flatMap(({ postgres }) => (postgres?.endpoint ? [postgres.endpoint.ssl] : []));
   const known = policies.filter((policy) => policy !== undefined);
   const weakest = known.find(({ ca }) => ca === undefined) ?? known.find(({ mode }) => !isVerifying(mode)) ?? known[0];
   if (weakest === undefined || known.length < policies.length) return endpoint;
   const hostNames = [...known, proxy.endpoint?.ssl].flatMap((policy) => policy?.hostNames ?? []);
-  return withPolicy(endpoint, {
+  return withSslPolicy(endpoint, {
     mode: weakest.mode,
     ...(weakest.ca === undefined ? {} : { ca: [...new Set(known.flatMap(({ ca }) => ca ?? []))] }),
     hostNames: [...new Set([...hostNames, proxy.member.name])],

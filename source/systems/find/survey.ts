@@ -6,14 +6,14 @@ import {
   parseComposeFile,
 } from '../../engine/compose/compose-file.ts';
 import { type ComposeFiles, composeFilesFromLabels, readComposeFiles } from '../../engine/compose/compose-files.ts';
-import { rosterOf } from '../../engine/compose/compose-roster.ts';
-import { isShipped } from '../../engine/compose/shipped.ts';
+import { inferActiveProfile } from '../../engine/compose/compose-roster.ts';
+import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
-import type { ContainerDetails, Discovered, Engine } from '../../engine/types.ts';
+import type { ContainerDetails, DiscoveredStack, Engine } from '../../engine/types.ts';
 import { chooseStack } from './choose.ts';
 import { fallbackOnStackError } from './config.ts';
-import { discover, type ExpectedServices } from './discovery.ts';
-import { graphsOf } from './graphs.ts';
+import { discoverTopology, type ExpectedServices } from './discovery.ts';
+import { findDashboardServer } from './graphs.ts';
 import { hasPendingMembers, processRecheckMs, withProcessLists } from './process-lists.ts';
 import {
   listedMembersOf,
@@ -22,24 +22,24 @@ import {
   withConfiguredLabels,
   withListedMembers,
 } from './project-config.ts';
-import { recognise } from './recognise.ts';
+import { recogniseContainerRole } from './recognise.ts';
 import { withRegisteredMembers } from './registered-members.ts';
 
 type SurveyOptions = {
   readonly project: string | null;
   /** Do not wait for files that only Compose can parse; request another survey instead. */
-  readonly hurried?: boolean;
+  readonly skipSlowCompose?: boolean;
   /** Replaces the current directory, as in `loadProjectConfig`. */
   readonly folder?: string | null;
 };
 
 /** Runs discovery, taking the expected services from the containers' compose files if those are readable. */
-export async function survey(
+export async function runStackDiscovery(
   engine: Engine,
   listed: readonly ContainerDetails[],
-  { project: wanted, hurried = false, folder }: SurveyOptions,
-): Promise<Discovered> {
-  if (engine.listed !== undefined) return listedMembersOf(engine.listed);
+  { project: wanted, skipSlowCompose = false, folder }: SurveyOptions,
+): Promise<DiscoveredStack> {
+  if (engine.membersFile !== undefined) return listedMembersOf(engine.membersFile);
   const inspected = await withProcessLists(engine, listed, wanted);
   const chosen = chooseStack(inspected, wanted);
   const watched = chosen.containers.map((entry) => entry.details);
@@ -56,20 +56,32 @@ export async function survey(
   const own = containers.map((entry) => entry.details);
   // Skip this with several hosts, because each has its own compose file.
   const composeLoad = engine.hosts === undefined ? await loadComposeFor(own) : null;
-  const known = composeLoad?.known ?? (hurried ? undefined : await composeLoad?.parsed);
+  const known = composeLoad?.known ?? (skipSlowCompose ? undefined : await composeLoad?.parsed);
   const isComposePending = composeLoad !== null && known === undefined;
   if (projectFile !== null && own.length > 0 && !isComposePending) {
     warnOfUnknownServices(projectFile, own, known?.file.services.map(({ name }) => name) ?? []);
   }
-  const options = { project, said: projectFile, roster: known ? expectedServicesFrom(known, own, projectFile) : null };
-  const discovered = await discover(engine, details, options);
+  const options = {
+    project,
+    projectFile: projectFile,
+    expectedServices: known ? expectedServicesFrom(known, own, projectFile) : null,
+  };
+  const discovered = await discoverTopology(engine, details, options);
   const named = await withRegisteredMembers(own, discovered.access);
-  const found = named === null ? discovered : await discover(engine, named, options);
-  const againMs = isComposePending ? composeRetryMs : hasPendingMembers(own) ? processRecheckMs : null;
-  const shipped = own.some(({ labels }) => isShipped(labels));
+  const found = named === null ? discovered : await discoverTopology(engine, named, options);
+  const rediscoverAfterMs = isComposePending ? composeRetryMs : hasPendingMembers(own) ? processRecheckMs : null;
+  const shipped = own.some(({ labels }) => isShippedStackContainer(labels));
   const all = projectFile === null ? found : await withListedMembers(found, projectFile);
-  const topology = { ...all.topology, ...(shipped ? await graphsOf(engine, listed, all.topology.stack) : {}) };
-  return { ...all, topology, ...(againMs === null ? {} : { againMs }), ...(shipped ? { shipped: true } : {}) };
+  const topology = {
+    ...all.topology,
+    ...(shipped ? await findDashboardServer(engine, listed, all.topology.stack) : {}),
+  };
+  return {
+    ...all,
+    topology,
+    ...(rediscoverAfterMs === null ? {} : { rediscoverAfterMs }),
+    ...(shipped ? { shipped: true } : {}),
+  };
 }
 
 /** Compose takes about 100 ms to parse a project. */
@@ -83,12 +95,15 @@ function expectedServicesFrom(
   projectFile: ProjectFile | null,
 ): ExpectedServices {
   const existing = containers.flatMap(({ container }) => container.service ?? []);
-  const { profile, expected } = rosterOf(file, existing, active);
+  const { profile, expected } = inferActiveProfile(file, existing, active);
   const labelsOf = ({ name, labels }: ComposeService) => {
     const system = projectFile?.services[name]?.system;
     return system == null ? labels : { ...labels, [systemLabel]: system };
   };
-  const roles = expected.map((one) => ({ service: one.name, role: roleOf({ ...one, labels: labelsOf(one) }) }));
+  const roles = expected.map((one) => ({
+    service: one.name,
+    role: roleOfComposeService({ ...one, labels: labelsOf(one) }),
+  }));
   return { profile, expected: roles };
 }
 
@@ -133,13 +148,13 @@ async function loadCompose(files: ComposeFiles, project: string | null): Promise
 }
 
 /** Identifies the role of a Compose service, whether or not it has a container. */
-export function roleOf({
+export function roleOfComposeService({
   name,
   image,
   argv,
   environment,
   labels,
   ports,
-}: ComposeService): ReturnType<typeof recognise> {
-  return recognise({ argv, env: environment, labels, ports, container: { image: image ?? name } });
+}: ComposeService): ReturnType<typeof recogniseContainerRole> {
+  return recogniseContainerRole({ argv, env: environment, labels, ports, container: { image: image ?? name } });
 }

@@ -1,18 +1,26 @@
 import { StackError } from '../../base/errors.ts';
-import { list, sanitizeLine } from '../../base/format.ts';
-import { untilDisplayed, withRollback } from '../kit/actions/rollback.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
+import { waitUntilDisplayed, withRollback } from '../kit/actions/rollback.ts';
 import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
-import { previewOf, refusedPreview } from '../kit/preview.ts';
-import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../kit/types.ts';
-import { actionsFor, formOf, labelOf, readServer, restoreState, restoreStep, setAdminState } from './admin-state.ts';
+import { createActionPreview, refusedPreview } from '../kit/preview.ts';
+import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../kit/types.ts';
+import {
+  adminActionsForState,
+  createRestoreStateUndo,
+  encodeAdminForm,
+  formatServerName,
+  readServer,
+  restoreAdminState,
+  setAdminState,
+} from './admin-state.ts';
 import type { ServerName } from './drains.ts';
-import { type AdminState, adminStateOf, type HaproxyRoute, type HaproxyServer } from './parse-stats.ts';
+import { type AdminState, adminStateOf, type HaproxyBackend, type HaproxyServer } from './parse-stats.ts';
 
 type AdminActionSpec = {
   readonly id: string;
   readonly label: string;
-  readonly does: string;
+  readonly description: string;
   readonly action: AdminState;
   readonly effect: (server: string, sessions: number) => string;
   readonly result: string;
@@ -22,7 +30,7 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
   {
     id: 'haproxy.drain',
     label: 'Drain a server',
-    does: 'Stops sending new sessions to a server; its open sessions continue.',
+    description: 'Stops sending new sessions to a server; its open sessions continue.',
     action: 'drain',
     effect: (server, sessions) =>
       `${server} gets no new sessions. Open sessions (${sessions} now) continue until they end.`,
@@ -31,7 +39,7 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
   {
     id: 'haproxy.maintenance',
     label: 'Disable server',
-    does: 'Puts a server into maintenance mode, with no new sessions and no health checks.',
+    description: 'Puts a server into maintenance mode, with no new sessions and no health checks.',
     action: 'maint',
     effect: (server, sessions) =>
       `${server} gets no new sessions, even if it is healthy. Open sessions (${sessions} now) are closed only if HAProxy is configured to close them.`,
@@ -40,16 +48,19 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
   {
     id: 'haproxy.ready',
     label: 'Enable server',
-    does: 'Ends draining or maintenance, so that the server gets sessions whenever it passes its health check.',
+    description: 'Ends draining or maintenance, so that the server gets sessions whenever it passes its health check.',
     action: 'ready',
     effect: (server) => `${server} gets sessions again as soon as it passes its health check.`,
     result: 'is enabled again',
   },
 ];
 
-type BackendServer = { readonly route: HaproxyRoute; readonly server: HaproxyServer };
+type BackendServer = { readonly route: HaproxyBackend; readonly server: HaproxyServer };
 
-const backendServersOf = ({ member }: Pick<Target, 'member'>, { snapshot }: StackState): readonly BackendServer[] =>
+const backendServersOf = (
+  { member }: Pick<ActionTarget, 'member'>,
+  { snapshot }: StackState,
+): readonly BackendServer[] =>
   (snapshot.haproxy?.find(({ name }) => name === member)?.reading.value?.routes ?? []).flatMap((route) =>
     route.servers.map((server) => ({ route, server })),
   );
@@ -63,50 +74,50 @@ const selectedServer = ({ targets: [target], input }: ActionContext, seen: Stack
 const serverNameOf = ({ route, server }: BackendServer): ServerName => ({ backend: route.name, server: server.name });
 
 async function run(running: ActionRunContext, { action: state, result }: AdminActionSpec): Promise<string> {
-  const { means, targets, seen } = running;
-  const [entry, member] = [selectedServer(running, means.seen() ?? seen), targets[0]?.member ?? ''];
+  const { dependencies, targets, stackState } = running;
+  const [entry, member] = [selectedServer(running, dependencies.stackState() ?? stackState), targets[0]?.member ?? ''];
   const missing = new StackError('precondition.unknown-server', `${member} no longer has the selected server`);
   if (entry === null) throw missing;
   const name = serverNameOf(entry);
   // Re-enabling a server uses neither the journal nor its lock, so that nothing can block it.
-  if (state !== 'ready') await undoLeftoverChanges(means);
-  const access = await findMemberAccess(means, 'haproxy', member);
+  if (state !== 'ready') await undoLeftoverChanges(dependencies);
+  const access = await findMemberAccess(dependencies, 'haproxy', member);
   const before = await readServer(access, name);
   if (before === null) throw missing;
   const apply = () => setAdminState(access, name, before, state);
-  const what = `${state === 'drain' ? 'drain' : 'maintenance'} of ${labelOf(name)} on ${member}`;
-  const steps = [restoreStep(access, name, adminStateOf(before), what)];
+  const what = `${state === 'drain' ? 'drain' : 'maintenance'} of ${formatServerName(name)} on ${member}`;
+  const steps = [createRestoreStateUndo(access, name, adminStateOf(before), what)];
   const after = await (state === 'ready'
     ? apply()
-    : withRollback(means, { what, steps, undo: (step) => restoreState(access, step) }, apply));
-  await untilDisplayed(running, (now) => adminStateOf(selectedServer(running, now)?.server ?? before) === state);
+    : withRollback(dependencies, { what, steps, undo: (step) => restoreAdminState(access, step) }, apply));
+  await waitUntilDisplayed(running, (now) => adminStateOf(selectedServer(running, now)?.server ?? before) === state);
   const isHidden = state === 'drain' && !after.status.startsWith('DRAIN');
-  return `${labelOf(name)} ${result}${isHidden ? '; HAProxy itself shows it as DOWN until it passes its health check' : ''}`;
+  return `${formatServerName(name)} ${result}${isHidden ? '; HAProxy itself shows it as DOWN until it passes its health check' : ''}`;
 }
 
 export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => ({
   id: spec.id,
   label: spec.label,
-  does: spec.does,
+  description: spec.description,
   scope: 'member',
   system: 'haproxy',
   danger: spec.action === 'ready' ? 'safe' : 'disrupts',
-  many: false,
-  ask: { what: 'Backend and server', hint: 'primary/patroni1', initial: '' },
+  acceptsMultiple: false,
+  prompt: { label: 'Backend and server', hint: 'primary/patroni1', initial: '' },
   unavailable: (target, seen) => (backendServersOf(target, seen).length === 0 ? 'HAProxy reports no servers' : null),
   async preview(context) {
-    const entry = selectedServer(context, context.seen);
+    const entry = selectedServer(context, context.stackState);
     if (entry === null) {
       const [target] = context.targets;
-      const available = target === undefined ? [] : backendServersOf(target, context.seen).map(nameOf);
+      const available = target === undefined ? [] : backendServersOf(target, context.stackState).map(nameOf);
       return refusedPreview(
-        `unknown server "${sanitizeLine(context.input)}"; available: ${list(available.map(sanitizeLine))}`,
+        `unknown server "${sanitizeLine(context.input)}"; available: ${formatList(available.map(sanitizeLine))}`,
       );
     }
-    return previewOf({
+    return createActionPreview({
       effects: [spec.effect(sanitizeLine(nameOf(entry)), entry.server.sessions)],
-      literal: actionsFor(entry.server, spec.action).map(
-        (action) => `POST ${sanitizeLine(formOf(serverNameOf(entry), action))}   # to the HAProxy stats page`,
+      commands: adminActionsForState(entry.server, spec.action).map(
+        (action) => `POST ${sanitizeLine(encodeAdminForm(serverNameOf(entry), action))}   # to the HAProxy stats page`,
       ),
       choices: [{ id: 'go', label: spec.label.toLowerCase() }],
     });

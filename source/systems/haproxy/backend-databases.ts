@@ -1,7 +1,7 @@
-import { memberAt } from '../../base/members.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { DependencyAssessments } from '../system.ts';
-import type { HaproxyRoute, HaproxyServer } from './parse-stats.ts';
+import type { HaproxyBackend, HaproxyServer } from './parse-stats.ts';
 
 /** Maps the servers of an HAProxy backend to database members, and identifies the leader among them. */
 export type BackendDatabases = {
@@ -14,13 +14,15 @@ export type BackendDatabases = {
 type Addressed = { readonly name: string; readonly aliases: readonly string[] };
 
 export function backendDatabasesOf(
-  { servers }: HaproxyRoute,
+  { servers }: HaproxyBackend,
   { patroni, redis }: Snapshot,
   assessments: DependencyAssessments,
 ): BackendDatabases {
   const databases: readonly (readonly Addressed[])[] = [patroni ?? [], redis ?? []];
   const memberOf = ({ address, name }: HaproxyServer) =>
-    databases.flatMap((members) => memberAt(members, address) ?? memberAt(members, name) ?? [])[0];
+    databases.flatMap(
+      (members) => findMemberByAddress(members, address) ?? findMemberByAddress(members, name) ?? [],
+    )[0];
   const leaders = [
     ...[assessments.patroni?.report, ...(assessments.patroni?.others ?? [])].map((report) => report?.leader),
     ...[assessments.redis?.report, ...(assessments.redis?.others ?? [])].map((report) => report?.master),

@@ -1,14 +1,15 @@
 import type { BackendRole } from './configuration.ts';
-import { argumentsOf, type HaproxyConfigLine, optionOf } from './sections.ts';
+import { directiveArguments, type HaproxyConfigLine, lastOptionValue } from './sections.ts';
 
 /** Returns the role that passes a backend's health check. The last `option` that names a check type wins. */
-export function rolePassedBy(lines: readonly HaproxyConfigLine[]): BackendRole {
-  const [kind, ...request] = argumentsOf(lines, 'option').findLast(([name = '']) => /(chk|-check)$/.test(name)) ?? [];
+export function roleSelectedByHealthCheck(lines: readonly HaproxyConfigLine[]): BackendRole {
+  const [kind, ...request] =
+    directiveArguments(lines, 'option').findLast(([name = '']) => /(chk|-check)$/.test(name)) ?? [];
   if (kind !== 'httpchk') return redisRole(lines);
-  const sent = argumentsOf(lines, 'http-check', 'send').flatMap((args) => optionOf(args, 'uri') ?? []);
+  const sent = directiveArguments(lines, 'http-check', 'send').flatMap((args) => lastOptionValue(args, 'uri') ?? []);
   const role = patroniRole(sent.at(-1) ?? request.find((arg) => arg.startsWith('/')) ?? '/');
   // A check that expects a failure status passes all other members, including those that are not running.
-  const expected = argumentsOf(lines, 'http-check', 'expect').map(expectationOf).at(-1);
+  const expected = directiveArguments(lines, 'http-check', 'expect').map(expectationOf).at(-1);
   const isInverted = expected?.match === 'status' && expected.pattern === (expected.isNegated ? '200' : '503');
   return isInverted ? (role === 'writes' ? 'reads' : null) : role;
 }
@@ -21,7 +22,7 @@ function patroniRole(path: string): BackendRole {
 
 /** Any `expect` may name the role, not just the last: the manual's Redis check ends with QUIT ("option tcp-check"). */
 function redisRole(lines: readonly HaproxyConfigLine[]): BackendRole {
-  const roles = argumentsOf(lines, 'tcp-check', 'expect').flatMap((args): BackendRole[] => {
+  const roles = directiveArguments(lines, 'tcp-check', 'expect').flatMap((args): BackendRole[] => {
     const { match, pattern, isNegated } = expectationOf(args);
     const text = match === 'binary' ? Buffer.from(pattern, 'hex').toString() : pattern;
     const [isMaster, isReplica] = [text.includes('role:master'), /role:slave|master_link_status:up/.test(text)];
@@ -45,10 +46,11 @@ function expectationOf(args: HaproxyConfigLine) {
 }
 
 /** Returns how long a DOWN server can take to come up: one `downinter`, then `fastinter` for each further `rise` check. */
-export function timeToRiseMs(options: HaproxyConfigLine): number {
+export function maxTimeToMarkUpMs(options: HaproxyConfigLine): number {
   // Both intervals default to `inter` (configuration manual, "inter").
-  const interval = (name: string): number => durationMs(optionOf(options, name) ?? optionOf(options, 'inter'));
-  return interval('downinter') + ((Number(optionOf(options, 'rise')) || 2) - 1) * interval('fastinter');
+  const interval = (name: string): number =>
+    durationMs(lastOptionValue(options, name) ?? lastOptionValue(options, 'inter'));
+  return interval('downinter') + ((Number(lastOptionValue(options, 'rise')) || 2) - 1) * interval('fastinter');
 }
 
 /** Parses a duration such as `3s` or `500ms`. The default unit is milliseconds (manual, 2.5 "Time format"). */

@@ -1,19 +1,19 @@
 import type { ServerFiles } from '../find/discovery-types.ts';
-import { rolePassedBy, timeToRiseMs } from './checks.ts';
+import { maxTimeToMarkUpMs, roleSelectedByHealthCheck } from './checks.ts';
 import { type HaproxyListener, listenersOf } from './listeners.ts';
 import {
-  argumentsOf,
-  type Env,
+  directiveArguments,
   type HaproxyConfigLine,
+  type HaproxyEnvironment,
   type HaproxySection,
-  optionOf,
-  sectionsOf,
+  lastOptionValue,
+  parseProxySections,
 } from './sections.ts';
 
 /** The parts of haproxy.cfg that the stats page does not show (configuration manual, 4.2 "stats", "option httpchk"). */
 export type HaproxyConfiguration = {
   readonly stats: StatsListenConfig | null;
-  readonly routes: Readonly<Record<string, RouteConfiguration>>;
+  readonly routes: Readonly<Record<string, BackendConfiguration>>;
 };
 
 export type StatsListenConfig = {
@@ -30,12 +30,12 @@ export type StatsListenConfig = {
 /** The role that passes a backend's check: the primary (`writes`) or replicas (`reads`); null if any or unknown. */
 export type BackendRole = 'writes' | 'reads' | null;
 
-export type RouteConfiguration = {
-  readonly wants: BackendRole;
+export type BackendConfiguration = {
+  readonly role: BackendRole;
   /** Maps each server name to its address and port. */
   readonly servers: Readonly<Record<string, string>>;
   /** Maximum time until a server that passes its checks gets traffic, in ms. */
-  readonly inAfterMs: number;
+  readonly markUpMs: number;
   /** The port that clients connect to. */
   readonly port: number | null;
   /** The servers that the configuration itself puts into maintenance. */
@@ -43,8 +43,8 @@ export type RouteConfiguration = {
 };
 
 /** Parses `text`, which is all of HAProxy's configuration files, concatenated in load order. */
-export function parseHaproxy(text: string, env: Env): HaproxyConfiguration {
-  const sections = sectionsOf(text, env);
+export function parseHaproxy(text: string, env: HaproxyEnvironment): HaproxyConfiguration {
+  const sections = parseProxySections(text, env);
   const routes = sections.flatMap((section) => {
     const route = routeOf(section, sections);
     return route === null ? [] : [[section.name, route] as const];
@@ -54,8 +54,8 @@ export function parseHaproxy(text: string, env: Env): HaproxyConfiguration {
 
 /** Finds the stats endpoint, preferring a proxy with its own `stats` lines. Those of `defaults` apply only in HTTP mode. */
 function statsOf(sections: readonly HaproxySection[]): StatsListenConfig | null {
-  const hasStats = (lines: readonly HaproxyConfigLine[]) => argumentsOf(lines, 'stats').length > 0;
-  const isHttp = ({ lines }: HaproxySection) => argumentsOf(lines, 'mode').at(-1)?.[0] === 'http';
+  const hasStats = (lines: readonly HaproxyConfigLine[]) => directiveArguments(lines, 'stats').length > 0;
+  const isHttp = ({ lines }: HaproxySection) => directiveArguments(lines, 'mode').at(-1)?.[0] === 'http';
   const candidates = [
     ...sections.filter(({ ownLines }) => hasStats(ownLines)),
     ...sections.filter((section) => hasStats(section.lines) && isHttp(section)),
@@ -69,15 +69,15 @@ function statsOf(sections: readonly HaproxySection[]): StatsListenConfig | null 
 
 function statsAt({ lines, ownLines }: HaproxySection, { port, options }: HaproxyListener): StatsListenConfig {
   // A proxy's own `stats` lines replace those of its defaults as a whole (src/cfgparse-listen.c).
-  const source = argumentsOf(ownLines, 'stats').length > 0 ? ownLines : lines;
+  const source = directiveArguments(ownLines, 'stats').length > 0 ? ownLines : lines;
   const [, username = null, password = null] =
-    /^([^:]*):(.*)$/.exec(argumentsOf(source, 'stats', 'auth')[0]?.[0] ?? '') ?? [];
-  const clientCa = optionOf(options, 'ca-file');
+    /^([^:]*):(.*)$/.exec(directiveArguments(source, 'stats', 'auth')[0]?.[0] ?? '') ?? [];
+  const clientCa = lastOptionValue(options, 'ca-file');
   return {
     port,
     tls: options.includes('ssl'),
-    ...(clientCa === undefined ? {} : { files: { cert: optionOf(options, 'crt') ?? null, clientCa } }),
-    uri: argumentsOf(source, 'stats', 'uri').at(-1)?.[0] ?? '/haproxy?stats',
+    ...(clientCa === undefined ? {} : { files: { cert: lastOptionValue(options, 'crt') ?? null, clientCa } }),
+    uri: directiveArguments(source, 'stats', 'uri').at(-1)?.[0] ?? '/haproxy?stats',
     username,
     password,
   };
@@ -85,14 +85,14 @@ function statsAt({ lines, ownLines }: HaproxySection, { port, options }: Haproxy
 
 type Server = { readonly name: string; readonly address: string; readonly options: HaproxyConfigLine };
 
-function routeOf(section: HaproxySection, all: readonly HaproxySection[]): RouteConfiguration | null {
+function routeOf(section: HaproxySection, all: readonly HaproxySection[]): BackendConfiguration | null {
   const servers = serversOf(section);
   if (servers.length === 0) return null;
   const disabled = servers.filter(({ options }) => options.lastIndexOf('disabled') > options.lastIndexOf('enabled'));
   return {
-    wants: rolePassedBy(section.lines),
+    role: roleSelectedByHealthCheck(section.lines),
     servers: Object.fromEntries(servers.map(({ name, address }) => [name, address])),
-    inAfterMs: Math.max(...servers.map(({ options }) => timeToRiseMs(options))),
+    markUpMs: Math.max(...servers.map(({ options }) => maxTimeToMarkUpMs(options))),
     port: listenersOf(section, all)[0]?.port ?? null,
     ...(disabled.length === 0 ? {} : { disabled: disabled.map(({ name }) => name) }),
   };
@@ -103,7 +103,7 @@ function serversOf({ lines }: HaproxySection): readonly Server[] {
   return lines.flatMap(([keyword, name = '', ...rest], at) => {
     if (keyword !== 'server' && keyword !== 'server-template') return [];
     const [address = '', ...own] = keyword === 'server' ? rest : rest.slice(1);
-    const options = [...argumentsOf(lines.slice(0, at), 'default-server').flat(), ...own];
+    const options = [...directiveArguments(lines.slice(0, at), 'default-server').flat(), ...own];
     const names = keyword === 'server' ? [name] : templateNames(name, rest[0] ?? '');
     return names.map((one) => ({ name: one, address, options }));
   });

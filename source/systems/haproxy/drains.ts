@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { stackDir, writePrivately } from '../../engine/state-dir.ts';
-import type { Access } from '../../engine/types.ts';
-import { codeOf } from '../kit/failures.ts';
+import { stackStateDir, writePrivateFile } from '../../engine/state-dir.ts';
+import type { MemberAccess } from '../../engine/types.ts';
+import { systemErrorCodeOf } from '../kit/failures.ts';
 import { adminStateOf, type HaproxyServer, type HaproxyStatus, hidesAdminState } from './parse-stats.ts';
 
 export type ServerName = { readonly backend: string; readonly server: string };
@@ -16,21 +16,21 @@ const startToleranceMs = 3_000;
  * and no statistics field reveals the drain (src/stats-proxy.c). Each drain is therefore stored as an empty file, named
  * after the server and the start time of the HAProxy process, because a restart ends the drain.
  */
-export function openDrains({ member, endpoint }: Access, readStartTime: () => Promise<number>) {
+export function openDrainTracker({ member, endpoint }: MemberAccess, readStartTime: () => Promise<number>) {
   const proxy = member.container || `${endpoint?.host}:${endpoint?.port}`;
   // This cannot collide with a stack's directory, because no Compose project name begins with a dot.
-  const folder = join(stackDir(process.env, '.haproxy-drains'), digestOf(proxy));
+  const folder = join(stackStateDir(process.env, '.haproxy-drains'), digestOf(proxy));
   const keyOf = ({ backend, server }: ServerName): string => digestOf(`${backend}/${server}`);
   const list = (): Promise<readonly string[]> =>
     readdir(folder).catch((error: unknown) => {
-      if (['ENOENT', 'ENOTDIR', 'EACCES'].includes(codeOf(error))) return [];
+      if (['ENOENT', 'ENOTDIR', 'EACCES'].includes(systemErrorCodeOf(error))) return [];
       throw error;
     });
   const remove = (file: string): Promise<void> => rm(join(folder, file), { force: true });
 
   return {
     async add(name: ServerName): Promise<void> {
-      await writePrivately(join(folder, `${keyOf(name)}-${await readStartTime()}`), '');
+      await writePrivateFile(join(folder, `${keyOf(name)}-${await readStartTime()}`), '');
     },
     async delete(name: ServerName): Promise<void> {
       await Promise.all((await list()).filter((file) => file.startsWith(keyOf(name))).map(remove));

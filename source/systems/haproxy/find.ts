@@ -1,18 +1,18 @@
-import { type Discovery, noCredentials } from '../find/discovery-types.ts';
+import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 
-export const haproxyDiscovery: Discovery = {
-  runs: ({ program }) => program === 'haproxy' || program === 'haproxy-systemd-wrapper',
-  words: ['haproxy'],
+export const haproxyDiscovery: DiscoveryRules = {
+  matchesCommand: ({ program }) => program === 'haproxy' || program === 'haproxy-systemd-wrapper',
+  imageKeywords: ['haproxy'],
 
-  async file({ args, env }, read) {
+  async readConfigFile({ args, env }, read) {
     const text = await (await import('./files.ts')).readConfiguration(args, read);
     return text === null ? null : (await import('./configuration.ts')).parseHaproxy(text, env);
   },
   names: () => [],
   port: 8404,
   serverFiles: async ({ file }) => ({ own: (file as HaproxyConfiguration | null)?.stats?.files ?? null }),
-  door({ file }) {
+  listenConfig({ file }) {
     // `file` is the result of the method above, or null.
     const { stats, routes } = (file ?? { stats: null, routes: {} }) as HaproxyConfiguration;
     if (stats === null) return null;
@@ -22,7 +22,7 @@ export const haproxyDiscovery: Discovery = {
       tls,
       path: uri,
       credentials: password === null ? noCredentials : { username, password },
-      told: routes,
+      configured: routes,
     };
   },
 };

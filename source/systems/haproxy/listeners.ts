@@ -1,4 +1,4 @@
-import { argumentsOf, type HaproxyConfigLine, type HaproxySection } from './sections.ts';
+import { directiveArguments, type HaproxyConfigLine, type HaproxySection } from './sections.ts';
 
 /** One port of a `bind` line, with the options of that line. */
 export type HaproxyListener = {
@@ -13,11 +13,11 @@ export function listenersOf(target: HaproxySection, all: readonly HaproxySection
   const possible: HaproxyListener[] = [];
   for (const frontend of all) {
     for (const listener of bindsOf(frontend)) {
-      const rules = argumentsOf(frontend.lines, 'use_backend').map(([backend, ...condition]) => ({
+      const rules = directiveArguments(frontend.lines, 'use_backend').map(([backend, ...condition]) => ({
         backend,
         applies: appliesTo(listener.port, condition, frontend),
       }));
-      const fallback = argumentsOf(frontend.lines, 'default_backend').at(-1)?.[0];
+      const fallback = directiveArguments(frontend.lines, 'default_backend').at(-1)?.[0];
       const decisive = rules.findIndex(({ applies }) => applies === true);
       const chosen = rules[decisive]?.backend ?? fallback ?? (frontend.kind === 'listen' ? frontend.name : null);
       const reached = decisive < 0 ? rules : rules.slice(0, decisive);
@@ -37,7 +37,7 @@ const isBackend = ({ kind, name }: HaproxySection, chosen: string | null | undef
 
 /** Parses `bind :80,10.0.0.1:8000-8010 ssl`. A range yields its first port; Unix sockets are skipped. */
 const bindsOf = ({ ownLines }: HaproxySection): readonly HaproxyListener[] =>
-  argumentsOf(ownLines, 'bind').flatMap(([addresses = '', ...options]) =>
+  directiveArguments(ownLines, 'bind').flatMap(([addresses = '', ...options]) =>
     addresses.split(',').flatMap((address) => {
       const port = /:(\d+)(?:-\d+)?$/.exec(address)?.[1];
       const isLoopback = /^(\w+@)?(127\.|localhost:|\[?::1\]?:)/.test(address);
@@ -50,7 +50,7 @@ function appliesTo(port: number, [keyword, ...terms]: HaproxyConfigLine, { lines
   if (keyword === undefined) return true;
   const [name = ''] = terms;
   const isAnonymous = name === '{' && terms.indexOf('}') === terms.length - 1;
-  const tests = isAnonymous ? [terms.slice(1, -1)] : terms.length === 1 ? argumentsOf(lines, 'acl', name) : [];
+  const tests = isAnonymous ? [terms.slice(1, -1)] : terms.length === 1 ? directiveArguments(lines, 'acl', name) : [];
   const isByPort = tests.length > 0 && tests.every((test) => /^dst_port( eq)?( \d+)+$/.test(test.join(' ')));
   if (!isByPort && terms.join() !== 'TRUE') return null;
   const holds = !isByPort || tests.some((test) => test.includes(String(port)));

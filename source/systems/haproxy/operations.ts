@@ -1,9 +1,10 @@
-import { list } from '../../base/format.ts';
-import type { Operations } from '../kit/actions/operations.ts';
+import { formatList } from '../../base/format.ts';
+import type { SystemOperations } from '../kit/actions/operations.ts';
 import { haproxyActions } from './actions.ts';
 
-export const operations: Operations = {
+export const haproxyOperations: SystemOperations = {
   actions: { below: haproxyActions },
-  spares: (names) => `${list(names)}: open sessions are closed, and the remaining HAProxy instances accept new ones.`,
-  breaks: (left) => (left > 0 ? null : 'No HAProxy would be left, so its clients could not reach any database'),
+  describeImpact: (names) =>
+    `${formatList(names)}: open sessions are closed, and the remaining HAProxy instances accept new ones.`,
+  describeOutage: (left) => (left > 0 ? null : 'No HAProxy would be left, so its clients could not reach any database'),
 };

@@ -1,15 +1,15 @@
-import { count } from '../../base/format.ts';
+import { formatCount } from '../../base/format.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { latencyColumn, memberColumn, memberTable, type SystemPane } from '../kit/pane.ts';
+import { latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
 import { describeRoutes, describeWriteTargets, type HaproxyRow, noWriteTargetText } from './rules.ts';
 
 export const haproxyPane: SystemPane = {
   title: 'haproxy',
   key: { label: 'haproxy', help: 'Go to the HAProxy pane' },
-  usualLines: 2,
+  typicalLines: 2,
   present: (report) => report.haproxy != null,
   content(view, options) {
     const members = view.report.haproxy?.members ?? [];
@@ -19,26 +19,26 @@ export const haproxyPane: SystemPane = {
       level: view.report.haproxy?.verdict ?? 'ok',
       facts: writes === null ? [] : [span(sanitizeText(writes), writes === noWriteTargetText ? 'bad' : 'plain')],
       sections: [memberTable('haproxy', { columns, rows }, view, options)],
-      empty: members.length === 0 ? 'no haproxy in this stack' : 'no member matches',
+      emptyMessage: members.length === 0 ? 'no haproxy in this stack' : 'no member matches',
     };
   },
 };
 
-const countColumn = (id: 'sessions' | 'queued', title: string, keep: number): Column<HaproxyRow> => ({
-  ...{ id, title, kind: 'figure', width: title.length, keep },
-  cell: (row) => count(row[id]),
+const countColumn = (id: 'sessions' | 'queued', title: string, priority: number): Column<HaproxyRow> => ({
+  ...{ id, title, kind: 'figure', width: title.length, priority },
+  cell: (row) => formatCount(row[id]),
   sort: (row) => row[id],
 });
 
 const columns: readonly Column<HaproxyRow>[] = [
-  memberColumn(() => false),
+  memberNameColumn(() => false),
   {
     id: 'sends',
     title: 'ROUTES',
     kind: 'identity',
     width: 20,
     grows: { by: 'room', max: 60 },
-    keep: 90,
+    priority: 90,
     cell: (row) => sanitizeText(describeRoutes(row)) || '–',
     sort: describeRoutes,
   },

@@ -1,5 +1,5 @@
-import { failure } from '../kit/failures.ts';
-import type { BackendRole, HaproxyConfiguration, RouteConfiguration } from './configuration.ts';
+import { createProbeError } from '../kit/failures.ts';
+import type { BackendConfiguration, BackendRole, HaproxyConfiguration } from './configuration.ts';
 
 export type HaproxyServer = {
   readonly name: string;
@@ -18,7 +18,7 @@ export type HaproxyServer = {
 };
 
 /** One HAProxy backend with its servers and sessions. */
-export type HaproxyRoute = {
+export type HaproxyBackend = {
   readonly name: string;
   readonly wants: BackendRole;
   readonly sessions: number;
@@ -27,7 +27,7 @@ export type HaproxyRoute = {
   readonly inAfterMs: number | null;
 };
 
-export type HaproxyStatus = { readonly routes: readonly HaproxyRoute[] };
+export type HaproxyStatus = { readonly routes: readonly HaproxyBackend[] };
 
 /** Parses the CSV of `show stat`, whose first line names the fields (HAProxy management guide, 9.1 "CSV format"). */
 export function parseStats(
@@ -37,7 +37,7 @@ export function parseStats(
 ): HaproxyStatus {
   const [head = '', ...lines] = csv.split('\n');
   if (!head.startsWith('# pxname,svname,'))
-    throw failure('garbage.not-stats', subject, undefined, 'expected CSV stats');
+    throw createProbeError('garbage.not-stats', subject, undefined, 'expected CSV stats');
   const names = head.slice(2).split(',');
   const rows = lines
     .filter((line) => line.trim() !== '')
@@ -50,11 +50,11 @@ export function parseStats(
     routes: ofType('1').flatMap((backend) => {
       const name = backend('pxname');
       const servers = ofType('2').filter((server) => server('pxname') === name);
-      const known: RouteConfiguration | undefined = routes[name];
+      const known: BackendConfiguration | undefined = routes[name];
       if (servers.length === 0) return [];
       return {
         name,
-        wants: known?.wants ?? null,
+        wants: known?.role ?? null,
         sessions: Number(backend('scur')),
         queued: Number(backend('qcur')),
         servers: servers.map((server) => ({
@@ -66,7 +66,7 @@ export function parseStats(
           check: [server('check_status'), server('check_code')].filter(Boolean).join(' ') || null,
           ...(known?.disabled?.includes(server('svname')) ? { isSpare: true as const } : {}),
         })),
-        inAfterMs: known?.inAfterMs ?? null,
+        inAfterMs: known?.markUpMs ?? null,
       };
     }),
   };
@@ -82,7 +82,7 @@ const fieldsOf = (line: string): readonly string[] =>
 export const getsTraffic = ({ status }: HaproxyServer): boolean => /^(UP|no check)/.test(status);
 
 /** Returns the servers that get new sessions. A backup is used only if no other server is up. */
-export function activeServersOf({ servers }: HaproxyRoute): readonly HaproxyServer[] {
+export function activeServersOf({ servers }: HaproxyBackend): readonly HaproxyServer[] {
   const up = servers.filter(getsTraffic);
   const first = up.filter(({ backup }) => !backup);
   return first.length > 0 ? first : up.slice(0, 1);

@@ -1,18 +1,21 @@
 import {
   formatSecondsRange,
   type PredictionInput,
-  predictionOf,
   predictionStep,
+  sumPredictionSteps,
 } from '../kit/drills/prediction-steps.ts';
-import type { Prediction } from '../kit/drills/types.ts';
+import type { DowntimePrediction } from '../kit/drills/types.ts';
 
 /** Adds the time that a new primary needs to pass HAProxy's health checks before it gets traffic. */
-export function predictHaproxy({ seen }: PredictionInput, databasePrediction: Prediction): Prediction {
-  const routes = (seen.snapshot.haproxy ?? []).flatMap(({ reading }) => reading.value?.routes ?? []);
+export function predictHaproxyDowntime(
+  { stackState }: PredictionInput,
+  databasePrediction: DowntimePrediction,
+): DowntimePrediction {
+  const routes = (stackState.snapshot.haproxy ?? []).flatMap(({ reading }) => reading.value?.routes ?? []);
   const waits = routes.flatMap(({ wants, inAfterMs }) => (wants === 'writes' && inAfterMs !== null ? [inAfterMs] : []));
   if (databasePrediction.maxMs === 0 || waits.length === 0) return databasePrediction;
   const maxWaitMs = Math.max(...waits);
-  return predictionOf([
+  return sumPredictionSteps([
     predictionStep(databasePrediction.minMs, databasePrediction.boundMs, databasePrediction.why),
     predictionStep(
       0,

@@ -1,14 +1,14 @@
-import type { Access } from '../../engine/types.ts';
-import { createPersistentProbe, subjectOf } from '../kit/connection.ts';
+import type { MemberAccess } from '../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel } from '../kit/connection.ts';
 import type { Probe } from '../kit/probe.ts';
 import type { HaproxyStatus } from './parse-stats.ts';
-import { openStatistics } from './statistics.ts';
+import { openStatsPage } from './statistics.ts';
 
-export const openHaproxyProbe = (access: Access, deadlineMs: number): Probe<HaproxyStatus> =>
+export const openHaproxyProbe = (access: MemberAccess, timeoutMs: number): Probe<HaproxyStatus> =>
   createPersistentProbe({
-    subject: subjectOf(access.member.name, access.endpoint),
+    subject: formatMemberLabel(access.member.name, access.endpoint),
     endpoint: access.endpoint,
-    deadlineMs,
-    open: () => openStatistics(access),
-    ask: (statistics) => statistics.read(),
+    timeoutMs,
+    open: () => openStatsPage(access),
+    query: (statistics) => statistics.read(),
   });

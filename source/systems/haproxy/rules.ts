@@ -1,4 +1,4 @@
-import { list, plural, sanitizeLine } from '../../base/format.ts';
+import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberReasons } from '../../base/member-reasons.ts';
 import { type MemberWithPresence, rowReading, withPresence } from '../../base/presence.ts';
@@ -7,7 +7,7 @@ import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 import type { DependencyAssessments } from '../system.ts';
 import { type BackendDatabases, backendDatabasesOf } from './backend-databases.ts';
 import type { BackendRole } from './configuration.ts';
-import { activeServersOf, adminStateOf, getsTraffic, type HaproxyRoute, type HaproxyStatus } from './parse-stats.ts';
+import { activeServersOf, adminStateOf, getsTraffic, type HaproxyBackend, type HaproxyStatus } from './parse-stats.ts';
 
 type Withheld = { readonly backend: string; readonly server: string; readonly state: 'drain' | 'maint' };
 
@@ -44,10 +44,10 @@ export const describeRoutes = ({ routes }: HaproxyRow): string =>
   routes.map(({ name, to }) => `${name} → ${to.join(' ') || 'none'}`).join(' · ');
 
 /** Returns text such as `primary/patroni2 is drained`. */
-export const describeWithheld = ({ backend, server, state }: Withheld): string =>
+export const describeDisabledServer = ({ backend, server, state }: Withheld): string =>
   `${sanitizeLine(`${backend}/${server}`)} is ${state === 'drain' ? 'drained' : 'in maintenance'}`;
 
-const withheldIn = ({ name, servers }: HaproxyRoute): readonly Withheld[] =>
+const withheldIn = ({ name, servers }: HaproxyBackend): readonly Withheld[] =>
   servers.flatMap((server) => {
     const state = adminStateOf(server);
     if (state === 'ready' || (state === 'maint' && server.isSpare)) return [];
@@ -56,7 +56,7 @@ const withheldIn = ({ name, servers }: HaproxyRoute): readonly Withheld[] =>
 
 type HaproxyNode = MemberWithPresence<ProbedMember<HaproxyStatus>> & { readonly routes: readonly ResolvedRoute[] };
 /** A backend with its databases and the members that currently get new sessions. */
-type ResolvedRoute = HaproxyRoute & BackendDatabases & { readonly to: readonly string[] };
+type ResolvedRoute = HaproxyBackend & BackendDatabases & { readonly to: readonly string[] };
 
 /** Returns HAProxy's report and the reasons for its verdict; null if the stack has no HAProxy. */
 export function assessHaproxy(
@@ -65,15 +65,15 @@ export function assessHaproxy(
 ): { readonly report: HaproxyReport; readonly reasons: readonly Reason[] } | null {
   if (!snapshot.haproxy?.length) return null;
   const nodes = withPresence(snapshot.haproxy, snapshot).map((node): HaproxyNode => {
-    const routes = (node.presence === 'current' && node.claim?.routes) || [];
-    const join = (route: HaproxyRoute): ResolvedRoute => {
+    const routes = (node.presence === 'current' && node.status?.routes) || [];
+    const join = (route: HaproxyBackend): ResolvedRoute => {
       const databases = backendDatabasesOf(route, snapshot, dependencyReports);
       return { ...route, ...databases, to: activeServersOf(route).map(databases.nameOf) };
     };
     return { ...node, routes: routes.map(join) };
   });
   const reasons = [
-    ...memberReasons(nodes, { system: 'haproxy', role: () => null, unknown: false, canLose: null }),
+    ...memberReasons(nodes, { system: 'haproxy', role: () => null, isSystemUnknown: false, canLose: null }),
     ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => routeReasons(name, route))),
     ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => withheldReasons(name, route))),
   ];
@@ -83,15 +83,15 @@ export function assessHaproxy(
   };
 }
 
-const isAllWithheld = ({ servers }: HaproxyRoute): boolean =>
+const isAllWithheld = ({ servers }: HaproxyBackend): boolean =>
   servers.every(({ status }) => /^(MAINT|DRAIN)/.test(status));
 
 /** A database that is drained or in maintenance gets no sessions, even after a failover to it. */
-function withheldReasons(name: string, route: HaproxyRoute): readonly Reason[] {
+function withheldReasons(name: string, route: HaproxyBackend): readonly Reason[] {
   if (route.wants === null || isAllWithheld(route)) return [];
   return withheldIn(route).map((one) => {
     const code = one.state === 'drain' ? 'haproxy.server-drained' : 'haproxy.server-in-maintenance';
-    const text = `${describeWithheld(one)} on ${name} and gets no new sessions; use "Enable server" to restore it`;
+    const text = `${describeDisabledServer(one)} on ${name} and gets no new sessions; use "Enable server" to restore it`;
     return createReason(code, 'degraded', name, text);
   });
 }
@@ -111,7 +111,7 @@ function routeReasons(name: string, route: ResolvedRoute): readonly Reason[] {
     createReason(code, 'degraded', name, `${name} ${text}, but the leader is ${leader}`),
   ];
   const others = to.filter((one) => one !== leader);
-  const sendsWrites = `sends writes (backend ${backend}) to ${list(others)}`;
+  const sendsWrites = `sends writes (backend ${backend}) to ${formatList(others)}`;
   if (!to.includes(leader)) return misrouted('haproxy.writes-miss-leader', sendsWrites);
   if (others.length > 0) return misrouted('haproxy.writes-to-replica', `also ${sendsWrites}`);
   const left = route.servers.filter((server) => !getsTraffic(server) && server.sessions > 0);

@@ -1,6 +1,6 @@
 /** One tokenised line of haproxy.cfg (configuration manual, chapter 2 and the introduction of chapter 4). */
 export type HaproxyConfigLine = readonly string[];
-export type Env = Readonly<Record<string, string>>;
+export type HaproxyEnvironment = Readonly<Record<string, string>>;
 
 export type HaproxySection = {
   readonly kind: string;
@@ -15,7 +15,7 @@ const otherKinds =
   /^(global|defaults|userlist|resolvers|peers|program|cache|ring|mailers|http-errors|log-forward|log-profile|fcgi-app|crt-store|traces|acme)$/;
 
 /** Parses the proxy sections. A section inherits the `defaults` named by `from`; otherwise a proxy inherits the last one. */
-export function sectionsOf(text: string, environment: Env): readonly HaproxySection[] {
+export function parseProxySections(text: string, environment: HaproxyEnvironment): readonly HaproxySection[] {
   const env = { ...environment };
   const found: { kind: string; name: string; lines: HaproxyConfigLine[]; ownLines: HaproxyConfigLine[] }[] = [];
   for (const raw of text.split(/\r?\n/)) {
@@ -39,7 +39,7 @@ export function sectionsOf(text: string, environment: Env): readonly HaproxySect
 }
 
 /** Returns the arguments of each line that begins with these keywords. */
-export const argumentsOf = (
+export const directiveArguments = (
   lines: readonly HaproxyConfigLine[],
   ...keywords: readonly string[]
 ): readonly HaproxyConfigLine[] =>
@@ -48,11 +48,11 @@ export const argumentsOf = (
     .map((line) => line.slice(keywords.length));
 
 /** Returns the token after the last occurrence of an option. */
-export const optionOf = (tokens: HaproxyConfigLine, option: string): string | undefined =>
+export const lastOptionValue = (tokens: HaproxyConfigLine, option: string): string | undefined =>
   tokens.includes(option) ? tokens[tokens.lastIndexOf(option) + 1] : undefined;
 
 /** Splits at whitespace that is not quoted or escaped. `#` starts a comment; variables expand only in double quotes. */
-function tokenize(line: string, env: Env): HaproxyConfigLine {
+function tokenize(line: string, env: HaproxyEnvironment): HaproxyConfigLine {
   const tokens: string[] = [];
   let token: string | null = null;
   let quote = '';

@@ -1,61 +1,64 @@
 import { StackError } from '../../base/errors.ts';
-import type { Access } from '../../engine/types.ts';
-import { type ProbeConnection, subjectOf } from '../kit/connection.ts';
-import { failure, noEndpointError, socketFailure } from '../kit/failures.ts';
+import type { MemberAccess } from '../../engine/types.ts';
+import { formatMemberLabel, type ProbeConnection } from '../kit/connection.ts';
+import { createProbeError, noEndpointError, socketFailure } from '../kit/failures.ts';
 import { basicAuthorization, openJsonClient } from '../kit/http.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
-import { openDrains } from './drains.ts';
+import { openDrainTracker } from './drains.ts';
 import { type HaproxyStatus, parseStats } from './parse-stats.ts';
 
-export type Statistics = ProbeConnection & {
+export type StatsPageClient = ProbeConnection & {
   read(): Promise<HaproxyStatus>;
   /** Submits the page's admin form, as a browser would. @throws StackError if the change is not applied */
-  order(form: string): Promise<void>;
-  readonly drains: Pick<ReturnType<typeof openDrains>, 'add' | 'delete'>;
+  submit(form: string): Promise<void>;
+  readonly drains: Pick<ReturnType<typeof openDrainTracker>, 'add' | 'delete'>;
 };
 
 const submitTimeoutMs = 5_000;
 const deniedCode = 'rejected.stats-read-only';
 const deniedMessage = 'the stats page is read-only; add "stats admin" to the HAProxy configuration';
 
-export const isDenied = (error: unknown): boolean => error instanceof StackError && error.code === deniedCode;
+export const isStatsPageReadOnlyError = (error: unknown): boolean =>
+  error instanceof StackError && error.code === deniedCode;
 
 /** Opens one HAProxy's stats page, which is also used to change server states (management guide, "stats admin"). */
-export function openStatistics(access: Access): Statistics {
-  const { member, endpoint, tls, credentials, path = '/', told } = access;
-  const subject = subjectOf(member.name, endpoint);
+export function openStatsPage(access: MemberAccess): StatsPageClient {
+  const { member, endpoint, tls, credentials, path = '/', configured } = access;
+  const subject = formatMemberLabel(member.name, endpoint);
   if (endpoint === null) throw noEndpointError(subject);
   const { username, password } = credentials;
   const secret = password === null ? null : basicAuthorization(username ?? '', password);
   const client = openJsonClient(endpoint, tls, subject, () => secret);
-  const routes = (told ?? {}) as HaproxyConfiguration['routes'];
+  const routes = (configured ?? {}) as HaproxyConfiguration['routes'];
   async function get(options: string): Promise<string> {
     const { status, text } = await client.getText(`${path};${options}`);
-    if (status !== 200) throw failure('rejected.http-status', subject, undefined, `HTTP ${status} from the stats page`);
+    if (status !== 200)
+      throw createProbeError('rejected.http-status', subject, undefined, `HTTP ${status} from the stats page`);
     return text;
   }
-  const drains = openDrains(access, async () => {
+  const drains = openDrainTracker(access, async () => {
     // Only the HTML page has the uptime. A scope that matches no proxy keeps it short.
     const uptime = /uptime = <\/b> *(\d+)d (\d+)h(\d+)m(\d+)s/.exec(await get('norefresh;scope=:none:'));
-    if (uptime === null) throw failure('garbage.not-stats', subject, undefined, 'the stats page shows no uptime');
+    if (uptime === null)
+      throw createProbeError('garbage.not-stats', subject, undefined, 'the stats page shows no uptime');
     const [, days = 0, hours = 0, minutes = 0, seconds = 0] = uptime.map(Number);
     return Date.now() - 1_000 * (((days * 24 + hours) * 60 + minutes) * 60 + seconds);
   });
   return {
     drains,
     read: () => drains.annotate(async () => parseStats(await get('csv'), { routes }, subject)),
-    async order(form) {
+    async submit(form) {
       const signal = AbortSignal.timeout(submitTimeoutMs);
       const { status, location } = await client.submit(path, form, signal).catch((error: unknown) => {
         if (error instanceof StackError) throw error;
-        throw signal.aborted ? failure('timeout', subject, error) : socketFailure(subject, error);
+        throw signal.aborted ? createProbeError('timeout', subject, error) : socketFailure(subject, error);
       });
       // HAProxy responds with a redirect whose URL contains the result.
       const result = /[;?&]st=(\w+)/.exec(location)?.[1];
       if (result === 'DONE') return;
-      if (result === 'DENY') throw failure(deniedCode, subject, undefined, deniedMessage);
+      if (result === 'DENY') throw createProbeError(deniedCode, subject, undefined, deniedMessage);
       const why = `the stats page answered the change with ${result ?? `HTTP ${status}`}`;
-      throw failure('rejected.stats-change', subject, undefined, why);
+      throw createProbeError('rejected.stats-change', subject, undefined, why);
     },
     close: () => client.close(),
   };

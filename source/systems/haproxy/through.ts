@@ -1,5 +1,5 @@
-import type { Access } from '../../engine/types.ts';
-import { endpointOf } from '../find/endpoints.ts';
+import type { MemberAccess } from '../../engine/types.ts';
+import { resolveContainerEndpoint } from '../find/endpoints.ts';
 import { withProxySslPolicy } from '../find/ssl-policy.ts';
 import type { RunningMember } from '../system.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
@@ -7,22 +7,22 @@ import type { HaproxyConfiguration } from './configuration.ts';
 /** Returns PostgreSQL connections through each proxy's write port, as an application would use it. */
 export async function connectionsThroughHaproxy(
   proxies: readonly RunningMember[],
-  direct: readonly Access[],
-): Promise<readonly Access[]> {
+  direct: readonly MemberAccess[],
+): Promise<readonly MemberAccess[]> {
   const postgres = direct.find((member) => member.postgres !== null)?.postgres ?? null;
   const names = new Set(direct.flatMap(({ member }) => [member.name, ...member.aliases]));
   const connections = await Promise.all(
     proxies.map(async ({ engine, access, details }) => {
-      const routes = Object.values((access.told ?? {}) as HaproxyConfiguration['routes']);
+      const routes = Object.values((access.configured ?? {}) as HaproxyConfiguration['routes']);
       // The same proxy may also have backends for Redis.
       const route = routes.find(
-        ({ wants, port, servers }) =>
-          wants === 'writes' &&
+        ({ role, port, servers }) =>
+          role === 'writes' &&
           port !== null &&
           Object.entries(servers).some(([name, address]) => names.has(name) || names.has(address.replace(/:\d+$/, ''))),
       );
       if (route?.port == null || postgres === null) return [];
-      const endpoint = withProxySslPolicy(await endpointOf(engine, details, route.port), access, direct);
+      const endpoint = withProxySslPolicy(await resolveContainerEndpoint(engine, details, route.port), access, direct);
       return [{ ...access, postgres: { ...postgres, endpoint } }];
     }),
   );

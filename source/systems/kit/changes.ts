@@ -1,9 +1,9 @@
 import type { Fact } from '../../base/events.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { Difference } from '../../stack/differences.ts';
+import type { ChangeEvent } from '../../stack/differences.ts';
 import type { RowReading } from '../../stack/report.ts';
 
-export type DifferenceLevel = Difference['level'];
+export type DifferenceLevel = ChangeEvent['level'];
 
 /** Creates the event for a change between two reports. The code's prefix is the event's source. */
 export const createDifference = (
@@ -11,7 +11,7 @@ export const createDifference = (
   level: DifferenceLevel,
   text: string,
   subject: string | null = null,
-): Difference => ({
+): ChangeEvent => ({
   source: code.split('.', 1)[0] as SystemName,
   subject,
   level,
@@ -20,7 +20,7 @@ export const createDifference = (
 });
 
 /** Builds an event's `fact` field, which deduplicates events from several sources. `implies` lists derived facts. */
-export const fact = (topic: string, value: string | null, ...implies: readonly Fact[]) => ({
+export const eventFactFields = (topic: string, value: string | null, ...implies: readonly Fact[]) => ({
   fact: { topic, value },
   ...(implies.length === 0 ? {} : { implies }),
 });

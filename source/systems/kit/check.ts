@@ -1,21 +1,21 @@
 import type { SystemName } from '../../base/topology.ts';
 import type { DoctorFacts } from '../../doctor/facts-types.ts';
 
-export type Area = 'machine' | 'containers' | SystemName;
+export type CheckArea = 'machine' | 'containers' | SystemName;
 
 /** The definition of one doctor check. */
-export type Check = {
+export type DoctorCheck = {
   /** A unique id such as `sentinel.host-names`. */
   readonly id: string;
-  readonly area: Area;
+  readonly area: CheckArea;
   /** A short statement of the expected condition: `Sentinels monitor by address`. */
   readonly what: string;
   /** Explains why the check matters. */
   readonly why: string;
   /** How to fix the problem: one sentence, or a command on its own line. */
-  readonly mend: string;
+  readonly fix: string;
   /** The fix for stacks other than the shipped one, if their files and commands differ. */
-  readonly elsewhere?: string;
+  readonly customStackFix?: string;
   /** The reference for this check: a documentation page, source file or issue, or "verified by experiment". */
   readonly source: string;
   /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
@@ -31,12 +31,12 @@ export type CheckProblem = {
   /** How the problem was detected: a command or query, with its relevant output. */
   readonly how: string;
   /** Overrides the check's fix when that does not apply. */
-  readonly mend?: string;
+  readonly fix?: string;
 };
 
-export type Finding = Omit<CheckProblem, 'mend'> & {
+export type Finding = Omit<CheckProblem, 'fix'> & {
   readonly check: string;
-  readonly area: Area;
+  readonly area: CheckArea;
   readonly what: string;
   readonly why: string;
   readonly mend: string;
@@ -64,6 +64,6 @@ export type Doctor = {
   examine(): Promise<Diagnosis>;
   /** Listeners are also notified when an examination begins. */
   readonly latest: { get(): Diagnosis | null; subscribe(listener: () => void): () => void };
-  /** Whether an examination is running (`looking`), and the error if the last one failed (`trouble`). */
-  readonly doing: () => { readonly looking: boolean; readonly trouble: string | null };
+  /** Whether an examination is running (`isRunning`), and the error if the last one failed (`error`). */
+  readonly status: () => { readonly isRunning: boolean; readonly error: string | null };
 };

@@ -1,12 +1,12 @@
-import { byName, isTunnel, type SystemName, withoutHost } from '../../base/topology.ts';
+import { compareByName, isTunnel, type SystemName, withoutHostSuffix } from '../../base/topology.ts';
 import { withReplicaNames } from '../../engine/replicas.ts';
-import type { Access, ContainerDetails, Credentials, Endpoint } from '../../engine/types.ts';
+import type { ContainerDetails, Credentials, Endpoint, MemberAccess } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
 import { noCredentials } from '../find/discovery-types.ts';
 import type { ClientName, ConnectionString } from './console-types.ts';
 
 export type MemberConnections = {
-  readonly access: readonly Access[];
+  readonly access: readonly MemberAccess[];
   /** All containers. Those of the shipped stack provide the application's database user. */
   readonly containers: readonly ContainerDetails[];
 };
@@ -17,15 +17,15 @@ export type ConnectionStringsBuilder = (
   report: Report | null,
 ) => {
   /** For clients on this machine. */
-  readonly here: readonly ConnectionString[];
+  readonly local: readonly ConnectionString[];
   /** For containers on the stack's network, using service names. */
-  readonly inside: readonly ConnectionString[];
+  readonly inNetwork: readonly ConnectionString[];
 };
 
 /** The address at which a client reaches a member. */
 export type MemberAddress = { readonly name: string; readonly host: string; readonly port: number };
 
-export const hostPort = ({ host, port }: Pick<MemberAddress, 'host' | 'port'>): string =>
+export const formatHostPort = ({ host, port }: Pick<MemberAddress, 'host' | 'port'>): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port}`;
 
 const redactedPassword = '…';
@@ -39,7 +39,7 @@ export const percentEncoded = (text: string): string =>
 
 /** Formats a password as a JavaScript or Python string literal; '' if there is no password. */
 export const passwordLiteral = (password: PasswordFormatter, value: string | null): string =>
-  password(value, quoted).replace(/^…$/, '"…"');
+  password(value, toStringLiteral).replace(/^…$/, '"…"');
 
 /** Builds a connection string in redacted and full form. `make` is given a formatter to apply to each password. */
 export function buildConnectionString(
@@ -51,36 +51,38 @@ export function buildConnectionString(
   return {
     title,
     clients,
-    shown: make((value) => (value === null ? '' : redactedPassword)),
-    secret: make((value, encode = percentEncoded) => (value === null ? '' : encode(value))),
+    redacted: make((value) => (value === null ? '' : redactedPassword)),
+    withPassword: make((value, encode = percentEncoded) => (value === null ? '' : encode(value))),
     note,
   };
 }
 
 /** A JSON string is a valid JavaScript literal and, for the characters used in passwords, a valid Python literal. */
-export const quoted = (text: string): string => JSON.stringify(text);
+export const toStringLiteral = (text: string): string => JSON.stringify(text);
 
 /** Returns the container port behind an endpoint. For a tunnel it is unknown, so the default port is used. */
-export function portInside(route: Endpoint | null, { ports }: ContainerDetails, defaultPort: number): number {
-  const endpoint = route?.there ?? route;
+export function containerPortOf(route: Endpoint | null, { ports }: ContainerDetails, defaultPort: number): number {
+  const endpoint = route?.remote ?? route;
   if (endpoint === null || endpoint.via === 'exec') return defaultPort;
   if (endpoint.via === 'address') return endpoint.port;
   return ports.find((binding) => binding.hostPort === endpoint.port)?.port ?? defaultPort;
 }
 
-export const connectionsOfSystem = (system: SystemName, { access }: MemberConnections): readonly Access[] =>
-  access.filter(({ member }) => member.system === system).toSorted((a, b) => byName(a.member, b.member));
+export const connectionsOfSystem = (system: SystemName, { access }: MemberConnections): readonly MemberAccess[] =>
+  access.filter(({ member }) => member.system === system).toSorted((a, b) => compareByName(a.member, b.member));
 
-export const detailsOf = ({ member }: Access, { containers }: MemberConnections): ContainerDetails | undefined =>
-  containers.find(({ container }) => container.name === member.container);
+export const containerOfMember = (
+  { member }: MemberAccess,
+  { containers }: MemberConnections,
+): ContainerDetails | undefined => containers.find(({ container }) => container.name === member.container);
 
-const endpointOf = ({ endpoint }: Access): Endpoint | null => endpoint;
+const endpointOf = ({ endpoint }: MemberAccess): Endpoint | null => endpoint;
 
-export const credentialsOf = (members: readonly Access[]): Credentials =>
+export const firstCredentialsWithPassword = (members: readonly MemberAccess[]): Credentials =>
   members.find(({ credentials }) => credentials.password !== null)?.credentials ?? noCredentials;
 
 /** Lists the addresses that a local client can reach directly. Tunnels are excluded because they end with this process. */
-export const localAddressesOf = (members: readonly Access[], endpoint = endpointOf): readonly MemberAddress[] =>
+export const localAddressesOf = (members: readonly MemberAccess[], endpoint = endpointOf): readonly MemberAddress[] =>
   members.flatMap((member) => {
     const route = endpoint(member);
     return route === null || isTunnel(route.via)
@@ -90,16 +92,16 @@ export const localAddressesOf = (members: readonly Access[], endpoint = endpoint
 
 /** Lists the addresses on the stack's own network, for the members that have a service name. */
 export const networkAddressesOf = (
-  members: readonly Access[],
+  members: readonly MemberAccess[],
   connections: MemberConnections,
   defaultPort: number,
   endpoint = endpointOf,
 ): readonly MemberAddress[] =>
   members.flatMap((member) => {
-    const details = detailsOf(member, connections);
+    const details = containerOfMember(member, connections);
     if (details === undefined || details.container.service === null) return [];
     const host = hostInside(details, connections);
-    return [{ name: member.member.name, host, port: portInside(endpoint(member), details, defaultPort) }];
+    return [{ name: member.member.name, host, port: containerPortOf(endpoint(member), details, defaultPort) }];
   });
 
 /** The name of a scaled service resolves to any of its replicas; Compose also registers each container's own name. */
@@ -109,5 +111,5 @@ function hostInside({ container, labels }: ContainerDetails, { containers }: Mem
     withReplicaNames(containers).some(
       (other) => other.container.id === container.id && other.container.replica !== undefined,
     );
-  return isScaled || container.service === null ? withoutHost(container.name) : container.service;
+  return isScaled || container.service === null ? withoutHostSuffix(container.name) : container.service;
 }

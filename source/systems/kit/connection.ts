@@ -15,23 +15,23 @@ type PersistentProbeOptions<C extends ProbeConnection, T> = {
   /** The member's label in messages, such as `etcd1 (127.0.0.1:2379)`. */
   readonly subject: string;
   readonly endpoint: Endpoint | null;
-  readonly deadlineMs: number;
-  /** Prepares a connection without connecting. `ask` connects, so that the timeout covers it. */
+  readonly timeoutMs: number;
+  /** Prepares a connection without connecting. `query` connects, so that the timeout covers it. */
   readonly open: (endpoint: Endpoint) => C;
-  readonly ask: (connection: C) => Promise<T>;
+  readonly query: (connection: C) => Promise<T>;
   /** Converts a client library error to a StackError. Null falls back to the socket's error code. */
-  readonly explain?: (error: unknown) => StackError | null;
+  readonly classifyError?: (error: unknown) => StackError | null;
 };
 
 /** Creates a probe over one persistent connection, which is dropped after any failure so that the next call reconnects. */
 export function createPersistentProbe<C extends ProbeConnection, T>(options: PersistentProbeOptions<C, T>): Probe<T> {
-  const { subject, endpoint, deadlineMs } = options;
+  const { subject, endpoint, timeoutMs } = options;
   const closing = new AbortController();
   let connection: C | null = null;
   let hasAnswered = false;
 
   return {
-    async ask() {
+    async query() {
       const startedAt = performance.now();
       let used: C | null = null;
       try {
@@ -43,13 +43,14 @@ export function createPersistentProbe<C extends ProbeConnection, T>(options: Per
         }
         connection ??= options.open(endpoint);
         used = connection;
-        const answer = await withMemberTimeout(options.ask(used), deadlineMs, subject, closing.signal);
+        const answer = await withMemberTimeout(options.query(used), timeoutMs, subject, closing.signal);
         hasAnswered = true;
         return answer;
       } catch (error) {
         used?.close();
         if (connection === used) connection = null;
-        const plain = error instanceof StackError ? error : (options.explain?.(error) ?? socketFailure(subject, error));
+        const plain =
+          error instanceof StackError ? error : (options.classifyError?.(error) ?? socketFailure(subject, error));
         const known = endpoint?.ssl?.isTlsAssumed && !hasAnswered ? explainAssumedTlsFailure(subject, plain) : plain;
         const tookMs = Math.round(performance.now() - startedAt);
         throw new StackError(known.code, known.message, { cause: known.cause, tookMs });
@@ -64,7 +65,7 @@ export function createPersistentProbe<C extends ProbeConnection, T>(options: Per
 }
 
 /** Formats a member's label for messages: its name and the address that was queried. */
-export function subjectOf(name: string, endpoint: Endpoint | null): string {
-  if (endpoint?.there !== undefined) return `${name} (port ${endpoint.there.port}, over SSH)`;
+export function formatMemberLabel(name: string, endpoint: Endpoint | null): string {
+  if (endpoint?.remote !== undefined) return `${name} (port ${endpoint.remote.port}, over SSH)`;
   return endpoint === null ? name : `${name} (${endpoint.host}:${endpoint.port})`;
 }

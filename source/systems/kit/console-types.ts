@@ -1,4 +1,4 @@
-import type { Target } from './types.ts';
+import type { ActionTarget } from './types.ts';
 
 /** `client` is psql, redis-cli or etcdctl. `cluster` is patronictl, or the client if the system has no such tool. */
 export type ConsoleKind = 'shell' | 'client' | 'cluster';
@@ -6,23 +6,23 @@ export type ConsoleKind = 'shell' | 'client' | 'cluster';
 /** Shells and database consoles that take over the terminal. */
 export type Consoles = {
   /** Finds the console to open, without changing anything or using the terminal. @throws StackError if there is none */
-  find(kind: ConsoleKind, subject: Target): Promise<FoundConsole>;
+  find(kind: ConsoleKind, subject: ActionTarget): Promise<FoundConsole>;
 };
 
 export type FoundConsole = {
   /** A title such as `psql on patroni2`. */
   readonly title: string;
   /** A hint on how to exit, such as `exit with \q or Ctrl+D`. */
-  readonly leave: string;
+  readonly exitHint: string;
   /** Runs the console in the terminal, which the UI must have released. Aborting ends the console. Never throws. */
-  run(signal: AbortSignal): Promise<ConsoleEnd>;
+  run(signal: AbortSignal): Promise<ConsoleExit>;
 };
 
-export type ConsoleEnd = {
+export type ConsoleExit = {
   /** A message about an abnormal exit; null if it exited normally. */
-  readonly said: string | null;
+  readonly message: string | null;
   /** True if the last output would disappear before the user could read it. */
-  readonly unread: boolean;
+  readonly hasUnreadOutput: boolean;
 };
 
 /** A program or library that a connection string is written for. */
@@ -45,13 +45,13 @@ export type ConnectionString = {
   /** The clients that the string works with; test/advice/clients.long.ts tests it with each. */
   readonly clients: readonly ClientName[];
   /** The string with the password redacted as `…`. */
-  readonly shown: string;
+  readonly redacted: string;
   /** The string with the real password. Never displayed. */
-  readonly secret: string;
+  readonly withPassword: string;
   readonly note: string | null;
 };
 
-export type Connections = {
+export type ConnectionStringSource = {
   /** Returns the cached connection strings; `refresh` rediscovers the members. */
   list(): readonly ConnectionString[];
   refresh(): Promise<void>;

@@ -38,7 +38,7 @@ export async function readLastLines(
   details: readonly ContainerDetails[],
   now: number,
   unread: ReadFailures,
-): Promise<DoctorFacts['lastLines']> {
+): Promise<DoctorFacts['lastLogLines']> {
   const failing = details.filter(({ container }) => isCrashLooping(container, now) || hasDied(container));
   return linesOf(engine, failing, unread);
 }
@@ -46,23 +46,25 @@ export async function readLastLines(
 /** Reads the logs of running replicas that are not replicating, because they log the reason on every attempt. */
 export function readBrokenReplicaLogs(
   engine: Engine,
-  { seen, containers }: Pick<DoctorFacts, 'seen' | 'containers'>,
+  { stackState, containers }: Pick<DoctorFacts, 'stackState' | 'containers'>,
   unread: ReadFailures,
-): Promise<DoctorFacts['lastLines']> {
-  const names = new Set([...nonStreamingReplicas(seen), ...unlinkedRedisNodes(seen)].map(({ container }) => container));
+): Promise<DoctorFacts['lastLogLines']> {
+  const names = new Set(
+    [...nonStreamingReplicas(stackState), ...unlinkedRedisNodes(stackState)].map(({ container }) => container),
+  );
   const broken = containers.filter(({ container }) => names.has(container.name));
   return linesOf(engine, broken, unread);
 }
 
 /** Returns the Patroni replicas that respond but are not streaming from their leader. */
-export const nonStreamingReplicas = (seen: DoctorFacts['seen']): readonly PatroniRow[] =>
+export const nonStreamingReplicas = (seen: DoctorFacts['stackState']): readonly PatroniRow[] =>
   (seen?.report.patroni?.members ?? []).filter(
     ({ name, role, state, reading }) =>
       reading === 'ok' && name !== seen?.report.patroni?.leader && role !== null && state !== 'streaming',
   );
 
 /** Returns Redis replicas whose master link is down, and unresponsive nodes, since a failing sync can block responses. */
-export const unlinkedRedisNodes = (seen: DoctorFacts['seen']): readonly RedisRow[] =>
+export const unlinkedRedisNodes = (seen: DoctorFacts['stackState']): readonly RedisRow[] =>
   (seen?.report.redis?.members ?? []).filter(({ name, reading, role, link }) =>
     reading === 'ok'
       ? role === 'slave' && link === 'down'
@@ -73,7 +75,7 @@ async function linesOf(
   engine: Engine,
   containers: readonly ContainerDetails[],
   unread: ReadFailures,
-): Promise<DoctorFacts['lastLines']> {
+): Promise<DoctorFacts['lastLogLines']> {
   const read = await Promise.all(
     containers.map(async (each) => {
       const { name } = each.container;
@@ -85,7 +87,7 @@ async function linesOf(
 }
 
 /** Reads a range of a container's log, truncated to the size limit. @throws StackError */
-export async function logText({ engine, id }: MemberLog, range: LogRange): Promise<string> {
+export async function readLogText({ engine, id }: MemberLog, range: LogRange): Promise<string> {
   const { stream, framed } = await engine.logs(id, range, AbortSignal.timeout(logTimeoutMs));
   return (framed ? readFramedOutput(stream, maxBytes) : textOf(stream)).catch((cause: unknown) => {
     throw new StackError('closed', 'the log stream ended unexpectedly', { cause });
@@ -93,7 +95,7 @@ export async function logText({ engine, id }: MemberLog, range: LogRange): Promi
 }
 
 async function tail(engine: Engine, details: ContainerDetails): Promise<readonly string[]> {
-  const text = await logText({ engine, id: details.container.id }, { tail: tailLineCount });
+  const text = await readLogText({ engine, id: details.container.id }, { tail: tailLineCount });
   const mask = createLogRedactor(details.env);
   return text
     .split(/\r?\n/)

@@ -8,30 +8,36 @@ import type { CheckProblem } from './check.ts';
 
 /** Returns the latest probe results of a system's members, by name. Unresponsive and absent members are skipped. */
 export function probeResultsOf<S extends SystemName>(
-  { seen }: Pick<DoctorFacts, 'seen'>,
+  { stackState }: Pick<DoctorFacts, 'stackState'>,
   system: S,
-): readonly { readonly member: string; readonly claim: ProbeResults[S] }[] {
-  const members = (seen?.snapshot[system] ?? []) as readonly ProbedMember<ProbeResults[S]>[];
+): readonly { readonly member: string; readonly status: ProbeResults[S] }[] {
+  const members = (stackState?.snapshot[system] ?? []) as readonly ProbedMember<ProbeResults[S]>[];
   return members.flatMap(({ name, reading: { status, value } }) =>
-    (status === 'ok' || status === 'stale') && value !== null ? [{ member: name, claim: value }] : [],
+    (status === 'ok' || status === 'stale') && value !== null ? [{ member: name, status: value }] : [],
   );
 }
 
 /** Returns the number of a system's members according to any source, including unresponsive ones. */
-export function memberCountOf({ seen, ...facts }: Pick<DoctorFacts, 'seen' | SystemName>, system: SystemName): number {
-  return Math.max(facts[system].length, seen?.snapshot[system]?.length ?? 0);
+export function memberCountOf(
+  { stackState, ...facts }: Pick<DoctorFacts, 'stackState' | SystemName>,
+  system: SystemName,
+): number {
+  return Math.max(facts[system].length, stackState?.snapshot[system]?.length ?? 0);
 }
 
 /** Groups the Redis nodes into replication sets, whose nodes hold the same data and can replace each other. */
-export function replicatedRedis({ seen, redis }: Pick<DoctorFacts, 'seen' | 'redis'>): readonly RedisFacts[][] {
-  const sets = seen === null ? [] : redisReplicationSets(seen.snapshot);
+export function redisFactsByReplicationSet({
+  stackState,
+  redis,
+}: Pick<DoctorFacts, 'stackState' | 'redis'>): readonly RedisFacts[][] {
+  const sets = stackState === null ? [] : redisReplicationSets(stackState.snapshot);
   return sets.filter((set) => set.length > 1).map((set) => redis.filter(({ member }) => set.includes(member)));
 }
 
 /** Returns the verdict's reasons that currently block a system's clients, with their suggested fixes. */
-export const clientBlockingProblems = ({ seen }: DoctorFacts, system: SystemName): readonly CheckProblem[] =>
-  (seen?.report.verdict.reasons ?? []).flatMap(({ system: of, member = null, level, text, mend }) =>
+export const clientBlockingProblems = ({ stackState }: DoctorFacts, system: SystemName): readonly CheckProblem[] =>
+  (stackState?.report.verdict.reasons ?? []).flatMap(({ system: of, member = null, level, text, mend }) =>
     of !== system || mend === undefined
       ? []
-      : [{ level: level === 'down' ? 'bad' : 'warning', subject: member, text, how: 'see paws-top status', mend }],
+      : [{ level: level === 'down' ? 'bad' : 'warning', subject: member, text, how: 'see paws-top status', fix: mend }],
   );

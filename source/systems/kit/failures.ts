@@ -35,13 +35,13 @@ const messageByKind: Readonly<Record<ProblemKind, (subject: string) => string>> 
 };
 
 /** Creates the StackError for a failed probe. `detail` is the member's own error message. */
-export function failure(code: ErrorCode, subject: string, cause?: unknown, detail?: string): StackError {
+export function createProbeError(code: ErrorCode, subject: string, cause?: unknown, detail?: string): StackError {
   const message = messageByKind[code.split('.', 1)[0] as ProblemKind](subject);
   return new StackError(code, detail ? `${message}: ${oneLine(detail)}` : message, { cause });
 }
 
 export const noEndpointError = (subject: string): StackError =>
-  failure('unreachable.no-endpoint', subject, undefined, 'it has no published port or IP address');
+  createProbeError('unreachable.no-endpoint', subject, undefined, 'it has no published port or IP address');
 
 export const missingPasswordError = (subject: string, cause?: unknown): StackError =>
   new StackError('unauthorized.no-password', `${subject} ${passwordNotFoundText}`, { cause });
@@ -51,9 +51,9 @@ export function socketFailure(subject: string, error: unknown): StackError {
   if (error instanceof StackError) return error;
   const rejected = tlsFailure(subject, error);
   if (rejected !== null) return rejected;
-  const kind = kindOfCode[codeOf(error)] ?? (isTls(error) ? 'garbage' : 'internal');
+  const kind = kindOfCode[systemErrorCodeOf(error)] ?? (isTls(error) ? 'garbage' : 'internal');
   const detail = kind === 'internal' || kind === 'unreachable' ? messageOf(error) : '';
-  return failure(kind, subject, error, detail);
+  return createProbeError(kind, subject, error, detail);
 }
 
 /**
@@ -85,7 +85,7 @@ const tlsHints: readonly (readonly [nodeCodes: RegExp, errorCase: string, hint: 
 
 /** Returns the error for a server that failed the checks that sslmode requires; null for any other error. */
 export function tlsFailure(subject: string, error: unknown): StackError | null {
-  const [, errorCase, hint] = tlsHints.find(([codes]) => codes.test(codeOf(error))) ?? [];
+  const [, errorCase, hint] = tlsHints.find(([codes]) => codes.test(systemErrorCodeOf(error))) ?? [];
   if (hint === undefined) return null;
   // Node appends advice on its own flags after a semicolon.
   const reason = oneLine(messageOf(error).split(';', 1)[0] ?? '');
@@ -93,12 +93,12 @@ export function tlsFailure(subject: string, error: unknown): StackError | null {
 }
 
 /** Returns an error's code. For an `AggregateError` (a host name with several addresses), uses the first error. */
-export function codeOf(error: unknown): string {
-  if (error instanceof AggregateError) return codeOf(error.errors[0]);
+export function systemErrorCodeOf(error: unknown): string {
+  if (error instanceof AggregateError) return systemErrorCodeOf(error.errors[0]);
   return typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
 }
 
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-const isTls = (error: unknown): boolean => /^ERR_(SSL|TLS)|CERT/.test(codeOf(error));
+const isTls = (error: unknown): boolean => /^ERR_(SSL|TLS)|CERT/.test(systemErrorCodeOf(error));
 const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim().slice(0, 160);

@@ -1,4 +1,4 @@
-import type { Access } from '../../engine/types.ts';
+import type { MemberAccess } from '../../engine/types.ts';
 import type { WriteOutcome } from './drills/ledger-store.ts';
 
 /** The outcome of a heartbeat write. `before` is the value that it replaced; null if there was none. */
@@ -24,7 +24,7 @@ export type HeartbeatConnection = {
   close(): void;
 };
 
-export type OpenHeartbeatConnection = (access: Access, name: string) => HeartbeatConnection;
+export type OpenHeartbeatConnection = (access: MemberAccess, name: string) => HeartbeatConnection;
 
 /** A single test write that leaves no data behind, for a one-off report. */
 export type WriteTest = {
@@ -32,4 +32,4 @@ export type WriteTest = {
   write(): Promise<WriteOutcome>;
   close(): void;
 };
-export type OpenWriteTest = (access: Access) => WriteTest;
+export type OpenWriteTest = (access: MemberAccess) => WriteTest;

@@ -1,7 +1,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import type { Endpoint, Tls } from '../../engine/types.ts';
-import { failure, messageOf, tlsFailure } from './failures.ts';
+import { createProbeError, messageOf, tlsFailure } from './failures.ts';
 import { tlsOptions } from './tls.ts';
 
 export type HttpJsonResponse = { readonly status: number; readonly body: unknown };
@@ -65,7 +65,7 @@ export function openJsonClient(
       outgoing.on('error', (error) =>
         reject(
           isParseError(error)
-            ? failure('garbage.not-http', subject, error, 'not HTTP')
+            ? createProbeError('garbage.not-http', subject, error, 'not HTTP')
             : (tlsFailure(subject, error) ?? error),
         ),
       );
@@ -116,11 +116,12 @@ function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextR
     incoming.setEncoding('utf8');
     incoming.on('data', (chunk: string) => {
       text += chunk;
-      if (text.length > maxBytes) incoming.destroy(failure('garbage.too-large', subject, undefined, 'more than 1 MiB'));
+      if (text.length > maxBytes)
+        incoming.destroy(createProbeError('garbage.too-large', subject, undefined, 'more than 1 MiB'));
     });
     incoming.on('error', reject);
     incoming.on('end', () => {
-      if (status === 401) reject(failure('unauthorized', subject, undefined, 'HTTP 401'));
+      if (status === 401) reject(createProbeError('unauthorized', subject, undefined, 'HTTP 401'));
       else if (status === 403) reject(forbidden(subject, text));
       else resolve({ status, text });
     });
@@ -137,20 +138,20 @@ function forbidden(subject: string, body: string): Error {
   const reason = body.trimStart().startsWith('<') ? '' : body.trim();
   const hint = forbiddenHints.get(reason);
   const detail = `HTTP 403${reason && `, ${reason}`}${hint ? `; ${hint}` : ''}`;
-  return failure('rejected.forbidden', subject, undefined, detail);
+  return createProbeError('rejected.forbidden', subject, undefined, detail);
 }
 
 async function readLines(incoming: IncomingMessage, subject: string, onLine: OnLine): Promise<void> {
   if (incoming.statusCode !== 200) {
     const { status, text } = await readText(incoming, subject);
-    throw failure('rejected.http-status', subject, undefined, `HTTP ${status}, ${text}`);
+    throw createProbeError('rejected.http-status', subject, undefined, `HTTP ${status}, ${text}`);
   }
   let rest = '';
   incoming.setEncoding('utf8');
   for await (const chunk of incoming as AsyncIterable<string>) {
     const parts = (rest + chunk).split('\n');
     rest = parts.pop() ?? '';
-    if (rest.length > maxBytes) throw failure('garbage.too-large', subject, undefined, 'a line exceeds 1 MiB');
+    if (rest.length > maxBytes) throw createProbeError('garbage.too-large', subject, undefined, 'a line exceeds 1 MiB');
     for (const part of parts.filter((line) => line.trim() !== '')) await onLine(parsed(part, subject));
   }
 }
@@ -159,12 +160,13 @@ function parsed(line: string, subject: string): unknown {
   try {
     return JSON.parse(line);
   } catch (error) {
-    throw failure('garbage.not-json', subject, error, 'a line is not valid JSON');
+    throw createProbeError('garbage.not-json', subject, error, 'a line is not valid JSON');
   }
 }
 
 function notJson(status: number, text: string, subject: string, error: unknown): Error {
   // An HTTP/1.0 response may have no length, so a dropped connection looks like a truncated body.
-  if (text === '' || /end of JSON|Unterminated/i.test(messageOf(error))) return failure('closed', subject, error);
-  return failure('garbage.not-json', subject, error, `HTTP ${status} with a body that is not JSON`);
+  if (text === '' || /end of JSON|Unterminated/i.test(messageOf(error)))
+    return createProbeError('closed', subject, error);
+  return createProbeError('garbage.not-json', subject, error, `HTTP ${status} with a body that is not JSON`);
 }

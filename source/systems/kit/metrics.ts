@@ -10,9 +10,9 @@ export type MetricDefinition = {
   readonly label: string;
   readonly unit: MetricUnit;
   /** The minimum top of the graph's scale, so that noise near zero does not look like a spike. */
-  readonly floor: number;
+  readonly minScale: number;
   /** Changes matter more than the absolute value, so the scale need not start at 0. */
-  readonly level?: true;
+  readonly autoBaseline?: true;
 };
 
 export type RowMetric<Row> = MetricDefinition & { read(row: Row): number | null };
@@ -37,4 +37,4 @@ export const rowMetric = <Field extends string>(
 ): RowMetric<HasReading & HasNumericField<Field>> => ({ ...metric, field, read: (row) => currentValueOf(row, field) });
 
 export const latencyMetric = (system: string) =>
-  rowMetric('latencyMs', { key: `${system}-latency`, label: 'latency', unit: 'ms', floor: 5 });
+  rowMetric('latencyMs', { key: `${system}-latency`, label: 'latency', unit: 'ms', minScale: 5 });

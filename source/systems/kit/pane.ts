@@ -1,12 +1,12 @@
-import { duration, list } from '../../base/format.ts';
+import { formatDuration, formatList } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { MetricHistory, StackView } from '../../monitor/types.ts';
 import type { Level, Report, RowReading } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import type { Filter } from '../../text/filter.ts';
+import type { TextFilter } from '../../text/filter.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
-import { type Column, createTableSection, type Sort, type TableSection } from '../../text/table.ts';
+import { type Column, createTableSection, type SortOrder, type TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import type { Style } from '../../text/theme.ts';
 
@@ -15,8 +15,8 @@ export type PaneId = string;
 
 /** The inputs for rendering a pane, besides the view. */
 export type PaneOptions = {
-  readonly filter: Filter;
-  readonly sort: Sort | undefined;
+  readonly filter: TextFilter;
+  readonly sort: SortOrder | undefined;
   readonly showStopped: boolean;
   /** The key of the selected row, which stays visible whatever its state. */
   readonly selected: string | undefined;
@@ -35,15 +35,15 @@ export type PaneContent = {
   readonly level: Level;
   readonly sections: readonly TableSection[];
   /** Replaces `sections` when not all rows fit. */
-  readonly crowded?: () => readonly TableSection[];
+  readonly compactSections?: () => readonly TableSection[];
   /** The message shown when there are no rows. */
-  readonly empty: string;
+  readonly emptyMessage: string;
 };
 
 export type Pane = {
   readonly title: string;
   /** The number of lines that the pane's tables need for a typical stack; used to lay out the panes. */
-  readonly usualLines: number;
+  readonly typicalLines: number;
   /** The pane's relative width when panes are side by side; equal to the others if omitted. */
   readonly weight?: number;
   /** Whether the stack contains anything for this pane to show. */
@@ -90,13 +90,13 @@ function problemTextsOf(row: RowReading, view: StackView, now: number): readonly
     return [span(`✖ ${why}`, 'strong'), span('✖ not running', 'strong'), span('✖ absent', 'strong')];
   }
   if (row.reading === 'failed') {
-    const silence = age === null ? 'never answered' : `no answer for ${duration(age)}`;
+    const silence = age === null ? 'never answered' : `no answer for ${formatDuration(age)}`;
     // Omit a timeout error, because `no answer` already conveys it.
     const why = row.error === undefined || row.code === 'timeout' ? [] : [`✖ ${silence} · ${sanitizeText(row.error)}`];
-    const short = age === null ? '✖ no answer' : `✖ no answer ${duration(age)}`;
+    const short = age === null ? '✖ no answer' : `✖ no answer ${formatDuration(age)}`;
     return [...why, `✖ ${silence}`, short, '✖ no answer'].map((text) => span(text, 'strong'));
   }
-  return [span(age === null ? 'polling' : `stale ${duration(age)}`, 'faint')];
+  return [span(age === null ? 'polling' : `stale ${formatDuration(age)}`, 'faint')];
 }
 
 /** Renders a member's name, with a star for the leader: `etcd2 ★`. */
@@ -110,7 +110,7 @@ function memberKey(system: SystemName, name: string, cluster: PaneOptions['clust
 }
 /** A character that cannot occur in a name. */
 const clusterSeparator = '\n';
-export function memberOf(key: string): { readonly system: SystemName; readonly name: string } {
+export function parseMemberRowKey(key: string): { readonly system: SystemName; readonly name: string } {
   const [member = ''] = key.split(clusterSeparator, 1);
   const end = member.indexOf(':');
   return { system: member.slice(0, end) as SystemName, name: member.slice(end + 1) };
@@ -128,20 +128,20 @@ export const memberTable = <Row extends RowReading>(
     ),
     rows,
     key: ({ name }) => memberKey(system, name, cluster),
-    trouble: (row) => problemTextsOf(row, view, now),
+    problemMessages: (row) => problemTextsOf(row, view, now),
     dim: () => isDim(view),
     sort,
   });
 
 type Named = { readonly name: string };
 
-export const memberColumn = <Row extends Named>(leads: (row: Row) => boolean): Column<Row> => ({
+export const memberNameColumn = <Row extends Named>(leads: (row: Row) => boolean): Column<Row> => ({
   id: 'name',
   title: 'MEMBER',
   kind: 'identity',
   width: 8,
   grows: { by: 'content', max: 24 },
-  keep: 100,
+  priority: 100,
   cell: (row) => memberCell(row.name, leads(row)),
   sort: (row) => row.name,
 });
@@ -150,13 +150,18 @@ export const memberColumn = <Row extends Named>(leads: (row: Row) => boolean): C
 export const fiveMinutePoints = 60;
 
 /** A column with a sparkline of up to five minutes of a member's metric; `floor` is as in `sparkline`. */
-export const sparkColumn = (title: string, history: MetricHistory, metric: string, floor: number): Column<Named> => ({
+export const sparklineColumn = (
+  title: string,
+  history: MetricHistory,
+  metric: string,
+  floor: number,
+): Column<Named> => ({
   id: 'spark',
   title,
   kind: 'figure',
   width: 6,
   grows: { by: 'room', max: 30 },
-  keep: 55,
+  priority: 55,
   cell: (row, columns) => sparkline(history.series(`${metric}:${row.name}`), fiveMinutePoints, columns, floor),
 });
 
@@ -166,11 +171,11 @@ export const latencyColumn = <Row extends { readonly latencyMs: number | null }>
   title: 'RTT',
   kind: 'figure',
   width: 5,
-  keep: 40,
+  priority: 40,
   cell: (row) => (row.latencyMs === null ? '–' : `${Math.max(1, Math.round(row.latencyMs))}ms`),
   sort: (row) => row.latencyMs,
 });
 
 /** Formats the first few names for a title, or a dash if there are none. */
-export const namesOf = (rows: readonly Named[]): string =>
-  rows.length === 0 ? '–' : sanitizeText(list(rows.map((row) => row.name)));
+export const formatRowNames = (rows: readonly Named[]): string =>
+  rows.length === 0 ? '–' : sanitizeText(formatList(rows.map((row) => row.name)));

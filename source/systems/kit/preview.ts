@@ -1,8 +1,8 @@
 import type { ActionChoice, ActionPreview } from './types.ts';
 
 /** Creates a preview with defaults: no diff and a single choice to continue. */
-export const previewOf = (
-  parts: Partial<ActionPreview> & Pick<ActionPreview, 'effects' | 'literal'>,
+export const createActionPreview = (
+  parts: Partial<ActionPreview> & Pick<ActionPreview, 'effects' | 'commands'>,
 ): ActionPreview => ({
   diff: [],
   choices: [{ id: 'go', label: 'continue' }],
@@ -10,7 +10,8 @@ export const previewOf = (
   ...parts,
 });
 
-export const refusedPreview = (why: string): ActionPreview => previewOf({ effects: [], literal: [], refused: why });
+export const refusedPreview = (why: string): ActionPreview =>
+  createActionPreview({ effects: [], commands: [], refused: why });
 
 /** List this choice first when continuing would be destructive, so that pressing Enter does nothing. */
 export const cancelChoice: ActionChoice = { id: 'leave', label: 'cancel' };

@@ -1,5 +1,5 @@
-/** A repeatable query to one member. `ask` never retries, rejects within the timeout, and reconnects after a failure. */
+/** A repeatable query to one member. `query` never retries, rejects within the timeout, and reconnects after a failure. */
 export type Probe<T> = {
-  ask(): Promise<T>;
+  query(): Promise<T>;
   close(): void;
 };

@@ -7,9 +7,9 @@ export const doctorQueryTimeoutMs = 1_500;
 export type ReadFailures = {
   /** Returns the work's result. On failure or timeout, records the message `what: reason` and returns null. */
   attempt<T>(what: string, work: () => Promise<T>, deadlineMs?: number): Promise<T | null>;
-  say(sentence: string): void;
+  add(sentence: string): void;
   /** Returns the recorded messages in alphabetical order. */
-  said(): readonly string[];
+  messages(): readonly string[];
 };
 
 /** Collects read failures, so that the doctor reports missing data instead of guessing. */
@@ -24,7 +24,7 @@ export function createReadFailures(defaultTimeoutMs = doctorQueryTimeoutMs): Rea
         return null;
       }
     },
-    say: (sentence) => void messages.add(sentence),
-    said: () => [...messages].sort(),
+    add: (sentence) => void messages.add(sentence),
+    messages: () => [...messages].sort(),
   };
 }

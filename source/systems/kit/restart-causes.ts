@@ -3,136 +3,136 @@ export type RestartCause = {
   readonly pattern: RegExp;
   /** A sentence fragment, such as `the disk is full`. `$1` is replaced by the first group of the pattern that matched. */
   readonly cause: string;
-  readonly mend: string;
+  readonly fix: string;
   readonly source: string;
 };
 
 /** The fix for an etcd member that has lost its data or holds the data of another cluster. */
-export const etcdRejoinRemedy =
+export const etcdRejoinFix =
   'Remove the member (etcdctl member remove ID), empty its data directory, add it again (member add) and start it once with --initial-cluster-state existing. In the terminal UI, one action does all of this:\npress x on the member and choose "Rejoin cluster"';
 
 export const restartCauses: readonly RestartCause[] = [
   {
     pattern: /Can't resolve (?:instance|master) hostname|Failed to resolve hostname '([^']+)'/,
     cause: 'Sentinel cannot resolve the host name of the master',
-    mend: 'Monitor a static IP address instead of a host name. Also change the Sentinel configuration stored on the volume.',
+    fix: 'Monitor a static IP address instead of a host name. Also change the Sentinel configuration stored on the volume.',
     source: 'https://github.com/redis/redis/issues/12753',
   },
   {
     pattern: /data directory "([^"]+)" has invalid permissions/,
     cause: 'PostgreSQL requires permissions 0700 or 0750 on its data directory $1',
-    mend: 'Run chmod 0700 on the data directory, as the user that runs PostgreSQL.',
+    fix: 'Run chmod 0700 on the data directory, as the user that runs PostgreSQL.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, checkDataDir',
   },
   {
     pattern: /data directory "([^"]+)" has wrong ownership/,
     cause: 'the data directory $1 is not owned by the user that runs PostgreSQL',
-    mend: 'Use chown to make the container’s user the owner of the data directory.',
+    fix: 'Use chown to make the container’s user the owner of the data directory.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, checkDataDir',
   },
   {
     pattern: /No space left on device|could not (?:write|extend) file .*: No space|ENOSPC/i,
     cause: 'the disk is full',
-    mend: 'Free some disk space; docker system df shows what uses it. Do not remove volumes, because they hold the data.',
+    fix: 'Free some disk space; docker system df shows what uses it. Do not remove volumes, because they hold the data.',
     source: 'PAWS360 troubleshooting',
   },
   {
     pattern: /cluster ID mismatch|request sent was ignored.*cluster ID/i,
     cause: 'this etcd member has a different cluster ID from its peers (old data or a different cluster token)',
-    mend: etcdRejoinRemedy,
+    fix: etcdRejoinFix,
     source: 'https://etcd.io/docs/v3.5/op-guide/clustering/',
   },
   {
     pattern: /member \S+ has already been bootstrapped/,
     cause: 'this etcd member lost its data but is still registered in the cluster',
-    mend: etcdRejoinRemedy,
+    fix: etcdRejoinFix,
     source: 'https://etcd.io/docs/v3.5/op-guide/runtime-configuration/',
   },
   {
     pattern: /the member has been permanently removed from the cluster|removed.*rejoin/i,
     cause:
       'this etcd member is no longer registered in the cluster: it was removed, or it lost its data after rejoining',
-    mend: etcdRejoinRemedy,
+    fix: etcdRejoinFix,
     source: 'https://etcd.io/docs/v3.5/op-guide/runtime-configuration/',
   },
   {
     pattern: /clock (?:difference|drift).*too high|prober found high clock drift/i,
     cause: 'the clocks of the etcd members differ',
-    mend: 'Correct the machine’s clock. If the machine was asleep, restart the virtual machine that the engine runs in.',
+    fix: 'Correct the machine’s clock. If the machine was asleep, restart the virtual machine that the engine runs in.',
     source: 'etcd server/etcdserver/api/rafthttp/probing_status.go',
   },
   {
     pattern: /[Aa]ddress already in use|EADDRINUSE/,
     cause: 'its port is already in use',
-    mend: 'Find the process that listens on the port (ss -ltnp) and stop it, or change the port.',
+    fix: 'Find the process that listens on the port (ss -ltnp) and stop it, or change the port.',
     source: 'PAWS360 troubleshooting',
   },
   {
     pattern: /NOAUTH|WRONGPASS|MASTERAUTH|Unable to AUTH to MASTER|invalid username-password pair/,
     cause: 'Redis authentication failed because the password is wrong or missing',
-    mend: 'Use the same password on all Redis nodes and Sentinels: requirepass, masterauth, auth-pass.',
+    fix: 'Use the same password on all Redis nodes and Sentinels: requirepass, masterauth, auth-pass.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/',
   },
   {
     pattern:
       /Bad file format reading the append only file|Unknown AOF file type|Wrong signature trying to load DB|RDB.*(?:CRC|corrupt)/i,
     cause: 'the Redis data files are corrupt',
-    mend: 'Run redis-check-aof --fix (or redis-check-rdb) on a copy of the files, or empty the volume so that the node resyncs from its master.',
+    fix: 'Run redis-check-aof --fix (or redis-check-rdb) on a copy of the files, or empty the volume so that the node resyncs from its master.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/persistence/',
   },
   {
     pattern: /^>>> '(.+)'$|Bad directive or wrong number of arguments/,
     cause: 'the Redis configuration has an invalid line: $1',
-    mend: 'Correct the line shown in the log. If the configuration is stored on a volume, correct it there too.',
+    fix: 'Correct the line shown in the log. If the configuration is stored on a volume, correct it there too.',
     source: 'redis src/config.c',
   },
   {
     pattern: /(?:ModuleNotFoundError: )?No module named '?([\w.]+)'?/,
     cause: 'the Python module $1 is missing',
-    mend: 'Install the module in the image, from the same source as Patroni.',
+    fix: 'Install the module in the image, from the same source as Patroni.',
     source: 'https://github.com/patroni/patroni/issues/3104',
   },
   {
     pattern: /system ID (?:mismatch|has changed)/i,
     cause: "this member's data belongs to a different PostgreSQL cluster from the one registered in etcd",
-    mend: 'Empty the member’s data directory, so that it is cloned again as a replica. If all members are affected, run patronictl remove CLUSTER.',
+    fix: 'Empty the member’s data directory, so that it is cloned again as a replica. If all members are affected, run patronictl remove CLUSTER.',
     source: 'patroni/ha.py, "system ID mismatch"',
   },
   {
     pattern: /database files are incompatible with server|initialized by PostgreSQL version (\d+)/,
     cause: 'its data directory was created by a different PostgreSQL version',
-    mend: 'Start the version that created the data, then dump and restore it; or empty the volume.',
+    fix: 'Start the version that created the data, then dump and restore it; or empty the volume.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, ValidatePgVersion',
   },
   {
     pattern: /exec format error/i,
     cause: 'the image was built for a different CPU architecture',
-    mend: 'Build the images on this machine, or pull them for its architecture.',
+    fix: 'Build the images on this machine, or pull them for its architecture.',
     source: 'PAWS360 troubleshooting (ARM images)',
   },
   {
     pattern:
       /(\w+): (?:unbound variable|parameter not set)|(?:environment )?variable "?(\w+)"? (?:is )?(?:required|not set)/i,
     cause: 'the variable $1 is not set in its environment',
-    mend: 'Set the variable in the service’s environment.',
+    fix: 'Set the variable in the service’s environment.',
     source: 'PAWS360 troubleshooting (variables not expanded)',
   },
   {
     pattern: /exec(?:utable file)?:? .*not found in \$PATH|: not found$|no such file or directory/i,
     cause: 'a required file was not found',
-    mend: 'Check the container’s command and mounts.',
+    fix: 'Check the container’s command and mounts.',
     source: 'verified by experiment',
   },
   {
     pattern: /[Pp]ermission denied|EACCES/,
     cause: 'permission denied on one of its files',
-    mend: 'Make the container’s user the owner of the files on its volumes.',
+    fix: 'Make the container’s user the owner of the files on its volumes.',
     source: 'PAWS360 troubleshooting',
   },
   {
     pattern: /[Oo]ut of memory|Cannot allocate memory|could not map anonymous shared memory/,
     cause: 'it cannot allocate enough memory',
-    mend: 'Raise the container’s memory limit (mem_limit), or reduce its memory use (shared_buffers, maxmemory).',
+    fix: 'Raise the container’s memory limit (mem_limit), or reduce its memory use (shared_buffers, maxmemory).',
     source: 'verified by experiment',
   },
 ];
@@ -141,11 +141,11 @@ export const restartCauses: readonly RestartCause[] = [
 export function findRestartCause(
   lines: readonly string[],
   causes: readonly RestartCause[] = restartCauses,
-): { readonly cause: string; readonly mend: string; readonly line: string } | null {
+): { readonly cause: string; readonly fix: string; readonly line: string } | null {
   for (const known of causes) {
     const line = lines.findLast((each) => known.pattern.test(each));
     if (line !== undefined)
-      return { cause: fillPlaceholder(known, known.cause, line), mend: fillPlaceholder(known, known.mend, line), line };
+      return { cause: fillPlaceholder(known, known.cause, line), fix: fillPlaceholder(known, known.fix, line), line };
   }
   return null;
 }

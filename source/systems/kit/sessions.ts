@@ -1,5 +1,5 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { Access, Engine } from '../../engine/types.ts';
+import type { Engine, MemberAccess } from '../../engine/types.ts';
 import type { Snapshot, StrandedClient } from '../../stack/snapshot.ts';
 import type { OpenProbe } from '../system.ts';
 
@@ -76,14 +76,18 @@ export type ClientQueries = {
   readonly refusals?: OpenProbe<readonly RefusalCounter[]>;
   /** Finds the largest keys. Each call continues the scan. */
   readonly keys?: OpenProbe<KeyScanResult>;
-  /** Return a session's full query text (`whole`) and its query plan (`explain`), with passwords redacted. */
-  readonly whole?: (access: Access, session: Session) => Promise<string>;
-  readonly explain?: (access: Access, session: Session) => Promise<string>;
+  /** Return a session's full query text (`fullQuery`) and its query plan (`explain`), with passwords redacted. */
+  readonly fullQuery?: (access: MemberAccess, session: Session) => Promise<string>;
+  readonly explain?: (access: MemberAccess, session: Session) => Promise<string>;
   /** Returns the sessions that are trying to write to a member that is not the leader. */
-  readonly writing?: (sessions: readonly Session[], access: Access, log: MemberLog) => Promise<readonly Session[]>;
+  readonly writing?: (
+    sessions: readonly Session[],
+    access: MemberAccess,
+    log: MemberLog,
+  ) => Promise<readonly Session[]>;
   /** Whether the member was the previous leader and lost that role recently. */
-  readonly hasLed?: (of: StrandedClient, snapshot: Snapshot, log: MemberLog) => Promise<boolean>;
-  readonly cures?: readonly RuntimeRemedy[];
+  readonly wasLeader?: (of: StrandedClient, snapshot: Snapshot, log: MemberLog) => Promise<boolean>;
+  readonly remedies?: readonly RuntimeRemedy[];
 };
 
 /** The member that a table row belongs to. `key` identifies the row across all members. */
@@ -91,7 +95,7 @@ export type RowMember = {
   readonly key: string;
   readonly system: SystemName;
   readonly member: string;
-  readonly leads: boolean;
+  readonly isLeader: boolean;
   readonly role: string;
 };
 
@@ -118,25 +122,25 @@ export const sessionKeyOf = ({ system, member }: Pick<SessionRow, 'system' | 'me
 export type BlockingTreeSession = SessionRow & {
   readonly depth: number;
   /** Number of sessions that this one blocks, directly or indirectly. */
-  readonly holdsUp: number;
+  readonly blockedCount: number;
 };
 
 export type SessionsState = {
   /** In blocking-tree order, with the sessions that block others first. */
   readonly rows: readonly BlockingTreeSession[];
-  readonly talks?: readonly ClientConnectionGroup[];
+  readonly connectionGroups?: readonly ClientConnectionGroup[];
   readonly slow?: readonly (SlowCommand & RowMember & RowClient)[];
   readonly refusals?: readonly (RefusalCounter & RowMember)[];
   readonly keys?: readonly (LargeKey & RowMember)[];
   readonly scans?: readonly KeyScanProgress[];
   /** One sentence for each member that could not be queried, with the reason. */
-  readonly unread: readonly string[];
+  readonly readFailures: readonly string[];
 };
 
 export type SessionMonitor = {
   /** Polls all members for the view's data once a second, except while `isHeld`. Returns a function that stops polling. */
   watch(view?: SessionView, isHeld?: () => boolean): () => void;
-  whole(row: SessionRow): Promise<string>;
+  fullQuery(row: SessionRow): Promise<string>;
   explain(row: SessionRow): Promise<string>;
   /** `get` returns null until a member has answered. */
   readonly latest: { get(): SessionsState | null; subscribe(listener: () => void): () => void };

@@ -21,7 +21,7 @@ export const nameCell = (row: RowReading, mark: boolean): Cell =>
 export function noteCell(row: { reading: string; ageMs: number | null; error?: string }, ...notes: string[]): Cell {
   if (row.reading === 'ok') return cell(notes.filter(Boolean).join(', '), 'yellow');
   if (row.reading === 'absent' && row.error !== undefined) return cell(row.error, 'red');
-  const since = row.ageMs === null || row.reading === 'absent' ? '' : ` ${format.age(row.ageMs)}`;
+  const since = row.ageMs === null || row.reading === 'absent' ? '' : ` ${format.formatAge(row.ageMs)}`;
   const error = row.error === undefined ? '' : `: ${row.error}`;
   return cell(`${row.reading}${since}${error}`, row.reading === 'stale' ? 'yellow' : 'red');
 }
@@ -31,4 +31,4 @@ export const valueIfCurrent = <T>(row: RowReading, value: T): T | null =>
   row.reading === 'ok' || row.reading === 'stale' ? value : null;
 
 export const formatRtt = (ms: number | null): string =>
-  ms === null ? format.none : ms < 1 ? '<1ms' : `${Math.round(ms)}ms`;
+  ms === null ? format.missingValue : ms < 1 ? '<1ms' : `${Math.round(ms)}ms`;

@@ -1,7 +1,7 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { Compose, ComposeProject } from '../../engine/compose/compose.ts';
+import type { ComposeProject, RunCompose } from '../../engine/compose/compose.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
-import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { PatroniConfigUndo } from '../patroni/actions/config-undo.ts';
@@ -11,7 +11,7 @@ import type { RedisSwitchoverUndo } from '../redis/actions/switchover-cleanup.ts
 export type StackState = { readonly snapshot: Snapshot; readonly report: Report };
 
 /** The target of an action: a container, a member and its container, a cluster (no container), or the whole stack. */
-export type Target = {
+export type ActionTarget = {
   /** The display name of the service, container, member, system or stack. */
   readonly name: string;
   readonly system: SystemName | null;
@@ -32,7 +32,7 @@ export type ActionScope = 'container' | 'member' | 'cluster' | 'stack' | 'profil
 /** A prompt for input that the action needs before it can be previewed. */
 export type ActionPrompt = {
   /** The prompt's label, such as `Setting and value` or `File`. */
-  readonly what: string;
+  readonly label: string;
   /** Example input. */
   readonly hint: string;
   readonly initial: string;
@@ -48,9 +48,9 @@ export type ActionPreview = {
   /** Sentences that describe what is affected, what stops, and for how long. */
   readonly effects: readonly string[];
   /** The exact requests and commands that will be sent, without secrets. */
-  readonly literal: readonly string[];
-  /** A redacted `literal` for the timeline and recordings. Omitted if `literal` has no user input that may be secret. */
-  readonly kept?: readonly string[];
+  readonly commands: readonly string[];
+  /** A redacted `commands` for the timeline and recordings. Omitted if `commands` has no user input that may be secret. */
+  readonly redactedCommands?: readonly string[];
   /** The change to a setting; empty if the action changes no setting. */
   readonly diff: readonly DiffLine[];
   /** The dialog's options; never empty. */
@@ -61,19 +61,19 @@ export type ActionPreview = {
 
 /** The input for previewing an action. */
 export type ActionContext = {
-  /** Never empty. Holds several targets only if the action sets `many`. */
-  readonly targets: readonly Target[];
-  /** The user's answer to the `ask` prompt; '' if the action has no prompt. */
+  /** Never empty. Holds several targets only if the action sets `acceptsMultiple`. */
+  readonly targets: readonly ActionTarget[];
+  /** The user's answer to the `prompt` prompt; '' if the action has no prompt. */
   readonly input: string;
-  readonly seen: StackState;
-  readonly means: ActionDependencies;
+  readonly stackState: StackState;
+  readonly dependencies: ActionDependencies;
 };
 
 export type ActionRunContext = ActionContext & {
   /** Id of the option that the user chose. */
   readonly choice: string;
   /** Reports that a step has started or finished, such as `patroni2 restarted`. */
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
   /** Fires when the user cancels. The action must stop at the next safe point and report what it did not finish. */
   readonly signal: AbortSignal;
 };
@@ -85,18 +85,18 @@ export type Action = {
   /** The menu label, in two or three words. */
   readonly label: string;
   /** A one-sentence description. */
-  readonly does: string;
+  readonly description: string;
   readonly scope: ActionScope;
   /** For member and cluster actions, the system they apply to; null means every system. */
   readonly system: SystemName | null;
   readonly danger: DangerLevel;
   /** Whether the action accepts several selected targets at once. */
-  readonly many: boolean;
-  readonly ask: ActionPrompt | null;
+  readonly acceptsMultiple: boolean;
+  readonly prompt: ActionPrompt | null;
   /** For a profile action, the services of the profile. */
   readonly services?: readonly string[];
   /** Returns why the action is unavailable, or null if it is available. Must be cheap and pure. */
-  unavailable(target: Target, state: StackState): string | null;
+  unavailable(target: ActionTarget, state: StackState): string | null;
   /** Works out what the action would do, without changing anything. @throws StackError */
   preview(context: ActionContext): Promise<ActionPreview>;
   /** Runs the action and waits for each step to take effect. Resolves with a one-sentence result. @throws StackError */
@@ -125,51 +125,51 @@ export type ActionDependencies = {
   /** Name of the selected Compose project or stack. */
   readonly project: string;
   /** Returns the members and how to connect to them. Each call runs discovery again. */
-  readonly access: () => Promise<readonly Access[]>;
+  readonly access: () => Promise<readonly MemberAccess[]>;
   /** Lists the project's containers, including stopped ones. */
   readonly containers: () => Promise<readonly ContainerDetails[]>;
-  readonly seen: () => StackState | null;
+  readonly stackState: () => StackState | null;
   /** Resolves with the first state that meets the condition. @throws StackError `timeout`, whose message includes `what` */
-  readonly until: (
+  readonly waitUntil: (
     condition: (state: StackState) => boolean,
-    waitOptions: { readonly deadlineMs: number; readonly what: string; readonly signal?: AbortSignal },
+    waitOptions: { readonly timeoutMs: number; readonly what: string; readonly signal?: AbortSignal },
   ) => Promise<StackState>;
   /** Returns the containers' compose project and a Compose runner. @throws StackError `precondition` if there is no file */
   readonly compose: () => Promise<ComposeDependencies>;
   /** Runs `docker` or `podman` against the selected engine. */
   readonly cli: RunSubprocess;
   /** Describes each journal entry in one sentence: changes in progress, and changes that were never undone. */
-  readonly unsettled: () => Promise<readonly string[]>;
+  readonly pendingChanges: () => Promise<readonly string[]>;
   /**
    * Undoes earlier changes that could not be undone at the time because a member did not answer. Call it before making
    * a temporary change, or a leftover value would be saved as the original. @throws StackError if the undo still fails.
    * A failed `SystemUndo` does not throw, because it affects no such setting; it stays in the journal.
    */
-  readonly settle: () => Promise<void>;
+  readonly undoLeftovers: () => Promise<void>;
   /**
    * Writes the undo steps for a temporary change to the journal, so that the next start of paws-top runs them if this
    * process dies. Resolves with a function that removes the entry. If the change could not be undone, pass `left: true`
-   * to that function to keep the entry for `settle`.
+   * to that function to keep the entry for `undoLeftovers`.
    */
-  readonly keep: (
+  readonly journalUndo: (
     description: string,
     undo: readonly (ActionUndo | ContainerUndo)[],
     /** `maxMs`: after this time the change is undone even if this process is still running. Default: one hour. */
     options?: { readonly maxMs?: number },
-  ) => Promise<(options?: { readonly left: boolean }) => Promise<void>>;
+  ) => Promise<(options?: { readonly keepEntry: boolean }) => Promise<void>>;
 };
 
 export type ComposeDependencies = {
   readonly project: ComposeProject;
   /** Returns a Compose runner with these profiles enabled. */
-  readonly with: (profiles: readonly string[]) => Compose;
+  readonly withProfiles: (profiles: readonly string[]) => RunCompose;
 };
 
 /** A running or finished action. */
 export type ActionProgress = {
   readonly action: Pick<Action, 'id' | 'label' | 'danger'>;
-  readonly targets: readonly Target[];
-  readonly literal: readonly string[];
+  readonly targets: readonly ActionTarget[];
+  readonly commands: readonly string[];
   /** The start time in epoch ms. */
   readonly startedAt: number;
   readonly steps: readonly { readonly at: number; readonly text: string }[];
@@ -179,7 +179,7 @@ export type ActionProgress = {
   /** The result message, or the reason for the failure. */
   readonly result: string | null;
   /** The current preview. Set if the action was not started because this differs from the preview that the user confirmed. */
-  readonly fresh?: ActionPreview;
+  readonly changedPreview?: ActionPreview;
 };
 
 /** Lets the UI preview and run actions. Only one action runs at a time. */
@@ -188,13 +188,13 @@ export type ActionController = {
   list(): readonly Action[];
   refresh(): Promise<void>;
   /** @throws StackError */
-  preview(action: Action, targets: readonly Target[], input: string, state: StackState): Promise<ActionPreview>;
+  preview(action: Action, targets: readonly ActionTarget[], input: string, state: StackState): Promise<ActionPreview>;
   readonly progress: { get(): ActionProgress | null; subscribe(listener: () => void): () => void };
   /** @throws StackError if an action is already running */
   start(
     action: Action,
     options: {
-      readonly targets: readonly Target[];
+      readonly targets: readonly ActionTarget[];
       readonly input: string;
       readonly choice: string;
       readonly preview: ActionPreview;

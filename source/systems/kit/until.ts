@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 
-type PollOptions = { readonly everyMs: number; readonly deadlineMs: number; readonly what: string };
+type PollOptions = { readonly intervalMs: number; readonly timeoutMs: number; readonly what: string };
 
 /** Polls until the result is not null, retrying after any StackError except `rejected`. `what` describes the condition. */
 export async function pollUntil<T>(
   request: () => Promise<T | null>,
-  { everyMs, deadlineMs, what }: PollOptions,
+  { intervalMs, timeoutMs, what }: PollOptions,
 ): Promise<T> {
   const startedAt = performance.now();
   let lastError: unknown;
@@ -18,11 +18,11 @@ export async function pollUntil<T>(
       if (!(error instanceof StackError) || error.kind === 'rejected') throw error;
       lastError = error;
     }
-    if (performance.now() - startedAt > deadlineMs) {
-      const message = `timed out after ${deadlineMs / 1_000} s waiting until ${what}`;
+    if (performance.now() - startedAt > timeoutMs) {
+      const message = `timed out after ${timeoutMs / 1_000} s waiting until ${what}`;
       throw new StackError('timeout.condition', message, { cause: lastError });
     }
-    await sleep(everyMs);
+    await sleep(intervalMs);
   }
 }
 

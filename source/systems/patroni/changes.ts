@@ -1,10 +1,10 @@
 import type { Fact } from '../../base/events.ts';
-import { list } from '../../base/format.ts';
+import { formatList } from '../../base/format.ts';
 import { maxOrNull } from '../../base/members.ts';
-import type { Difference } from '../../stack/differences.ts';
+import type { ChangeEvent } from '../../stack/differences.ts';
 import type { PatroniReport } from '../../stack/report.ts';
-import { fact, formatTransition, pairRowsByName } from '../kit/changes.ts';
-import type { FactMeaning } from '../system.ts';
+import { eventFactFields, formatTransition, pairRowsByName } from '../kit/changes.ts';
+import type { FactInterpretation } from '../system.ts';
 import { isSyncRole } from './rows.ts';
 
 /** Describes that maintenance mode was turned on or off. */
@@ -13,34 +13,37 @@ export const maintenanceModeEvent = (isOn: boolean) =>
     code: isOn ? 'patroni.maintenance-on' : 'patroni.maintenance-off',
     level: isOn ? 'warning' : 'good',
     text: isOn ? 'maintenance mode on: no automatic failover' : 'maintenance mode off',
-    ...fact('patroni.paused', isOn ? 'yes' : 'no'),
+    ...eventFactFields('patroni.paused', isOn ? 'yes' : 'no'),
   }) as const;
 
 /** Lists the changes between two reports: leader, writability, sync standbys, maintenance mode and streaming. */
-export function patroniChanges(old: PatroniReport, now: PatroniReport): Difference[] {
-  const changes: Difference[] = [];
-  const add = (code: `patroni.${string}`, level: Difference['level'], text: string, more: Partial<Difference>) =>
+export function patroniChanges(old: PatroniReport, now: PatroniReport): ChangeEvent[] {
+  const changes: ChangeEvent[] = [];
+  const add = (code: `patroni.${string}`, level: ChangeEvent['level'], text: string, more: Partial<ChangeEvent>) =>
     changes.push({ source: 'patroni', subject: null, level, code, text, ...more });
   const { leader, writable } = now;
   if (old.leader !== leader && leader === null)
-    add('patroni.leader-lost', 'bad', 'no leader', fact('patroni.leader', null));
+    add('patroni.leader-lost', 'bad', 'no leader', eventFactFields('patroni.leader', null));
   else if (old.leader !== leader) {
     // While there is no leader the cluster has no timeline, so use the highest timeline of its members.
     const oldTimeline = old.timeline ?? maxOrNull(old.members.map((row) => row.timeline));
     const timeline = now.timeline === null ? [] : [{ topic: 'patroni.timeline', value: `${now.timeline}` }];
     const text = `${leader} became leader · timeline ${formatTransition(oldTimeline, now.timeline)}`;
-    add('patroni.leader-changed', 'info', text, { subject: leader, ...fact('patroni.leader', leader, ...timeline) });
+    add('patroni.leader-changed', 'info', text, {
+      subject: leader,
+      ...eventFactFields('patroni.leader', leader, ...timeline),
+    });
   }
   if (writable !== null && writable !== old.writable) {
-    const writes = fact('patroni.writable', writable ? 'yes' : 'no');
+    const writes = eventFactFields('patroni.writable', writable ? 'yes' : 'no');
     if (writable)
       add('patroni.writable', 'good', `${leader ?? 'the primary'} is writable`, { subject: leader, ...writes });
     else add('patroni.not-writable', 'bad', 'not writable', writes);
   }
   const syncOf = (report: PatroniReport) => report.members.filter((row) => isSyncRole(row.role)).map((row) => row.name);
-  const [oldSync, newSync] = [list(syncOf(old)), list(syncOf(now))];
+  const [oldSync, newSync] = [formatList(syncOf(old)), formatList(syncOf(now))];
   if (oldSync !== newSync && leader !== null) {
-    const sync = fact('patroni.sync', syncOf(now).join(', ') || null);
+    const sync = eventFactFields('patroni.sync', syncOf(now).join(', ') || null);
     if (newSync === '') add('patroni.sync-standby-lost', 'warning', 'no sync standby', sync);
     else add('patroni.sync-standby-changed', 'info', `sync standby ${oldSync && `${oldSync} → `}${newSync}`, sync);
   }
@@ -58,7 +61,7 @@ export function patroniChanges(old: PatroniReport, now: PatroniReport): Differen
   return changes;
 }
 
-export function interpretPatroniFact({ topic, value }: Fact): FactMeaning {
-  if (topic === 'patroni.writable') return { taken: value === 'yes' };
+export function interpretPatroniFact({ topic, value }: Fact): FactInterpretation {
+  if (topic === 'patroni.writable') return { acceptsWrites: value === 'yes' };
   return { elected: topic === 'patroni.leader' && value !== null };
 }

@@ -1,6 +1,6 @@
-import { bytes, elapsed, list, plural, sanitizeLine } from '../../base/format.ts';
+import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { BlockingSession, PostgresCaller, PostgresProbeResult } from '../../base/usage.ts';
-import type { MemberProblem } from './leader.ts';
+import type { PatroniMemberProblem } from './leader.ts';
 
 /**
  * Lists the problems that block, or will block, clients of a writable database. Only `nonMemberSlots` are checked,
@@ -10,23 +10,24 @@ export function findPostgresClientProblems(
   { held, connections, maxConnections, slots = [], partlyRestored }: PostgresProbeResult,
   nonMemberSlots: readonly string[],
   containers: Readonly<Record<string, string>> = {},
-): readonly MemberProblem[] {
+): readonly PatroniMemberProblem[] {
   const { locks, full, crowded, old } = held ?? {};
   const nameOf = ({ application, address = '' }: PostgresCaller): string =>
     sanitizeLine(containers[address] ?? (application || address));
   const describeSession = (by: BlockingSession): string =>
     nameOf(by) === '' ? `pid ${by.pid}` : `${nameOf(by)} (pid ${by.pid})`;
-  const problems: MemberProblem[] = [];
+  const problems: PatroniMemberProblem[] = [];
   if (partlyRestored !== undefined) {
-    const text = `has incomplete data in ${list(partlyRestored.map(sanitizeLine))}: an in-place restore has not completed`;
-    const mend = 'Unless the restore is still running, run it again: paws-top restore FILE';
-    problems.push({ code: 'patroni.partial-restore', text, mend });
+    const text = `has incomplete data in ${formatList(partlyRestored.map(sanitizeLine))}: an in-place restore has not completed`;
+    const fix = 'Unless the restore is still running, run it again: paws-top restore FILE';
+    problems.push({ code: 'patroni.partial-restore', text, fix });
   }
   if (locks !== undefined) {
     const { sessions, ms, by } = locks;
-    const blocker = by && `; the blocker is ${describeSession(by)}, ${describeState(by.state)} for ${elapsed(by.ms)}`;
-    const text = `has ${plural(sessions, 'session')} waiting up to ${elapsed(ms)} for a lock${blocker ?? ''}`;
-    problems.push({ code: 'patroni.lock-wait', text, mend: terminateAdvice(by) });
+    const blocker =
+      by && `; the blocker is ${describeSession(by)}, ${describeState(by.state)} for ${formatElapsed(by.ms)}`;
+    const text = `has ${plural(sessions, 'session')} waiting up to ${formatElapsed(ms)} for a lock${blocker ?? ''}`;
+    problems.push({ code: 'patroni.lock-wait', text, fix: terminateAdvice(by) });
   }
   if (full || crowded) {
     const topClients = (crowded?.by ?? [])
@@ -37,13 +38,13 @@ export function findPostgresClientProblems(
       : `is running out of connections: ${connections} of ${crowded?.of} are in use`;
     problems.push({
       code: full ? 'patroni.connections-exhausted' : 'patroni.connections-high',
-      text: topClients.length === 0 ? usage : `${usage}; ${list(topClients)}`,
-      mend: 'End idle sessions, or raise max_connections (patronictl edit-config --pg max_connections=…) and restart',
+      text: topClients.length === 0 ? usage : `${usage}; ${formatList(topClients)}`,
+      fix: 'End idle sessions, or raise max_connections (patronictl edit-config --pg max_connections=…) and restart',
     });
   }
   if (old !== undefined) {
-    const text = `cannot vacuum recent changes: a transaction of ${describeSession(old)} has been open for ${elapsed(old.ms)}`;
-    problems.push({ code: 'patroni.old-transaction', text, mend: terminateAdvice(old) });
+    const text = `cannot vacuum recent changes: a transaction of ${describeSession(old)} has been open for ${formatElapsed(old.ms)}`;
+    problems.push({ code: 'patroni.old-transaction', text, fix: terminateAdvice(old) });
   }
   return [...problems, ...slots.filter(({ name }) => nonMemberSlots.includes(name)).map(slotProblem)];
 }
@@ -52,12 +53,15 @@ function slotProblem({
   name,
   bytes: retained,
   limitBytes,
-}: NonNullable<PostgresProbeResult['slots']>[number]): MemberProblem {
+}: NonNullable<PostgresProbeResult['slots']>[number]): PatroniMemberProblem {
   const slot = `slot ${sanitizeLine(name)}`;
   if (retained === null)
     return { code: 'patroni.slot-lost', text: `has removed WAL that ${slot} needs: its consumer must start over` };
-  const limit = limitBytes === null ? 'until the disk is full' : `up to a limit of ${bytes(limitBytes)}`;
-  return { code: 'patroni.slot-unused', text: `retains ${bytes(retained)} of WAL for the unused ${slot}, ${limit}` };
+  const limit = limitBytes === null ? 'until the disk is full' : `up to a limit of ${formatBytes(limitBytes)}`;
+  return {
+    code: 'patroni.slot-unused',
+    text: `retains ${formatBytes(retained)} of WAL for the unused ${slot}, ${limit}`,
+  };
 }
 
 const terminateAdvice = (by: BlockingSession | null): string =>

@@ -1,5 +1,5 @@
 import type { Snapshot } from '../../stack/snapshot.ts';
-import { etcdClusters } from '../etcd/clusters.ts';
+import { splitEtcdClusters } from '../etcd/clusters.ts';
 import { type Cluster, heartbeatForMembers } from '../kit/clusters.ts';
 
 type PatroniSnapshotRow = NonNullable<Snapshot['patroni']>[number];
@@ -26,7 +26,7 @@ export function patroniClusters(snapshot: Snapshot): readonly Cluster[] {
 
 /** If there are several etcd clusters, keeps only the one named in Patroni's configuration. */
 function withOwnEtcdCluster(snapshot: Snapshot, members: readonly PatroniSnapshotRow[]): Snapshot {
-  const stores = etcdClusters(snapshot);
+  const stores = splitEtcdClusters(snapshot);
   if (stores.length < 2) return snapshot;
   const named = members.flatMap(({ keptBy = [] }) => keptBy);
   const store = stores.find(({ snapshot: { etcd } }) => etcd?.some(({ name }) => named.includes(name))) ?? stores[0];

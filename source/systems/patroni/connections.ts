@@ -1,13 +1,13 @@
-import { memberAt } from '../../base/members.ts';
-import type { Access, ContainerDetails, Credentials, Endpoint } from '../../engine/types.ts';
+import { findMemberByAddress } from '../../base/members.ts';
+import type { ContainerDetails, Credentials, Endpoint, MemberAccess } from '../../engine/types.ts';
 import { noCredentials } from '../find/discovery-types.ts';
 import type { HaproxyConfiguration } from '../haproxy/configuration.ts';
 import {
   buildConnectionString,
   type ConnectionStringsBuilder,
   connectionsOfSystem,
-  detailsOf,
-  hostPort,
+  containerOfMember,
+  formatHostPort,
   localAddressesOf,
   type MemberAddress,
   type MemberConnections,
@@ -15,26 +15,26 @@ import {
   type PasswordFormatter,
   passwordLiteral,
   percentEncoded,
-  quoted,
+  toStringLiteral,
 } from '../kit/connection-parts.ts';
 import type { ClientName, ConnectionString } from '../kit/console-types.ts';
 import { nodePostgresSnippet } from './node-postgres.ts';
 
-export const postgresConnections: ConnectionStringsBuilder = (memberConnections, report) => {
+export const postgresConnectionStrings: ConnectionStringsBuilder = (memberConnections, report) => {
   const members = connectionsOfSystem('patroni', memberConnections);
-  const containers = members.flatMap((member) => detailsOf(member, memberConnections) ?? []);
-  const endpoint = ({ postgres }: Access) => postgres?.endpoint ?? null;
+  const containers = members.flatMap((member) => containerOfMember(member, memberConnections) ?? []);
+  const endpoint = ({ postgres }: MemberAccess) => postgres?.endpoint ?? null;
   const known = { user: databaseUser(members, containers), leader: report?.patroni?.leader ?? null };
-  const here = { ...known, places: localAddressesOf(members, endpoint) };
-  const inside = { ...known, places: networkAddressesOf(members, memberConnections, 5_432, endpoint) };
+  const here = { ...known, addresses: localAddressesOf(members, endpoint) };
+  const inside = { ...known, addresses: networkAddressesOf(members, memberConnections, 5_432, endpoint) };
   const proxies = proxiesOf(members, memberConnections);
   const note = 'HAProxy follows the leader, so this works for clients that take only one host.';
   return {
-    here: [
+    local: [
       ...hostConnectionStrings(here),
       ...proxies.here.map((place) => singleHostConnection(`through ${place.name}: writes`, here, place, note)),
     ],
-    inside: [
+    inNetwork: [
       ...networkConnectionStrings(inside),
       ...proxies.inside.map((place) => singleHostConnection(`inside the network: ${place.name}`, inside, place, note)),
     ],
@@ -42,7 +42,7 @@ export const postgresConnections: ConnectionStringsBuilder = (memberConnections,
 };
 
 /** Returns the application user of the shipped stack (created by compose/patroni/post-bootstrap), or else the superuser. */
-function databaseUser(patroni: readonly Access[], containers: readonly ContainerDetails[]): DatabaseUser {
+function databaseUser(patroni: readonly MemberAccess[], containers: readonly ContainerDetails[]): DatabaseUser {
   const password = containers.map(({ env }) => env.PAWS_APP_PASSWORD).find((value) => value !== undefined);
   if (password !== undefined) return { username: 'paws', password, database: 'paws' };
   const known = patroni.map(({ postgres }) => postgres).find((postgres) => postgres?.credentials.password != null);
@@ -53,7 +53,7 @@ function databaseUser(patroni: readonly Access[], containers: readonly Container
 type DatabaseUser = Credentials & { readonly database: string };
 
 type PostgresTarget = {
-  readonly places: readonly MemberAddress[];
+  readonly addresses: readonly MemberAddress[];
   readonly user: DatabaseUser;
   /** Name of the leader; null if there is none or it is unknown. */
   readonly leader: string | null;
@@ -66,10 +66,10 @@ type PostgresTarget = {
 const connectTimeoutSeconds = 3;
 
 /** libpq asks each host whether it is writable, so a multi-host URI follows the leader after a failover. */
-const libpqUri = ({ places, user }: PostgresTarget, password: PasswordFormatter, parameters: string): string => {
+const libpqUri = ({ addresses, user }: PostgresTarget, password: PasswordFormatter, parameters: string): string => {
   const userInfo =
     user.username === null ? '' : `${percentEncoded(user.username)}${secretPart(password(user.password))}@`;
-  return `postgresql://${userInfo}${places.map(hostPort).join(',')}/${percentEncoded(user.database)}?${parameters}`;
+  return `postgresql://${userInfo}${addresses.map(formatHostPort).join(',')}/${percentEncoded(user.database)}?${parameters}`;
 };
 const secretPart = (password: string): string => (password === '' ? '' : `:${password}`);
 
@@ -78,8 +78,8 @@ const anyClient: readonly ClientName[] = [...multiHostClients, 'node-postgres'];
 const readWriteParameters = `target_session_attrs=read-write&connect_timeout=${connectTimeoutSeconds}`;
 
 function hostConnectionStrings(postgres: PostgresTarget): readonly ConnectionString[] {
-  const { places, leader } = postgres;
-  if (places.length === 0) return [];
+  const { addresses, leader } = postgres;
+  if (addresses.length === 0) return [];
   return [
     buildConnectionString(
       'psql, libpq: writes',
@@ -107,7 +107,7 @@ function hostConnectionStrings(postgres: PostgresTarget): readonly ConnectionStr
       (password) => nodeSnippet(postgres, password),
       'Add ssl to the options if the server requires TLS.',
     ),
-    ...places
+    ...addresses
       .filter(({ name }) => name === leader)
       .map((place) =>
         singleHostConnection(`current leader, ${place.name}`, postgres, place, 'This URL does not follow a failover.'),
@@ -124,12 +124,12 @@ const singleHostConnection = (
   buildConnectionString(
     title,
     anyClient,
-    (password) => libpqUri({ ...postgres, places: [place] }, password, `connect_timeout=${connectTimeoutSeconds}`),
+    (password) => libpqUri({ ...postgres, addresses: [place] }, password, `connect_timeout=${connectTimeoutSeconds}`),
     note,
   );
 
 /** See jdbc.postgresql.org/documentation/use, "Connection Fail-over". */
-function jdbcUrl({ places, user }: PostgresTarget, password: PasswordFormatter): string {
+function jdbcUrl({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
   const parameters = [
     ...(user.username === null ? [] : [`user=${percentEncoded(user.username)}`]),
     ...(user.password === null ? [] : [`password=${password(user.password)}`]),
@@ -137,27 +137,27 @@ function jdbcUrl({ places, user }: PostgresTarget, password: PasswordFormatter):
     `connectTimeout=${connectTimeoutSeconds}`,
     'hostRecheckSeconds=2',
   ];
-  return `jdbc:postgresql://${places.map(hostPort).join(',')}/${percentEncoded(user.database)}?${parameters.join('&')}`;
+  return `jdbc:postgresql://${addresses.map(formatHostPort).join(',')}/${percentEncoded(user.database)}?${parameters.join('&')}`;
 }
 
 /** SQLAlchemy accepts multiple hosts only in the query string. Separate host and port lists also work with IPv6 addresses. */
-function sqlalchemyUrl({ places, user }: PostgresTarget, password: PasswordFormatter): string {
-  const hosts = `host=${places.map(({ host }) => host).join(',')}&port=${places.map(({ port }) => port).join(',')}`;
+function sqlalchemyUrl({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
+  const hosts = `host=${addresses.map(({ host }) => host).join(',')}&port=${addresses.map(({ port }) => port).join(',')}`;
   const login = `${percentEncoded(user.username ?? '')}${secretPart(password(user.password))}`;
   return `postgresql+psycopg://${login}@/${percentEncoded(user.database)}?${hosts}&${readWriteParameters}`;
 }
 
-function nodeSnippet({ places, user }: PostgresTarget, password: PasswordFormatter): string {
+function nodeSnippet({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
   const options = [
-    ...(user.username === null ? [] : [`user: ${quoted(user.username)}`]),
+    ...(user.username === null ? [] : [`user: ${toStringLiteral(user.username)}`]),
     ...(user.password === null ? [] : [`password: ${passwordLiteral(password, user.password)}`]),
-    `database: ${quoted(user.database)}`,
+    `database: ${toStringLiteral(user.database)}`,
   ];
-  return nodePostgresSnippet({ places, options, timeoutMs: connectTimeoutSeconds * 1_000 });
+  return nodePostgresSnippet({ addresses, options, timeoutMs: connectTimeoutSeconds * 1_000 });
 }
 
 const networkConnectionStrings = (postgres: PostgresTarget): readonly ConnectionString[] =>
-  postgres.places.length === 0
+  postgres.addresses.length === 0
     ? []
     : [
         buildConnectionString('inside the network: libpq', multiHostClients, (password) =>
@@ -167,17 +167,15 @@ const networkConnectionStrings = (postgres: PostgresTarget): readonly Connection
 
 /** Returns the HAProxy addresses that route to these members' leader, as seen from this machine and inside the network. */
 function proxiesOf(
-  members: readonly Access[],
+  members: readonly MemberAccess[],
   memberConnections: MemberConnections,
 ): { readonly here: readonly MemberAddress[]; readonly inside: readonly MemberAddress[] } {
   const patroniMembers = members.map(({ member }) => member);
   const isMember = ([name, address]: readonly [string, string]): boolean =>
-    memberAt(patroniMembers, address) !== null || patroniMembers.some((member) => member.name === name);
+    findMemberByAddress(patroniMembers, address) !== null || patroniMembers.some((member) => member.name === name);
   const found = connectionsOfSystem('haproxy', memberConnections).flatMap((proxy) => {
-    const routes = Object.values((proxy.told ?? {}) as HaproxyConfiguration['routes']);
-    const port = routes.find(
-      ({ wants, servers }) => wants === 'writes' && Object.entries(servers).some(isMember),
-    )?.port;
+    const routes = Object.values((proxy.configured ?? {}) as HaproxyConfiguration['routes']);
+    const port = routes.find(({ role, servers }) => role === 'writes' && Object.entries(servers).some(isMember))?.port;
     return port == null ? [] : [{ proxy, port }];
   });
   return {
@@ -189,9 +187,11 @@ function proxiesOf(
 }
 
 /** Returns the endpoint for another port of a member, reached like the monitored port; null if it is not published. */
-function endpointForPort(member: Access, port: number, memberConnections: MemberConnections): Endpoint | null {
+function endpointForPort(member: MemberAccess, port: number, memberConnections: MemberConnections): Endpoint | null {
   const { endpoint } = member;
   if (endpoint?.via !== 'published') return endpoint && { ...endpoint, port };
-  const published = detailsOf(member, memberConnections)?.ports.find((binding) => binding.port === port)?.hostPort;
+  const published = containerOfMember(member, memberConnections)?.ports.find(
+    (binding) => binding.port === port,
+  )?.hostPort;
   return published == null ? null : { ...endpoint, port: published };
 }

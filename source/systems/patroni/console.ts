@@ -1,23 +1,23 @@
 import { posix } from 'node:path';
-import type { Access, ContainerDetails } from '../../engine/types.ts';
-import { commandsOf } from '../find/command.ts';
+import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import { extractCommands } from '../find/command.ts';
 import { noCredentials } from '../find/discovery-types.ts';
 import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
-import { portInside } from '../kit/connection-parts.ts';
+import { containerPortOf } from '../kit/connection-parts.ts';
 
-export const psql: SystemConsole = {
+export const psqlConsole: SystemConsole = {
   clients: ['psql'],
   command: ({ access, details, client }) => ({
     argv: [client],
     env: postgresEnv(access, details),
     name: client,
-    leave: '\\q or Ctrl+D',
-    ownStatus: true,
+    exitHint: '\\q or Ctrl+D',
+    hasOwnExitStatus: true,
   }),
 };
 
 /** Runs `patronictl list`, then opens a shell with the environment that patronictl and psql need. */
-export const patronictl: SystemConsole = {
+export const patronictlConsole: SystemConsole = {
   clients: ['patronictl'],
   command: (context) => ({
     ...commandsThenShell(['patronictl list'], context),
@@ -27,13 +27,13 @@ export const patronictl: SystemConsole = {
 };
 
 /** Returns the libpq variables. Connects over TCP like a client: to loopback first, then to the container's addresses. */
-export function postgresEnv({ postgres }: Access, details: ContainerDetails): Readonly<Record<string, string>> {
+export function postgresEnv({ postgres }: MemberAccess, details: ContainerDetails): Readonly<Record<string, string>> {
   const { username, password } = postgres?.credentials ?? noCredentials;
   const certificateFiles = postgres?.certificate?.files;
   const addresses = details.networks.map(({ address }) => address).filter((address) => address !== null);
   return {
     PGHOST: ['127.0.0.1', ...addresses].join(','),
-    PGPORT: String(portInside(postgres?.endpoint ?? null, details, 5432)),
+    PGPORT: String(containerPortOf(postgres?.endpoint ?? null, details, 5432)),
     PGDATABASE: postgres?.database ?? 'postgres',
     PGCONNECT_TIMEOUT: '3',
     ...(certificateFiles === undefined ? {} : { PGSSLCERT: certificateFiles.cert, PGSSLKEY: certificateFiles.key }),
@@ -46,7 +46,7 @@ export function postgresEnv({ postgres }: Access, details: ContainerDetails): Re
 function patronictlEnv({ argv, env }: ContainerDetails): Readonly<Record<string, string>> {
   if (env.PATRONICTL_CONFIG_FILE !== undefined) return {};
   // Patroni's only argument is its configuration file or directory.
-  const file = commandsOf(argv, env)
+  const file = extractCommands(argv, env)
     .filter(({ program }) => /^patroni(\.py)?$/.test(program))
     .flatMap(({ args }) => args.filter((arg) => posix.isAbsolute(arg)))[0];
   return file === undefined ? {} : { PATRONICTL_CONFIG_FILE: file };

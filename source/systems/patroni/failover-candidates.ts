@@ -1,4 +1,4 @@
-import { bytes, list } from '../../base/format.ts';
+import { formatBytes, formatList } from '../../base/format.ts';
 import { parseSyncNames, patroniTolerance } from '../../base/tolerance.ts';
 import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
 import { type PatroniNode, reportsPrimary } from './leader.ts';
@@ -15,9 +15,9 @@ export const isNoFailover = ({ tags }: Pick<PatroniRow, 'tags'>): boolean =>
  * later (patroni/ha.py, is_lagging). Uses the reported lag if that is lower or the leader is gone, because two members
  * are never sampled at the same moment.
  */
-function failoverLagOf({ claim }: PatroniNode, { lagBytes }: PatroniRow, leader: PatroniNode | null): number {
-  const newest = leader?.claim?.receivedLsn ?? null;
-  const own = Math.max(claim?.receivedLsn ?? 0, claim?.replayedLsn ?? 0);
+function failoverLagOf({ status }: PatroniNode, { lagBytes }: PatroniRow, leader: PatroniNode | null): number {
+  const newest = leader?.status?.receivedLsn ?? null;
+  const own = Math.max(status?.receivedLsn ?? 0, status?.replayedLsn ?? 0);
   return Math.min(lagBytes ?? 0, newest === null || own === 0 ? Number.POSITIVE_INFINITY : newest - own);
 }
 
@@ -36,22 +36,22 @@ export function noCandidateReason(
 ): string | null {
   const replicas = nodes.flatMap((node, index) => {
     const row = members[index];
-    return node.presence === 'current' && !reportsPrimary(node.claim) && row !== undefined ? [{ node, row }] : [];
+    return node.presence === 'current' && !reportsPrimary(node.status) && row !== undefined ? [{ node, row }] : [];
   });
   if (replicas.length === 0) return null;
   const obstacles = replicas.map(({ node, row }) => {
     if (isNoFailover(row)) return `${node.name} is tagged nofailover`;
     const lag = failoverLagOf(node, row, null);
-    return lag > maximumLagBytes ? `${node.name} is ${bytes(lag)} behind` : null;
+    return lag > maximumLagBytes ? `${node.name} is ${formatBytes(lag)} behind` : null;
   });
-  const names = list(replicas.map(({ node }) => node.name));
+  const names = formatList(replicas.map(({ node }) => node.name));
   if (replicas.every(({ row }) => isNoFailover(row)))
     return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload CLUSTER`;
   const remedy = 'start the last leader, or promote a replica manually (patronictl failover) and accept data loss';
   const reasons = obstacles.filter((text) => text !== null);
   if (reasons.length === replicas.length)
-    return `no failover candidate: ${list(reasons)} (maximum_lag_on_failover is ${bytes(maximumLagBytes)}); ${remedy}`;
-  const hasSyncStandby = replicas.some(({ node }) => node.claim?.syncStandby === true);
+    return `no failover candidate: ${formatList(reasons)} (maximum_lag_on_failover is ${formatBytes(maximumLagBytes)}); ${remedy}`;
+  const hasSyncStandby = replicas.some(({ node }) => node.status?.syncStandby === true);
   if (syncMode !== 'on' || hasSyncStandby || replicas.length === nodes.length) return null;
   return `only the last leader or its sync standby can be promoted, not ${names}; ${remedy}`;
 }
@@ -74,5 +74,5 @@ export function failureTolerance(
   const voters = members.filter((entry) => entry.role === 'quorum_standby').length;
   const quorum =
     setting.mode === 'quorum' ? { needed: setting.needed, of: setting.names.length } : { needed: 1, of: voters };
-  return patroniTolerance({ mode, candidates: candidates.length, confirming: confirming.length, quorum, strict });
+  return patroniTolerance({ mode, candidates: candidates.length, syncCandidates: confirming.length, quorum, strict });
 }

@@ -1,13 +1,13 @@
 import { posix } from 'node:path';
 import {
+  absolutePathOrEmpty,
   type MemberConfig,
-  onlyAbsolutePath,
-  parseYaml,
+  parseYamlConfig,
   type ReadFile,
   readFirstExisting,
-  textAt,
+  stringAtPath,
 } from '../find/config.ts';
-import type { Discovery } from '../find/discovery-types.ts';
+import type { DiscoveryRules } from '../find/discovery-types.ts';
 
 type Tree = NonNullable<MemberConfig['file']>;
 
@@ -15,19 +15,19 @@ const defaultConfigPaths = ['/etc/patroni/patroni.yml', '/etc/patroni.yml', '/ho
 const isYaml = (name: string): boolean => /\.ya?ml$/.test(name);
 
 /** Reads Patroni's config: one file, or a directory's YAML files alphabetically (patroni/config.py, _load_config_path). */
-export const readPatroniConfig: Discovery['file'] = async ({ args, env }, read) => {
+export const readPatroniConfig: DiscoveryRules['readConfigFile'] = async ({ args, env }, read) => {
   const inline = env.PATRONI_CONFIGURATION ?? env.SPILO_CONFIGURATION;
-  if (inline) return parseYaml(inline);
-  const paths = [...args, env.PATRONI_CONFIG_FILE].flatMap(onlyAbsolutePath);
+  if (inline) return parseYamlConfig(inline);
+  const paths = [...args, env.PATRONI_CONFIG_FILE].flatMap(absolutePathOrEmpty);
   const named = paths.filter(isYaml);
-  if (named.length > 0) return parseYaml(await readFirstExisting(named, read));
+  if (named.length > 0) return parseYamlConfig(await readFirstExisting(named, read));
   for (const folder of paths) {
     const names = ((await read.list?.(folder)) ?? []).filter(isYaml).sort();
-    const trees = await Promise.all(names.map(async (name) => parseYaml(await read(posix.join(folder, name)))));
+    const trees = await Promise.all(names.map(async (name) => parseYamlConfig(await read(posix.join(folder, name)))));
     if (trees.length > 0) return trees.reduce<Tree>((merged, tree) => patch(merged, tree ?? {}), {});
   }
   const hasPasswordInEnv = Boolean(env.PATRONI_SUPERUSER_PASSWORD || env.PGPASSWORD_SUPERUSER);
-  return parseYaml(await readFirstExisting(hasPasswordInEnv ? [] : defaultConfigPaths, read));
+  return parseYamlConfig(await readFirstExisting(hasPasswordInEnv ? [] : defaultConfigPaths, read));
 };
 
 const isTree = (value: unknown): value is Tree => typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -46,17 +46,20 @@ function patch(base: Tree, change: Tree): Tree {
 const isOn = (value: string | null): boolean => /^(on|true|yes|1)$/i.test(value ?? '');
 
 /** Locates the certificates of the REST API and of PostgreSQL (Patroni's manual, "YAML Configuration Settings"). */
-export const patroniServerFiles: NonNullable<Discovery['serverFiles']> = async ({ env, file }, read) => {
+export const patroniServerFiles: NonNullable<DiscoveryRules['serverFiles']> = async ({ env, file }, read) => {
   const at = (section: string, name: string) =>
-    env[`PATRONI_${section}_${name}`.toUpperCase()] ?? textAt(file, section, name);
+    env[`PATRONI_${section}_${name}`.toUpperCase()] ?? stringAtPath(file, section, name);
   const superuser = (name: string) =>
-    env[`PATRONI_SUPERUSER_${name}`.toUpperCase()] ?? textAt(file, 'postgresql', 'authentication', 'superuser', name);
+    env[`PATRONI_SUPERUSER_${name}`.toUpperCase()] ??
+    stringAtPath(file, 'postgresql', 'authentication', 'superuser', name);
   const dataFolder = at('postgresql', 'data_dir');
   const running = await readSslParameters(at('postgresql', 'config_dir') ?? dataFolder, read);
   // `bootstrap.dcs` holds only the initial values; postgresql.conf has the ones that Patroni has applied since.
   const parameter = (name: string) =>
-    textAt(file, 'postgresql', 'parameters', name) ??
-    (running === null ? textAt(file, 'bootstrap', 'dcs', 'postgresql', 'parameters', name) : textAt(running, name));
+    stringAtPath(file, 'postgresql', 'parameters', name) ??
+    (running === null
+      ? stringAtPath(file, 'bootstrap', 'dcs', 'postgresql', 'parameters', name)
+      : stringAtPath(running, name));
   const inDataFolder = (path: string | null) =>
     path === null || path.startsWith('/') || dataFolder === null ? path : posix.join(dataFolder, path);
   const rootCert = superuser('sslrootcert');
@@ -81,7 +84,7 @@ export const patroniServerFiles: NonNullable<Discovery['serverFiles']> = async (
 
 /** Patroni writes each parameter as `name = 'value'` (patroni/postgresql/config.py, ConfigWriter). */
 async function readSslParameters(folder: string | null, read: ReadFile): Promise<Tree | null> {
-  const text = await readFirstExisting(onlyAbsolutePath(folder && posix.join(folder, 'postgresql.conf')), read);
+  const text = await readFirstExisting(absolutePathOrEmpty(folder && posix.join(folder, 'postgresql.conf')), read);
   if (text === null) return null;
   return Object.fromEntries([...text.matchAll(/^(ssl\w*) = '(.*)'$/gm)].map(([, name, value]) => [name, value]));
 }

@@ -1,27 +1,27 @@
-import { type MemberConfig, textAt, textsAt } from '../find/config.ts';
-import { type Discovery, noCredentials } from '../find/discovery-types.ts';
+import { type MemberConfig, stringAtPath, stringsAtPath } from '../find/config.ts';
+import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { parsePlainPort, portOf } from '../find/ports.ts';
 
 /** Discovers Patroni, including in Spilo images, whose variable names come from configure_spilo.py. */
-export const patroniDiscovery: Discovery = {
-  runs: ({ program, path }) => program === 'patroni' || path === 'patroni.__main__',
-  words: ['patroni', 'spilo'],
-  shows: ({ argv, env }) =>
+export const patroniDiscovery: DiscoveryRules = {
+  matchesCommand: ({ program, path }) => program === 'patroni' || path === 'patroni.__main__',
+  imageKeywords: ['patroni', 'spilo'],
+  matchesClues: ({ argv, env }) =>
     (env.SCOPE !== undefined && argv.includes('/launch.sh')) ||
     env.PATRONI_NAME !== undefined ||
     (env.PATRONI_SCOPE !== undefined && argv.some((arg) => arg.toLowerCase().includes('patroni'))),
   ports: [8008, 5432],
 
   readsEnvironment: true,
-  file: async (given, read) => (await import('./find-files.ts')).readPatroniConfig(given, read),
+  readConfigFile: async (given, read) => (await import('./find-files.ts')).readPatroniConfig(given, read),
   names: ({ env, file }) => [
-    env.PATRONI_NAME ?? textAt(file, 'name'),
-    hostOf(env.PATRONI_RESTAPI_CONNECT_ADDRESS ?? textAt(file, 'restapi', 'connect_address')),
-    hostOf(env.PATRONI_POSTGRESQL_CONNECT_ADDRESS ?? textAt(file, 'postgresql', 'connect_address')),
+    env.PATRONI_NAME ?? stringAtPath(file, 'name'),
+    hostOf(env.PATRONI_RESTAPI_CONNECT_ADDRESS ?? stringAtPath(file, 'restapi', 'connect_address')),
+    hostOf(env.PATRONI_POSTGRESQL_CONNECT_ADDRESS ?? stringAtPath(file, 'postgresql', 'connect_address')),
   ],
   cluster({ env, file }) {
-    const scope = env.PATRONI_SCOPE ?? textAt(file, 'scope') ?? env.SCOPE ?? null;
-    const group = env.PATRONI_CITUS_GROUP ?? textAt(file, 'citus', 'group');
+    const scope = env.PATRONI_SCOPE ?? stringAtPath(file, 'scope') ?? env.SCOPE ?? null;
+    const group = env.PATRONI_CITUS_GROUP ?? stringAtPath(file, 'citus', 'group');
     const stores = [
       env.PATRONI_ETCD3_HOSTS,
       env.PATRONI_ETCD3_HOST,
@@ -30,11 +30,11 @@ export const patroniDiscovery: Discovery = {
       env.ETCD3_HOSTS,
     ];
     const inFile = ['etcd3', 'etcd'].flatMap((kind) =>
-      ['hosts', 'host', 'url'].flatMap((key) => textsAt(file, kind, key)),
+      ['hosts', 'host', 'url'].flatMap((key) => stringsAtPath(file, kind, key)),
     );
     return {
       name: scope === null || group === null ? scope : `${scope}/${group}`,
-      keptBy: [...stores, ...inFile]
+      storeAddresses: [...stores, ...inFile]
         .flatMap((hosts) => hosts?.replace(/['"[\]]/g, '').split(/[,\s]+/) ?? [])
         .filter(Boolean),
     };
@@ -42,15 +42,16 @@ export const patroniDiscovery: Discovery = {
   port: 8008,
   certificates({ env, file }) {
     const at = (section: string, name: string) =>
-      env[`PATRONI_${section}_${name}`.toUpperCase()] ?? textAt(file, section, name);
+      env[`PATRONI_${section}_${name}`.toUpperCase()] ?? stringAtPath(file, section, name);
     const requiresClientCert = !['none', null].includes(at('restapi', 'verify_client'));
     // Like Patroni's own client, use the `ctl` certificate if set, or else the server's (patroni/request.py).
     const section = at('ctl', 'certfile') === null ? 'restapi' : 'ctl';
     const superuser = (name: string) =>
-      env[`PATRONI_SUPERUSER_${name}`.toUpperCase()] ?? textAt(file, 'postgresql', 'authentication', 'superuser', name);
+      env[`PATRONI_SUPERUSER_${name}`.toUpperCase()] ??
+      stringAtPath(file, 'postgresql', 'authentication', 'superuser', name);
     const server = (name: string) =>
-      textAt(file, 'postgresql', 'parameters', name) ??
-      textAt(file, 'bootstrap', 'dcs', 'postgresql', 'parameters', name);
+      stringAtPath(file, 'postgresql', 'parameters', name) ??
+      stringAtPath(file, 'bootstrap', 'dcs', 'postgresql', 'parameters', name);
     return {
       own: requiresClientCert ? { cert: at(section, 'certfile'), key: at(section, 'keyfile') } : null,
       postgres:
@@ -62,14 +63,19 @@ export const patroniDiscovery: Discovery = {
     };
   },
   serverFiles: async (config, read) => (await import('./find-files.ts')).patroniServerFiles(config, read),
-  door({ env, file }) {
+  listenConfig({ env, file }) {
     const password =
-      env.PATRONI_RESTAPI_PASSWORD ?? textAt(file, 'restapi', 'authentication', 'password') ?? env.RESTAPI_PASSWORD;
+      env.PATRONI_RESTAPI_PASSWORD ??
+      stringAtPath(file, 'restapi', 'authentication', 'password') ??
+      env.RESTAPI_PASSWORD;
     const username =
-      env.PATRONI_RESTAPI_USERNAME ?? textAt(file, 'restapi', 'authentication', 'username') ?? env.RESTAPI_USERNAME;
+      env.PATRONI_RESTAPI_USERNAME ??
+      stringAtPath(file, 'restapi', 'authentication', 'username') ??
+      env.RESTAPI_USERNAME;
     return {
-      port: portOf(env.PATRONI_RESTAPI_LISTEN ?? textAt(file, 'restapi', 'listen')) ?? parsePlainPort(env.APIPORT),
-      tls: Boolean(env.PATRONI_RESTAPI_CERTFILE ?? textAt(file, 'restapi', 'certfile')),
+      port:
+        portOf(env.PATRONI_RESTAPI_LISTEN ?? stringAtPath(file, 'restapi', 'listen')) ?? parsePlainPort(env.APIPORT),
+      tls: Boolean(env.PATRONI_RESTAPI_CERTFILE ?? stringAtPath(file, 'restapi', 'certfile')),
       credentials: password === undefined || username === undefined ? noCredentials : { username, password },
     };
   },
@@ -97,12 +103,12 @@ export const patroniDiscovery: Discovery = {
 };
 
 function postgresPort({ env, file }: MemberConfig): number {
-  const listen = env.PATRONI_POSTGRESQL_LISTEN ?? textAt(file, 'postgresql', 'listen');
+  const listen = env.PATRONI_POSTGRESQL_LISTEN ?? stringAtPath(file, 'postgresql', 'listen');
   return portOf(listen) ?? parsePlainPort(env.PGPORT) ?? 5432;
 }
 
 function superuser({ env, file }: MemberConfig) {
-  const configured = (key: string) => textAt(file, 'postgresql', 'authentication', 'superuser', key);
+  const configured = (key: string) => stringAtPath(file, 'postgresql', 'authentication', 'superuser', key);
   const username =
     env.PATRONI_SUPERUSER_USERNAME ??
     configured('username') ??

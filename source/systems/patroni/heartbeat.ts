@@ -6,7 +6,7 @@ import type {
 } from '../kit/heartbeat.ts';
 import type { PostgresClient } from './ask/postgres-client.ts';
 import { dropLegacyTable, openMemberPostgresClient } from './drills/ledger.ts';
-import { isWritable, type Marker, markersOn, type WriteResult } from './markers.ts';
+import { createWriteMarkerStore, isPostgresWritable, type MarkerWriteResult, type WriteMarker } from './markers.ts';
 
 /** A marker is overwritten in place, so every value must have the same length. */
 const valueDigits = 16;
@@ -14,10 +14,10 @@ const valueDigits = 16;
 /** Keeps one marker per process, `NAME:VALUE`. Each write returns the previous value, which reveals a lost write. */
 export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => {
   const client = openMemberPostgresClient(access);
-  const markers = markersOn(client);
+  const markers = createWriteMarkerStore(client);
   const prefix = `${encodeURIComponent(name)}:`;
 
-  async function create(text: string): Promise<WriteResult> {
+  async function create(text: string): Promise<MarkerWriteResult> {
     const created = await markers.create('heartbeat', text);
     if (created.outcome !== 'acked') return created;
     // The write is acknowledged whether or not this succeeds.
@@ -29,7 +29,7 @@ export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => 
   }
 
   return {
-    check: () => isWritable(client),
+    check: () => isPostgresWritable(client),
     async write(value): Promise<HeartbeatOutcome> {
       const text = `${prefix}${String(value).padStart(valueDigits, '0')}`;
       const replaced = await markers.replace('heartbeat', prefix, text);
@@ -56,7 +56,7 @@ export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => 
 };
 
 /** pg_dump fails on a large object that its role cannot read. Skips the GRANT if it would fire an event trigger. */
-async function makeReadable(client: PostgresClient, markers: readonly Marker[]): Promise<void> {
+async function makeReadable(client: PostgresClient, markers: readonly WriteMarker[]): Promise<void> {
   if ((await client.query("select from pg_catalog.pg_event_trigger where evtenabled <> 'D'")).length > 0) return;
   for (const { oid } of markers) await client.query(`grant select on large object ${Number(oid)} to public`);
 }
@@ -72,7 +72,11 @@ async function sweepLegacyTable(
   });
 }
 
-export const openPostgresProof: OpenWriteTest = (access) => {
+export const openPostgresWriteTest: OpenWriteTest = (access) => {
   const client = openMemberPostgresClient(access);
-  return { ready: () => client.ready().then(() => true), write: markersOn(client).probe, close: () => client.close() };
+  return {
+    ready: () => client.ready().then(() => true),
+    write: createWriteMarkerStore(client).probe,
+    close: () => client.close(),
+  };
 };

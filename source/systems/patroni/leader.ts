@@ -1,5 +1,5 @@
-import { elapsed, list, plural, sanitizeLine } from '../../base/format.ts';
-import { memberAt, mostFrequent } from '../../base/members.ts';
+import { formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
+import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import { isKnownDown, type MemberWithPresence, type Presence, presenceOf, withPresence } from '../../base/presence.ts';
 import { parseSyncNames } from '../../base/tolerance.ts';
 import type { PatroniCluster, PatroniProbeResult, PostgresProbeResult } from '../../base/usage.ts';
@@ -9,14 +9,14 @@ type PatroniMemberRow = NonNullable<Snapshot['patroni']>[number];
 
 /** A Patroni member and its Postgres, in the form that the health rules use. */
 export type PatroniNode = MemberWithPresence<PatroniMemberRow> & {
-  readonly database: { readonly presence: Presence; readonly claim: PostgresProbeResult | null };
+  readonly database: { readonly presence: Presence; readonly status: PostgresProbeResult | null };
 };
-export type ClusterRow = PatroniCluster['members'][number];
+export type PatroniClusterRow = PatroniCluster['members'][number];
 
 export function patroniNodesOf(snapshot: Snapshot): readonly PatroniNode[] {
   return withPresence(snapshot.patroni ?? [], snapshot).map((node) => {
-    const presence = presenceOf(node.postgres, node.behind);
-    return { ...node, database: { presence, claim: presence === 'current' ? node.postgres.value : null } };
+    const presence = presenceOf(node.postgres, node.containerInfo);
+    return { ...node, database: { presence, status: presence === 'current' ? node.postgres.value : null } };
   });
 }
 
@@ -27,7 +27,7 @@ export function findPatroniNode(
   host: string | null = null,
 ): PatroniNode | null {
   const own = nodes.find((node) => node.reading.value?.name === name);
-  return own ?? memberAt(nodes, name) ?? memberAt(nodes, host);
+  return own ?? findMemberByAddress(nodes, name) ?? findMemberByAddress(nodes, host);
 }
 
 /** Whether a member reports the primary role, called `primary` since Patroni 4 and `master` before. */
@@ -36,9 +36,9 @@ export const reportsPrimary = (claim: PatroniProbeResult | null): boolean =>
 
 const isLeaderRole = (role: string): boolean => role === 'leader' || role === 'standby_leader';
 
-/** The state of the leader key. `told` is true if the responsive members know its holder, or know that it has none. */
+/** The state of the leader key. `isKnown` is true if the responsive members know its holder, or know that it has none. */
 export type LeaderLock = {
-  readonly told: boolean;
+  readonly isKnown: boolean;
   /** `node` is null if the holder is not one of the monitored members. */
   readonly holder: { readonly name: string; readonly node: PatroniNode | null } | null;
 };
@@ -51,60 +51,63 @@ export function leaderLockOf(nodes: readonly PatroniNode[]): LeaderLock {
   const votesOf = (some: readonly PatroniNode[]) =>
     some.map((node) => voteOf(node, nodes)).filter((vote) => vote !== undefined);
   const reporters =
-    votesOf(reportingNodesOf(nodes)).length > 0 ? reportingNodesOf(nodes) : nodes.filter((node) => node.claim !== null);
+    votesOf(reportingNodesOf(nodes)).length > 0
+      ? reportingNodesOf(nodes)
+      : nodes.filter((node) => node.status !== null);
   const votes = votesOf(reporters);
   const unlocked = votes.filter((vote) => vote === null).length;
   const named = mostFrequent(votes);
   if (named === null || unlocked > votes.length / 2) {
     const holder = failsafePrimary(reporters);
-    return { told: holder !== null || unlocked > 0 || nodes.every(isNoPrimary), holder };
+    return { isKnown: holder !== null || unlocked > 0 || nodes.every(isNoPrimary), holder };
   }
   const tied = [...new Set(votes)].filter((vote) => votes.filter((other) => other === vote).length === named.votes);
   const best = tied.length > 1 ? (firstPrimary(reporters, tied) ?? named.value) : named.value;
-  return { told: true, holder: { name: best, node: nodes.find((node) => node.name === best) ?? null } };
+  return { isKnown: true, holder: { name: best, node: nodes.find((node) => node.name === best) ?? null } };
 }
 
 /** Returns the members whose reports count: those that answer now or, if none does, those that answered recently. */
 export function reportingNodesOf(nodes: readonly PatroniNode[]): readonly PatroniNode[] {
   const current = nodes.filter((node) => node.presence === 'current');
-  return current.length > 0 ? current : nodes.filter((node) => node.claim !== null);
+  return current.length > 0 ? current : nodes.filter((node) => node.status !== null);
 }
 
 /** Returns the holder according to one member: null for no holder, undefined if the member has no view of the cluster. */
 function voteOf(node: PatroniNode, nodes: readonly PatroniNode[]): string | null | undefined {
-  const { claim } = node;
-  if (claim === null) return undefined;
-  if (claim.clusterUnlocked) return null;
-  if (claim.cluster === null) return reportsPrimary(claim) || claim.role === 'standby_leader' ? node.name : undefined;
-  const row = claim.cluster.members.find((member) => isLeaderRole(member.role));
+  const { status } = node;
+  if (status === null) return undefined;
+  if (status.clusterUnlocked) return null;
+  if (status.cluster === null)
+    return reportsPrimary(status) || status.role === 'standby_leader' ? node.name : undefined;
+  const row = status.cluster.members.find((member) => isLeaderRole(member.role));
   return row === undefined ? null : (findPatroniNode(nodes, row.name, row.host)?.name ?? row.name);
 }
 
 /** Whether the member is down or reports a non-primary role. If all do, writes fail regardless of the leader key. */
 const isNoPrimary = (node: PatroniNode): boolean =>
   isKnownDown(node) ||
-  (node.presence === 'current' && !reportsPrimary(node.claim) && node.database.claim?.inRecovery !== false);
+  (node.presence === 'current' && !reportsPrimary(node.status) && node.database.status?.inRecovery !== false);
 
 /** In failsafe mode the primary keeps its role while the DCS is unreachable (Patroni docs, dcs_failsafe_mode.rst). */
 function failsafePrimary(reporters: readonly PatroniNode[]) {
   const node =
-    reporters.find((reporter) => reporter.claim?.failsafe === true && reportsPrimary(reporter.claim)) ?? null;
+    reporters.find((reporter) => reporter.status?.failsafe === true && reportsPrimary(reporter.status)) ?? null;
   return node === null ? null : { name: node.name, node };
 }
 
 function firstPrimary(reporters: readonly PatroniNode[], tied: readonly (string | null)[]): string | null {
-  const primaries = reporters.filter((reporter) => tied.includes(reporter.name) && reportsPrimary(reporter.claim));
-  return primaries.toSorted((a, b) => (b.claim?.timeline ?? 0) - (a.claim?.timeline ?? 0))[0]?.name ?? null;
+  const primaries = reporters.filter((reporter) => tied.includes(reporter.name) && reportsPrimary(reporter.status));
+  return primaries.toSorted((a, b) => (b.status?.timeline ?? 0) - (a.status?.timeline ?? 0))[0]?.name ?? null;
 }
 
 /** Returns each member's row in the freshest cluster view: the leader's, or else that of any responsive member. */
-export function clusterRows(
+export function patroniClusterRowsOf(
   nodes: readonly PatroniNode[],
   leader: PatroniNode | null,
-): ReadonlyMap<string, ClusterRow> {
+): ReadonlyMap<string, PatroniClusterRow> {
   const reporters = reportingNodesOf(nodes);
-  const own = leader !== null && reporters.includes(leader) ? leader.claim?.cluster : null;
-  const view = own ?? reporters.find((reporter) => reporter.claim?.cluster)?.claim?.cluster;
+  const own = leader !== null && reporters.includes(leader) ? leader.status?.cluster : null;
+  const view = own ?? reporters.find((reporter) => reporter.status?.cluster)?.status?.cluster;
   return new Map(
     (view?.members ?? []).map((row) => [findPatroniNode(nodes, row.name, row.host)?.name ?? row.name, row]),
   );
@@ -114,15 +117,18 @@ export function clusterRows(
 export type Writability = {
   readonly value: boolean | null;
   /** Absent if there is nothing to report, or another rule reports it. */
-  readonly problem?: MemberProblem & { readonly level: 'down' | 'degraded' };
+  readonly problem?: PatroniMemberProblem & { readonly level: 'down' | 'degraded' };
 };
 
-/** A verdict reason about one member. `text` is worded to follow the member's name, and `mend` is the fix. */
-export type MemberProblem = { readonly code: `patroni.${string}`; readonly text: string; readonly mend?: string };
+/** A verdict reason about one member. `text` is worded to follow the member's name, and `fix` is the fix. */
+export type PatroniMemberProblem = { readonly code: `patroni.${string}`; readonly text: string; readonly fix?: string };
 
 const writable: Writability = { value: true };
-const unwritable = (problem: MemberProblem): Writability => ({ value: false, problem: { ...problem, level: 'down' } });
-const uncertain = (problem: MemberProblem): Writability => ({
+const unwritable = (problem: PatroniMemberProblem): Writability => ({
+  value: false,
+  problem: { ...problem, level: 'down' },
+});
+const uncertain = (problem: PatroniMemberProblem): Writability => ({
   value: null,
   problem: { ...problem, level: 'degraded' },
 });
@@ -136,17 +142,17 @@ const standbyReplacementMs = 10_000;
 /** The leader accepts writes if it is running, not in recovery, not read-only, and not waiting for a missing standby. */
 export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNode[]): Writability {
   if (leader.presence === 'gone') return { value: false };
-  const { claim, presence } = leader.database;
+  const { status, presence } = leader.database;
   const but = 'holds the leader key, but its Postgres';
-  if (claim !== null) {
-    if (claim.inRecovery && leader.claim?.role === 'standby_leader') return { value: false };
-    if (claim.inRecovery) return unwritable({ code: 'patroni.in-recovery', text: `${but} is still in recovery` });
-    if (claim.readOnly)
+  if (status !== null) {
+    if (status.inRecovery && leader.status?.role === 'standby_leader') return { value: false };
+    if (status.inRecovery) return unwritable({ code: 'patroni.in-recovery', text: `${but} is still in recovery` });
+    if (status.readOnly)
       return unwritable({ code: 'patroni.read-only', text: 'is read-only (default_transaction_read_only)' });
-    return assessSyncWaits(leader.name, claim, nodes);
+    return assessSyncWaits(leader.name, status, nodes);
   }
   if (leader.presence !== 'current') return { value: presence === 'refusing' ? false : null };
-  const state = leader.claim?.state ?? 'running';
+  const state = leader.status?.state ?? 'running';
   if (state !== 'running') return unwritable({ code: 'patroni.postgres-not-running', text: `${but} is ${state}` });
   if (presence === 'refusing')
     return unwritable({ code: 'patroni.postgres-refused', text: `${but} refuses connections` });
@@ -172,12 +178,12 @@ function assessSyncWaits(name: string, claim: PostgresProbeResult, nodes: readon
   const waitingCommits = claim.waitingForSync;
   const heldMs = claim.held?.syncMs ?? 0;
   if (waitingCommits > 0 && heldMs > 0 && confirming.length >= wanted.needed) {
-    const standbys = list(
+    const standbys = formatList(
       confirming.map((stream) => findPatroniNode(nodes, stream.name, stream.address)?.name ?? stream.name),
     );
-    const text = `has ${plural(waitingCommits, 'commit')} waiting up to ${elapsed(heldMs)} for confirmation from ${sanitizeLine(standbys)}`;
-    const mend = `Restart ${sanitizeLine(standbys)}; Patroni then picks another sync standby`;
-    const problem = { code: 'patroni.sync-standby-stalled', text, mend } as const;
+    const text = `has ${plural(waitingCommits, 'commit')} waiting up to ${formatElapsed(heldMs)} for confirmation from ${sanitizeLine(standbys)}`;
+    const fix = `Restart ${sanitizeLine(standbys)}; Patroni then picks another sync standby`;
+    const problem = { code: 'patroni.sync-standby-stalled', text, fix } as const;
     return heldMs < commitHangMs ? { ...uncertain(problem), value: true } : unwritable(problem);
   }
   if (wanted.mode === 'off' || confirming.length >= wanted.needed) return writable;
@@ -191,5 +197,5 @@ function assessSyncWaits(name: string, claim: PostgresProbeResult, nodes: readon
   if (isRecentlyLost) return uncertain({ code, text: `${text}; Patroni replaces it in its next cycle` });
   const mend =
     'Start a replica, or allow commits without one: patronictl edit-config --set synchronous_mode_strict=false';
-  return unwritable({ code, text, mend });
+  return unwritable({ code, text, fix: mend });
 }

@@ -1,10 +1,10 @@
-import { duration, list } from '../../base/format.ts';
+import { formatDuration, formatList } from '../../base/format.ts';
 import type { PatroniRow } from '../../stack/report.ts';
 import { takeoverTimeoutMs } from '../kit/actions/hand-over.ts';
 import {
   describeDowntimeEnd,
   describeToleratedLoss,
-  type Leadership,
+  type LeadershipOperations,
   type MemberOutage,
 } from '../kit/actions/operations.ts';
 import type { StackState } from '../kit/types.ts';
@@ -24,45 +24,49 @@ const eligibleReplicas = ({ report: { patroni } }: StackState, excluded: readonl
       !excluded.includes(row.name),
   );
 
-export const patroniLeadership: Leadership = {
+export const patroniLeadership: LeadershipOperations = {
   leader: ({ patroni }) => patroni?.leader ?? null,
   /** The failover candidates are the sync standbys or, with asynchronous replication, all eligible replicas. */
-  heirs(seen, excluded) {
+  candidates(seen, excluded) {
     const rows = eligibleReplicas(seen, excluded);
     const candidates = seen.report.patroni?.syncMode === 'off' ? rows : rows.filter(({ role }) => isSyncRole(role));
     return candidates.map(({ name }) => name);
   },
   /** If the sync standby is briefly down, Patroni picks another streaming replica and keeps it. */
-  nextHeir: (seen, excluded) => eligibleReplicas(seen, excluded).find(({ role }) => role === 'replica')?.name,
-  confirms: (name, { patroni }) => isSyncRole(patroni?.members.find((row) => row.name === name)?.role),
-  stops(leader, { away, heir }, seen) {
-    if (!heir)
-      return `${leader} is the leader, and no replica can take over: writes stop ${describeDowntimeEnd(away)}.`;
-    if (away.orderly) return `${leader} is the leader: writes stop for about 3 s, or 1.5 s if you switch over first.`;
+  nextCandidate: (seen, excluded) => eligibleReplicas(seen, excluded).find(({ role }) => role === 'replica')?.name,
+  isSyncStandby: (name, { patroni }) => isSyncRole(patroni?.members.find((row) => row.name === name)?.role),
+  describeLeaderLoss(leader, { outage, hasCandidate }, seen) {
+    if (!hasCandidate)
+      return `${leader} is the leader, and no replica can take over: writes stop ${describeDowntimeEnd(outage)}.`;
+    if (outage.isGraceful)
+      return `${leader} is the leader: writes stop for about 3 s, or 1.5 s if you switch over first.`;
     const { ttlMs, loopWaitMs } = patroniSettings(seen);
-    return `${leader} is the leader: writes stop for up to ${duration(ttlMs + loopWaitMs)} until its lease expires, or about 1.5 s if you switch over first.`;
+    return `${leader} is the leader: writes stop for up to ${formatDuration(ttlMs + loopWaitMs)} until its lease expires, or about 1.5 s if you switch over first.`;
   },
-  handsOver: 'is the leader and switches over first: writes stop for about 1.5 s, with no data loss.',
-  literal: (move) => [formatPatroniRequest('POST', '/switchover', move)],
-  async move({ means, say, signal }, { leader, candidate }) {
+  switchoverImpact: 'is the leader and switches over first: writes stop for about 1.5 s, with no data loss.',
+  switchoverCommands: (move) => [formatPatroniRequest('POST', '/switchover', move)],
+  async switchover({ dependencies, log, signal }, { leader, candidate }) {
     const { switchOverWithRetry } = await import('./actions/switchover.ts');
-    await switchOverWithRetry({ access: await means.access(), leader, candidate }, say);
-    await means.until(({ report: { patroni } }) => patroni?.leader !== leader && patroni?.writable === true, {
-      deadlineMs: takeoverTimeoutMs,
-      what: `${candidate} has replaced ${leader} as the leader`,
-      signal,
-    });
+    await switchOverWithRetry({ access: await dependencies.access(), leader, candidate }, log);
+    await dependencies.waitUntil(
+      ({ report: { patroni } }) => patroni?.leader !== leader && patroni?.writable === true,
+      {
+        timeoutMs: takeoverTimeoutMs,
+        what: `${candidate} has replaced ${leader} as the leader`,
+        signal,
+      },
+    );
   },
 };
 
 /** Describes the impact on clients while these replicas are down. */
 export function describeReplicaImpact(names: readonly string[], away: MemberOutage, seen: StackState): string {
   const { report } = seen;
-  if (!names.some((name) => patroniLeadership.confirms?.(name, report)))
+  if (!names.some((name) => patroniLeadership.isSyncStandby?.(name, report)))
     return describeToleratedLoss(names, 'the leader keeps accepting writes', away);
   const { ttlMs, loopWaitMs } = patroniSettings(seen);
-  const waitMs = away.orderly ? loopWaitMs : ttlMs + loopWaitMs;
-  return `${list(names)}: commits wait up to ${duration(waitMs)} until Patroni picks another sync standby; no data is lost.`;
+  const waitMs = away.isGraceful ? loopWaitMs : ttlMs + loopWaitMs;
+  return `${formatList(names)}: commits wait up to ${formatDuration(waitMs)} until Patroni picks another sync standby; no data is lost.`;
 }
 
 /**

@@ -8,15 +8,15 @@
  */
 import { StackError } from '../../base/errors.ts';
 import type { WriteOutcome } from '../kit/drills/ledger-store.ts';
-import { codeOf, messageOf } from '../kit/failures.ts';
+import { messageOf, systemErrorCodeOf } from '../kit/failures.ts';
 import type { PostgresClient } from './ask/postgres-client.ts';
 
-export type MarkerKind = 'heartbeat' | 'ledger';
-export type Marker = { readonly oid: string; readonly text: string };
-export type WriteResult = WriteOutcome & { readonly isForbidden?: true; readonly previous?: string | null };
+export type WriteMarkerKind = 'heartbeat' | 'ledger';
+export type WriteMarker = { readonly oid: string; readonly text: string };
+export type MarkerWriteResult = WriteOutcome & { readonly isForbidden?: true; readonly previous?: string | null };
 
 /** Markers use fixed OID ranges, so that the OID index finds them quickly among the user's large objects. */
-const ranges: Readonly<Record<MarkerKind, { readonly first: number; readonly size: number }>> = {
+const ranges: Readonly<Record<WriteMarkerKind, { readonly first: number; readonly size: number }>> = {
   heartbeat: { first: 0xf0_00_00_00, size: 2 ** 16 },
   ledger: { first: 0xf1_00_00_00, size: 2 ** 24 },
 };
@@ -28,10 +28,10 @@ export const maxMarkersPerDelete = 50;
 const isWritableSql = "(not pg_is_in_recovery() and current_setting('transaction_read_only') = 'off')";
 const writableQuery = { name: 'writable', text: `select ${isWritableSql} as writable` };
 
-const contentOf = (kind: MarkerKind, text: string): string => `paws-top:${kind}:${text}`;
+const contentOf = (kind: WriteMarkerKind, text: string): string => `paws-top:${kind}:${text}`;
 
 /** Selects `oid` and `text` of the markers whose content starts with $1. The user's own objects never match. */
-function selectSql(kind: MarkerKind): string {
+function selectSql(kind: WriteMarkerKind): string {
   const { first, size } = ranges[kind];
   return `select oid, substr(content, ${contentOf(kind, '').length + 1}) as text from (
       select oid, case when pg_has_role(lomowner, 'usage')
@@ -40,7 +40,7 @@ function selectSql(kind: MarkerKind): string {
     ) objects where left(content, length($1::text)) = $1::text`;
 }
 
-function createSql(kind: MarkerKind): string {
+function createSql(kind: WriteMarkerKind): string {
   const { first, size } = ranges[kind];
   return `select ${isWritableSql} as writable, (
       select pg_catalog.lo_from_bytea(id, convert_to($1::text, 'UTF8')) from (
@@ -50,7 +50,7 @@ function createSql(kind: MarkerKind): string {
     ) is not null as written`;
 }
 
-const replaceSql = (kind: MarkerKind): string =>
+const replaceSql = (kind: WriteMarkerKind): string =>
   `select ${isWritableSql} as writable, marker.text as previous,
       case when ${isWritableSql} then pg_catalog.lo_put(marker.oid, 0::bigint, convert_to($2::text, 'UTF8'))::text = '' end as written
     from (select) one left join (${selectSql(kind)} limit 1) marker on true`;
@@ -58,21 +58,21 @@ const replaceSql = (kind: MarkerKind): string =>
 const probeSql = `select ${isWritableSql} as writable,
   case when ${isWritableSql} then pg_catalog.lo_unlink(pg_catalog.lo_create(0::oid)) = 1 end as written`;
 
-export async function isWritable(client: PostgresClient): Promise<boolean> {
+export async function isPostgresWritable(client: PostgresClient): Promise<boolean> {
   await client.ready();
   const [row] = await client.query<{ writable: boolean }>(writableQuery);
   return row?.writable === true;
 }
 
 /** Marker operations on one connection, to be run one at a time. Marker texts are printable ASCII without backslashes. */
-export function markersOn(client: PostgresClient) {
+export function createWriteMarkerStore(client: PostgresClient) {
   let warning: string | null = null;
   client.onWarning((text) => {
     warning = text;
   });
 
   /** Never rejects. */
-  async function write(name: string, text: string, values: readonly string[]): Promise<WriteResult> {
+  async function write(name: string, text: string, values: readonly string[]): Promise<MarkerWriteResult> {
     type Row = { writable: boolean; written: boolean | null; previous?: string | null };
     warning = null;
     try {
@@ -89,19 +89,19 @@ export function markersOn(client: PostgresClient) {
   }
 
   return {
-    create: (kind: MarkerKind, text: string): Promise<WriteResult> =>
+    create: (kind: WriteMarkerKind, text: string): Promise<MarkerWriteResult> =>
       write(`create-${kind}`, createSql(kind), [contentOf(kind, text)]),
     /** Overwrites the marker that starts with `prefix` with a text of the same length. `previous` is null if there is none. */
-    replace: (kind: MarkerKind, prefix: string, text: string): Promise<WriteResult> =>
+    replace: (kind: WriteMarkerKind, prefix: string, text: string): Promise<MarkerWriteResult> =>
       write(`replace-${kind}`, replaceSql(kind), [contentOf(kind, prefix), contentOf(kind, text)]),
     /** Commits a write that leaves nothing behind. */
-    probe: (): Promise<WriteResult> => write('probe', probeSql, []),
-    list: (kind: MarkerKind, prefix: string): Promise<readonly Marker[]> =>
-      client.query<Marker>(`select oid::text, text from (${selectSql(kind)}) markers`, [contentOf(kind, prefix)]),
+    probe: (): Promise<MarkerWriteResult> => write('probe', probeSql, []),
+    list: (kind: WriteMarkerKind, prefix: string): Promise<readonly WriteMarker[]> =>
+      client.query<WriteMarker>(`select oid::text, text from (${selectSql(kind)}) markers`, [contentOf(kind, prefix)]),
     /** Deletes at most `maxMarkersPerDelete` markers; those that are already gone are skipped. */
-    async delete(markers: readonly Marker[]): Promise<void> {
+    async delete(markers: readonly WriteMarker[]): Promise<void> {
       if (markers.length === 0) return;
-      if (!(await isWritable(client))) throw new StackError('rejected.read-only', 'the server is read-only');
+      if (!(await isPostgresWritable(client))) throw new StackError('rejected.read-only', 'the server is read-only');
       await client.query(
         'select pg_catalog.lo_unlink(oid) from pg_catalog.pg_largeobject_metadata where oid = any($1::oid[])',
         [`{${markers.map(({ oid }) => oid).join(',')}}`],
@@ -115,8 +115,8 @@ const readOnlyTransaction = '25006';
 const insufficientPrivilege = '42501';
 
 /** A write counts as failed only if the error proves that it had no effect. */
-function classify(error: unknown): WriteResult {
-  const code = codeOf(error);
+function classify(error: unknown): MarkerWriteResult {
+  const code = systemErrorCodeOf(error);
   const text = messageOf(error);
   const why = code === '' ? text : `${text} (${code})`;
   if (code === readOnlyTransaction) return { outcome: 'failed', why, readOnly: true };

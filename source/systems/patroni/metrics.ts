@@ -21,9 +21,15 @@ const postgresMetric = <Field extends string>(
 
 /** The metrics recorded for each member, in the order of their graphs. */
 export const patroniMetrics: readonly RowMetric<PatroniRow>[] = [
-  postgresMetric('tps', { key: 'tps', label: 'transactions', unit: 'per-second', floor: 10 }),
-  postgresMetric('connections', { key: 'connections', label: 'connections', unit: 'count', floor: 10 }),
-  rowMetric('lagBytes', { key: 'patroni-lag', label: 'replay lag', unit: 'bytes', floor: 64 * 1_024 }),
+  postgresMetric('tps', { key: 'tps', label: 'transactions', unit: 'per-second', minScale: 10 }),
+  postgresMetric('connections', { key: 'connections', label: 'connections', unit: 'count', minScale: 10 }),
+  rowMetric('lagBytes', { key: 'patroni-lag', label: 'replay lag', unit: 'bytes', minScale: 64 * 1_024 }),
   latencyMetric('patroni'),
-  postgresMetric('sizeBytes', { key: 'patroni-size', label: 'database size', unit: 'bytes', floor: MiB, level: true }),
+  postgresMetric('sizeBytes', {
+    key: 'patroni-size',
+    label: 'database size',
+    unit: 'bytes',
+    minScale: MiB,
+    autoBaseline: true,
+  }),
 ];

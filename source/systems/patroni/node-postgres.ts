@@ -1,7 +1,7 @@
-import { type MemberAddress, quoted } from '../kit/connection-parts.ts';
+import { type MemberAddress, toStringLiteral } from '../kit/connection-parts.ts';
 
 type SnippetOptions = {
-  readonly places: readonly MemberAddress[];
+  readonly addresses: readonly MemberAddress[];
   /** JavaScript source of the options that all hosts share. */
   readonly options: readonly string[];
   readonly timeoutMs: number;
@@ -14,9 +14,9 @@ type SnippetOptions = {
  * The snippet tests every connection, because a demoted leader accepts connections but refuses writes. Without `error`
  * listeners on the pool and on each client, a broken connection crashes the process (node-postgres.com/apis/pool).
  */
-export const nodePostgresSnippet = ({ places, options, timeoutMs }: SnippetOptions): string => `\
+export const nodePostgresSnippet = ({ addresses, options, timeoutMs }: SnippetOptions): string => `\
 // Import pg, then call connect() in place of pool.connect(), and release the client as usual.
-const hosts = [${places.map(({ host, port }) => `{ host: ${quoted(host)}, port: ${port} }`).join(', ')}];
+const hosts = [${addresses.map(({ host, port }) => `{ host: ${toStringLiteral(host)}, port: ${port} }`).join(', ')}];
 const options = { ${[...options, `connectionTimeoutMillis: ${timeoutMs}`].join(', ')} };
 let pools = hosts.map((host) => new pg.Pool({ ...host, ...options }));
 for (const pool of pools) pool.on("error", () => {}).on("connect", (client) => client.on("error", () => {}));

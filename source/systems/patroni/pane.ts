@@ -1,4 +1,4 @@
-import { bytes, count, elapsed, lag, rate, roleName } from '../../base/format.ts';
+import { formatBytes, formatCount, formatElapsed, formatLag, formatRate, roleName } from '../../base/format.ts';
 import type { MetricHistory } from '../../monitor/types.ts';
 import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
 import { applyFilter } from '../../text/filter.ts';
@@ -6,26 +6,26 @@ import { span, type TextSpan } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
+  formatRowNames,
   latencyColumn,
-  memberColumn,
+  memberNameColumn,
   memberTable,
-  namesOf,
   type PeerReport,
   type PeerReports,
   type SystemPane,
-  sparkColumn,
+  sparklineColumn,
 } from '../kit/pane.ts';
 import { isSyncRole } from './rows.ts';
 
 export const patroniPane: SystemPane = {
   title: 'Patroni',
   key: { label: 'patroni', help: 'Go to the Patroni pane' },
-  usualLines: 4,
+  typicalLines: 4,
   weight: 1.26,
   present: (report) => report.patroni !== null,
   content(view, options) {
     const patroni = view.report.patroni;
-    if (patroni === null) return { level: 'ok', facts: [], sections: [], empty: 'no Patroni in this stack' };
+    if (patroni === null) return { level: 'ok', facts: [], sections: [], emptyMessage: 'no Patroni in this stack' };
     const rows = applyFilter(
       options.filter,
       patroni.members,
@@ -35,7 +35,7 @@ export const patroniPane: SystemPane = {
       level: patroni.verdict,
       facts: factsOf(patroni),
       sections: [memberTable('patroni', { columns: columnsFor(view.history, patroni.members), rows }, view, options)],
-      empty: patroni.members.length === 0 ? 'no members found' : 'no member matches',
+      emptyMessage: patroni.members.length === 0 ? 'no members found' : 'no member matches',
     };
   },
 };
@@ -55,13 +55,13 @@ function factsOf(patroni: PatroniReport): TextSpan[] {
     patroni.paused ? span('paused', 'strong') : null,
     patroni.syncMode === null || patroni.syncMode === 'off'
       ? null
-      : span(`${patroni.syncMode === 'quorum' ? 'quorum' : 'sync'} ${namesOf(confirming)}`),
+      : span(`${patroni.syncMode === 'quorum' ? 'quorum' : 'sync'} ${formatRowNames(confirming)}`),
   ].filter((fact) => fact !== null);
 }
 
 /** Formats "not writable", with the duration if the heartbeat writes have measured it. */
 export const formatNotWritable = (ms: number | undefined): string =>
-  `not writable${ms === undefined ? '' : ` for ${elapsed(ms)}`}`;
+  `not writable${ms === undefined ? '' : ` for ${formatElapsed(ms)}`}`;
 
 const isLeader = (row: PatroniRow): boolean => row.role === 'leader' || row.role === 'standby_leader';
 
@@ -78,19 +78,19 @@ function notesOf(row: PatroniRow): string {
 }
 
 const numberColumn = (
-  layout: Pick<Column<PatroniRow>, 'id' | 'title' | 'width' | 'keep'>,
+  layout: Pick<Column<PatroniRow>, 'id' | 'title' | 'width' | 'priority'>,
   read: (row: PatroniRow) => number | null,
   format: (value: number | null) => string,
 ): Column<PatroniRow> => ({ ...layout, kind: 'figure', cell: (row) => format(read(row)), sort: read });
 
 const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): readonly Column<PatroniRow>[] => [
-  memberColumn((row) => isLeader(row) && row.reading === 'ok'),
+  memberNameColumn((row) => isLeader(row) && row.reading === 'ok'),
   {
     id: 'role',
     title: 'ROLE',
     kind: 'identity',
     width: 12,
-    keep: 90,
+    priority: 90,
     cell: (row) => sanitizeText(roleName(row.role)),
     sort: (row) => row.role,
   },
@@ -99,7 +99,7 @@ const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): rea
     title: 'STATE',
     kind: 'identity',
     width: 9,
-    keep: 65,
+    priority: 65,
     cell: (row) => {
       const isNormal = row.state === 'running' || row.state === 'streaming';
       return span(sanitizeText(row.state ?? '–'), isNormal ? 'plain' : 'strong');
@@ -111,24 +111,28 @@ const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): rea
     title: 'NOTES',
     kind: 'identity',
     // While a restart is pending, this column takes priority over the state column.
-    ...(members.some((row) => row.pendingRestart) ? { width: 15, keep: 66 } : { width: 8, keep: 15 }),
+    ...(members.some((row) => row.pendingRestart) ? { width: 15, priority: 66 } : { width: 8, priority: 15 }),
     grows: { by: 'room', max: 40 },
     cell: (row) => span(sanitizeText(notesOf(row)), 'strong'),
   },
-  numberColumn({ id: 'timeline', title: 'TL', width: 3, keep: 60 }, (row) => row.timeline, count),
-  numberColumn({ id: 'size', title: 'SIZE', width: 5, keep: 20 }, (row) => row.postgres.sizeBytes, bytes),
-  numberColumn({ id: 'connections', title: 'CONN', width: 4, keep: 50 }, (row) => row.postgres.connections, count),
+  numberColumn({ id: 'timeline', title: 'TL', width: 3, priority: 60 }, (row) => row.timeline, formatCount),
+  numberColumn({ id: 'size', title: 'SIZE', width: 5, priority: 20 }, (row) => row.postgres.sizeBytes, formatBytes),
+  numberColumn(
+    { id: 'connections', title: 'CONN', width: 4, priority: 50 },
+    (row) => row.postgres.connections,
+    formatCount,
+  ),
   {
     id: 'lag',
     title: 'LAG',
     kind: 'figure',
     width: 5,
-    keep: 70,
-    cell: (row) => (isLeader(row) ? span('–', 'faint') : lag(row.lagBytes)),
+    priority: 70,
+    cell: (row) => (isLeader(row) ? span('–', 'faint') : formatLag(row.lagBytes)),
     sort: (row) => row.lagBytes,
   },
-  sparkColumn('TPS 5m', history, 'tps', 10),
-  numberColumn({ id: 'tps', title: 'TPS', width: 5, keep: 68 }, (row) => row.postgres.tps, rate),
+  sparklineColumn('TPS 5m', history, 'tps', 10),
+  numberColumn({ id: 'tps', title: 'TPS', width: 5, priority: 68 }, (row) => row.postgres.tps, formatRate),
   latencyColumn(),
 ];
 

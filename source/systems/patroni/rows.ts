@@ -2,13 +2,13 @@ import { isKnownDown, rowErrorFields, rowReading } from '../../base/presence.ts'
 import { ageMs } from '../../base/reading.ts';
 import type { PatroniRow } from '../../stack/report.ts';
 import { isOlderVersion } from '../kit/version.ts';
-import { type ClusterRow, findPatroniNode, type PatroniNode } from './leader.ts';
+import { findPatroniNode, type PatroniClusterRow, type PatroniNode } from './leader.ts';
 
 /** Builds a member's report row from its own status, the cluster view and the leader's status. */
 export function patroniRow(
   node: PatroniNode,
   leader: PatroniNode | null,
-  cluster: ReadonlyMap<string, ClusterRow>,
+  cluster: ReadonlyMap<string, PatroniClusterRow>,
   now: number,
 ): PatroniRow {
   const last = node.reading.value;
@@ -26,7 +26,7 @@ export function patroniRow(
     postgres: {
       reading: node.postgres.status,
       ageMs: ageMs(node.postgres, now),
-      ...rowErrorFields(node.postgres, node.behind, now),
+      ...rowErrorFields(node.postgres, node.containerInfo, now),
       tps: database?.tps ?? null,
       connections: database?.connections ?? null,
       maxConnections: database?.maxConnections ?? null,
@@ -40,31 +40,31 @@ export function patroniRow(
  * Returns the state as patronictl shows it: `streaming` even if the member reports only `running`. A member that is
  * down has no state, because the cluster view keeps its last one until its key expires.
  */
-function stateOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRow | undefined): string | null {
+function stateOf(node: PatroniNode, leader: PatroniNode | null, listed: PatroniClusterRow | undefined): string | null {
   if (isKnownDown(node)) return null;
   if (node !== leader && isStreaming(node, leader)) return 'streaming';
   if (isStreamDropped(node, leader)) return 'running';
-  return (node.claim?.replicationState || node.claim?.state) ?? listed?.state ?? node.reading.value?.state ?? null;
+  return (node.status?.replicationState || node.status?.state) ?? listed?.state ?? node.reading.value?.state ?? null;
 }
 
 /** Returns the role from the cluster view, or else the self-reported one. An unresponsive former primary has none. */
-function roleOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRow | undefined): string | null {
-  if (node === leader) return node.claim?.role === 'standby_leader' ? 'standby_leader' : 'leader';
-  if (node.claim?.syncStandby) return 'sync_standby';
-  if (node.claim?.quorumStandby) return 'quorum_standby';
+function roleOf(node: PatroniNode, leader: PatroniNode | null, listed: PatroniClusterRow | undefined): string | null {
+  if (node === leader) return node.status?.role === 'standby_leader' ? 'standby_leader' : 'leader';
+  if (node.status?.syncStandby) return 'sync_standby';
+  if (node.status?.quorumStandby) return 'quorum_standby';
   if (listed !== undefined && !listed.role.includes('leader')) return listed.role;
-  const role = (node.claim ?? node.reading.value)?.role ?? null;
-  return node.claim === null && (role === 'primary' || role === 'master') ? null : role;
+  const role = (node.status ?? node.reading.value)?.role ?? null;
+  return node.status === null && (role === 'primary' || role === 'master') ? null : role;
 }
 
 /** Returns the replay lag from the leader's Postgres, or else from Patroni, or else as the difference of the LSNs. */
-function lagOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRow | undefined): number | null {
+function lagOf(node: PatroniNode, leader: PatroniNode | null, listed: PatroniClusterRow | undefined): number | null {
   if (node === leader) return null;
-  const stream = streamOf(node, leader?.database.claim?.replication ?? []);
+  const stream = streamOf(node, leader?.database.status?.replication ?? []);
   if (stream?.replayLagBytes != null) return Math.max(0, stream.replayLagBytes);
   if (listed?.lagBytes != null) return Math.max(0, listed.lagBytes);
-  const from = leader?.claim?.receivedLsn ?? null;
-  const to = node.claim?.replayedLsn ?? null;
+  const from = leader?.status?.receivedLsn ?? null;
+  const to = node.status?.replayedLsn ?? null;
   return from === null || to === null ? null : Math.max(0, from - to);
 }
 
@@ -74,22 +74,22 @@ export const isSyncRole = (role: string | null | undefined): boolean =>
 
 /** Uses the member's own status. Before Patroni 3.0.4 that omits streaming, so the leader's streams are checked instead. */
 export function isStreaming(node: PatroniNode, leader: PatroniNode | null): boolean {
-  const { claim } = node;
-  if (claim === null || isStreamDropped(node, leader)) return false;
-  if (claim.state === 'streaming' || claim.replicationState === 'streaming') return true;
-  if (claim.state !== 'running' || claim.replicationState !== null || !isOlderVersion(claim.version, '3.0.4'))
+  const { status } = node;
+  if (status === null || isStreamDropped(node, leader)) return false;
+  if (status.state === 'streaming' || status.replicationState === 'streaming') return true;
+  if (status.state !== 'running' || status.replicationState !== null || !isOlderVersion(status.version, '3.0.4'))
     return false;
   if (leader === null || isKnownDown(leader)) return false;
-  const streams = leader.claim?.streams ?? leader.database.claim?.replication;
+  const streams = leader.status?.streams ?? leader.database.status?.replication;
   // Assume streaming for a cascading replica, or if the leader is not reporting its streams right now.
-  if (streams === undefined || claim.tags.replicatefrom) return true;
+  if (streams === undefined || status.tags.replicatefrom) return true;
   return streamOf(node, streams)?.state === 'streaming';
 }
 
 /** Whether the leader has dropped a standby's stream. A hung standby keeps reporting `streaming`. Cascading replicas are exempt. */
 export function isStreamDropped(node: PatroniNode, leader: PatroniNode | null): boolean {
-  const streams = leader?.database.claim?.replication;
-  if (streams === undefined || node.database.claim?.unheardMs === undefined || node.claim?.tags.replicatefrom)
+  const streams = leader?.database.status?.replication;
+  if (streams === undefined || node.database.status?.unheardMs === undefined || node.status?.tags.replicatefrom)
     return false;
   return streamOf(node, streams) === undefined;
 }

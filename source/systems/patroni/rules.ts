@@ -1,9 +1,9 @@
-import { bytes, elapsed, list, sanitizeLine } from '../../base/format.ts';
+import { formatBytes, formatElapsed, formatList, sanitizeLine } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } from '../../base/heartbeat.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import { memberReasons, nameWithRole, createReason as reason } from '../../base/member-reasons.ts';
 import { isKnownDown, isStartingOrPending } from '../../base/presence.ts';
-import { filterContemporaneous } from '../../base/reading.ts';
+import { filterReadAtSameTime } from '../../base/reading.ts';
 import { parseSyncNames } from '../../base/tolerance.ts';
 import type { PatroniProbeResult } from '../../base/usage.ts';
 import type { Level, PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
@@ -13,11 +13,11 @@ import { findPostgresClientProblems } from './client-problems.ts';
 import { failureTolerance, noCandidateReason } from './failover-candidates.ts';
 import {
   assessWritability,
-  type ClusterRow,
-  clusterRows,
   leaderLockOf,
-  type MemberProblem,
+  type PatroniClusterRow,
+  type PatroniMemberProblem,
   type PatroniNode,
+  patroniClusterRowsOf,
   patroniNodesOf,
   reportingNodesOf,
   reportsPrimary,
@@ -30,9 +30,14 @@ const lagWarningBytes = 16 * 2 ** 20;
 /** Patroni's default `maximum_lag_on_failover`. */
 const defaultMaximumLag = 2 ** 20;
 
-function problemReason(name: string, role: string | null, level: Level, { code, text, mend }: MemberProblem): Reason {
+function problemReason(
+  name: string,
+  role: string | null,
+  level: Level,
+  { code, text, fix }: PatroniMemberProblem,
+): Reason {
   const subject = nameWithRole(name, formatRole(role));
-  return { ...reason(code, level, name, `${subject} ${text}`), ...(mend === undefined ? {} : { mend }) };
+  return { ...reason(code, level, name, `${subject} ${text}`), ...(fix === undefined ? {} : { mend: fix }) };
 }
 
 /** Builds Patroni's report and verdict reasons; null without Patroni. `etcd` is the DCS's quorum state, if monitored. */
@@ -42,19 +47,19 @@ export function assessPatroni(
 ): { report: PatroniReport; reasons: readonly Reason[] } | null {
   const nodes = patroniNodesOf(snapshot);
   if (nodes.length === 0) return null;
-  const { holder, told } = leaderLockOf(nodes);
+  const { holder, isKnown } = leaderLockOf(nodes);
   const leader = holder?.node ?? null;
-  const cluster = clusterRows(nodes, leader);
+  const cluster = patroniClusterRowsOf(nodes, leader);
   const reporters = reportingNodesOf(nodes);
-  const paused = reporters.some((node) => node.claim?.paused === true || node.claim?.cluster?.paused === true);
+  const paused = reporters.some((node) => node.status?.paused === true || node.status?.cluster?.paused === true);
   // All members report the same settings, but some may not have been queried for them yet.
-  const settings = [leader, ...reporters].map((node) => node?.claim?.settings).find((read) => read != null) ?? null;
+  const settings = [leader, ...reporters].map((node) => node?.status?.settings).find((read) => read != null) ?? null;
   const syncMode = settings?.synchronousMode ?? syncModeOf(nodes, leader, cluster);
   const members = nodes.map((node) => patroniRow(node, leader, cluster, snapshot.at));
   const beat = snapshot.heartbeat?.patroni;
   const state =
     leader === null ? null : verifyWithHeartbeat(assessWritability(leader, nodes), leader, beat, snapshot.at);
-  const unknown = !told && !nodes.every(isKnownDown);
+  const isSystemUnknown = !isKnown && !nodes.every(isKnownDown);
   const dcsLost = etcd === 'lost' || etcd === 'leaderless' || etcd === 'refuses';
   const isLeaderUp = leader !== null && !isKnownDown(leader) && state?.value !== false;
   const maximumLagBytes = settings?.maximumLagBytes ?? defaultMaximumLag;
@@ -68,11 +73,11 @@ export function assessPatroni(
       : noCandidateReason(nodes, members, { syncMode, maximumLagBytes });
   const report: PatroniReport = {
     verdict: 'ok',
-    scope: reporters[0]?.claim?.scope ?? nodes.map((node) => node.reading.value?.scope).find(Boolean) ?? null,
+    scope: reporters[0]?.status?.scope ?? nodes.map((node) => node.reading.value?.scope).find(Boolean) ?? null,
     leader: leader !== null && leader.presence === 'gone' ? null : (holder?.name ?? null),
-    writable: holder === null ? (unknown ? null : false) : (state?.value ?? null),
+    writable: holder === null ? (isSystemUnknown ? null : false) : (state?.value ?? null),
     timeline:
-      (leader?.claim ?? leader?.reading.value)?.timeline ?? (leader && cluster.get(leader.name)?.timeline) ?? null,
+      (leader?.status ?? leader?.reading.value)?.timeline ?? (leader && cluster.get(leader.name)?.timeline) ?? null,
     paused,
     syncMode,
     ...unwrittenMsField(beat, snapshot.at),
@@ -80,7 +85,7 @@ export function assessPatroni(
     members,
   };
   const reasons = [
-    ...leaderReasons(nodes, holder, state, unknown, noCandidate),
+    ...leaderReasons(nodes, holder, state, isSystemUnknown, noCandidate),
     ...splitBrainReasons(nodes, snapshot.intervalMs),
     ...(dcsLost && isLeaderUp ? [dcsReason(leader, etcd)] : []),
     ...(isLeaderUp && syncMode !== 'off' && syncMode !== null ? missingSyncStandbyReasons(nodes, leader, members) : []),
@@ -90,16 +95,17 @@ export function assessPatroni(
     ...memberReasons(nodes, {
       system: 'patroni',
       role: (node) => formatRole(members.find((entry) => entry.name === node.name)?.role ?? null),
-      unknown,
-      canLose: isLeaderUp && !unknown ? canLose : null,
-      special: (node) => assessLeaderOutage(node, leader, nodes, noCandidate),
+      isSystemUnknown,
+      canLose: isLeaderUp && !isSystemUnknown ? canLose : null,
+      override: (node) => assessLeaderOutage(node, leader, nodes, noCandidate),
     }),
     ...nodes.flatMap((node, index) => {
       const problem = findReplicaProblem(node, members[index], leader, report.timeline);
       return problem === null ? [] : problemReason(node.name, members[index]?.role ?? null, 'degraded', problem);
     }),
-    ...nodes.flatMap(({ name, database: { claim } }, index) => {
-      const problems = claim === null ? [] : findPostgresClientProblems(claim, settings?.slots ?? [], snapshot.clients);
+    ...nodes.flatMap(({ name, database: { status } }, index) => {
+      const problems =
+        status === null ? [] : findPostgresClientProblems(status, settings?.slots ?? [], snapshot.clients);
       return problems.map((problem) => problemReason(name, members[index]?.role ?? null, 'degraded', problem));
     }),
   ];
@@ -131,8 +137,8 @@ function missingSyncStandbyReasons(
   members: readonly PatroniRow[],
 ): readonly Reason[] {
   const replicas = nodes.filter((node) => node !== leader && node.presence === 'current' && isStreaming(node, leader));
-  const named = members.some(({ role }, index) => isSyncRole(role) && isListedAsSync(nodes[index]?.claim ?? null));
-  const streams = leader.database.claim?.replication;
+  const named = members.some(({ role }, index) => isSyncRole(role) && isListedAsSync(nodes[index]?.status ?? null));
+  const streams = leader.database.status?.replication;
   const confirms = streams?.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum') ?? true;
   if (replicas.length === 0 || (named && confirms)) return [];
   return [
@@ -152,11 +158,11 @@ const formatRole = (role: string | null): string | null => role?.replaceAll('_',
 function syncModeOf(
   nodes: readonly PatroniNode[],
   leader: PatroniNode | null,
-  cluster: ReadonlyMap<string, ClusterRow>,
+  cluster: ReadonlyMap<string, PatroniClusterRow>,
 ): PatroniReport['syncMode'] {
   const roles = [...cluster.values()].map((entry) => entry.role);
-  if (roles.includes('quorum_standby') || nodes.some((node) => node.claim?.quorumStandby)) return 'quorum';
-  if (roles.includes('sync_standby') || nodes.some((node) => node.claim?.syncStandby)) return 'on';
+  if (roles.includes('quorum_standby') || nodes.some((node) => node.status?.quorumStandby)) return 'quorum';
+  if (roles.includes('sync_standby') || nodes.some((node) => node.status?.syncStandby)) return 'on';
   const setting = leader?.postgres.value?.synchronousStandbyNames;
   if (setting === undefined) return null;
   const { mode } = parseSyncNames(setting);
@@ -181,7 +187,7 @@ function leaderReasons(
   if (holder === null) {
     if (nodes.every(isKnownDown)) return [reason('patroni.all-down', 'down', null, 'no Patroni member is running')];
     if (noCandidate !== null) return [reason('patroni.no-candidate', 'down', null, `no leader, and ${noCandidate}`)];
-    const hasClusterView = reporters.some(({ claim }) => claim?.clusterUnlocked === true || claim?.cluster != null);
+    const hasClusterView = reporters.some(({ status }) => status?.clusterUnlocked === true || status?.cluster != null);
     const cause = hasClusterView ? 'no member holds the leader key' : 'no member is primary';
     return [reason('patroni.no-leader', 'down', null, `no leader: ${cause}, so writes fail`)];
   }
@@ -194,20 +200,20 @@ function leaderReasons(
 
 /** Detects split brain: several members report being primary at once. It is certain if their Postgres all accept writes. */
 function splitBrainReasons(nodes: readonly PatroniNode[], intervalMs: number): readonly Reason[] {
-  const primaries = filterContemporaneous(
-    nodes.filter((node) => node.presence === 'current' && reportsPrimary(node.claim)),
+  const primaries = filterReadAtSameTime(
+    nodes.filter((node) => node.presence === 'current' && reportsPrimary(node.status)),
     (node) => node.reading,
     intervalMs,
   );
-  const accepting = filterContemporaneous(
+  const accepting = filterReadAtSameTime(
     nodes.filter(
-      (node) => node.database.claim !== null && !node.database.claim.inRecovery && !node.database.claim.readOnly,
+      (node) => node.database.status !== null && !node.database.status.inRecovery && !node.database.status.readOnly,
     ),
     (node) => node.postgres,
     intervalMs,
   );
   const both = (some: readonly PatroniNode[]) =>
-    `${list(some.map((node) => node.name))} ${some.length > 2 ? 'all' : 'both'}`;
+    `${formatList(some.map((node) => node.name))} ${some.length > 2 ? 'all' : 'both'}`;
   const last = (some: readonly PatroniNode[]) => some.at(-1)?.name ?? null;
   if (accepting.length > 1) {
     const text = `split brain: ${both(accepting)} accept writes; writes to one side will be lost`;
@@ -217,9 +223,9 @@ function splitBrainReasons(nodes: readonly PatroniNode[], intervalMs: number): r
   return [reason('patroni.multiple-primaries', 'degraded', last(primaries), `${both(primaries)} claim to be primary`)];
 }
 
-function dcsReason({ name, claim }: PatroniNode, etcd: QuorumState): Reason {
-  const consequence = claim?.failsafe ? 'failsafe mode keeps it primary' : 'it steps down when its lease expires';
-  const problem: MemberProblem =
+function dcsReason({ name, status }: PatroniNode, etcd: QuorumState): Reason {
+  const consequence = status?.failsafe ? 'failsafe mode keeps it primary' : 'it steps down when its lease expires';
+  const problem: PatroniMemberProblem =
     etcd === 'refuses'
       ? { code: 'patroni.etcd-read-only', text: 'cannot fail over, because etcd refuses writes' }
       : { code: 'patroni.etcd-no-quorum', text: `cannot renew its lease, because etcd has no quorum: ${consequence}` };
@@ -239,8 +245,8 @@ function assessLeaderOutage(
     return { code: 'patroni.leader-down', level: 'down', ending: nodes.length > 1 ? `; ${consequence}` : '' };
   }
   if (node.presence === 'current' || node.presence === 'pending') return null;
-  const { claim } = node.database;
-  if (claim !== null && !claim.inRecovery) return { level: 'degraded', ending: ', but its Postgres accepts writes' };
+  const { status } = node.database;
+  if (status !== null && !status.inRecovery) return { level: 'degraded', ending: ', but its Postgres accepts writes' };
   if (node.database.presence === 'refusing' && node.presence === 'refusing')
     return { code: 'patroni.leader-down', level: 'down', ending: '; its Postgres refuses connections too' };
   return { level: 'degraded', ending: '; it is unknown whether it accepts writes' };
@@ -252,13 +258,13 @@ function findReplicaProblem(
   row: PatroniRow | undefined,
   leader: PatroniNode | null,
   timeline: number | null,
-): MemberProblem | null {
-  const claim = node.presence === 'current' ? node.claim : null;
+): PatroniMemberProblem | null {
+  const claim = node.presence === 'current' ? node.status : null;
   if (claim === null || row === undefined || node === leader) return null;
   // Without a leader there is no source to stream from, and that is already reported.
   const follows = leader !== null && !isKnownDown(leader) && !reportsPrimary(claim);
   if (follows && isStreamDropped(node, leader)) {
-    const silence = elapsed(node.database.claim?.unheardMs ?? 0);
+    const silence = formatElapsed(node.database.status?.unheardMs ?? 0);
     const text = `is not streaming: ${leader.name} does not list it as a standby and has sent it nothing for ${silence}`;
     return { code: 'patroni.stream-dropped', text };
   }
@@ -270,7 +276,7 @@ function findReplicaProblem(
     return { code: 'patroni.old-timeline', text };
   }
   if (follows && (row.lagBytes ?? 0) > lagWarningBytes)
-    return { code: 'patroni.replica-lagging', text: `has a replay lag of ${bytes(row.lagBytes)}` };
+    return { code: 'patroni.replica-lagging', text: `has a replay lag of ${formatBytes(row.lagBytes)}` };
   if (node.database.presence === 'refusing')
     return { code: 'patroni.postgres-refused', text: 'answers, but its Postgres refuses connections' };
   if (node.database.presence !== 'silent') return null;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { byName } from '../../base/topology.ts';
-import type { Access } from '../../engine/types.ts';
+import { compareByName } from '../../base/topology.ts';
+import type { MemberAccess } from '../../engine/types.ts';
 import type { PatroniReport } from '../../stack/report.ts';
 import { takeoverTimeoutMs } from '../kit/actions/hand-over.ts';
 import {
@@ -15,30 +15,31 @@ import {
 import { createPatroniConfigUndo, undoPatroniConfigChange } from './actions/config-undo.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
 import { switchOverWithRetry } from './actions/switchover.ts';
-import { readSyncSettings, setSyncNodeCount, syncNodeCount, waitForSyncStandby } from './actions/sync.ts';
+import { readSyncSettings, setSyncNodeCount, syncNodeCountSetting, waitForSyncStandby } from './actions/sync.ts';
 import { isSyncRole } from './rows.ts';
 
 export const patroniScaleDown: ScaleDownRules = {
   settings: readSyncSettings,
   /** True while there are more sync standbys than configured, because it is unknown which one Patroni drops next. */
-  settling({ report: { patroni } }, settings) {
+  isChangePending({ report: { patroni } }, settings) {
     if (patroni?.syncMode !== 'on') return false;
-    const wanted = Number(settings[syncNodeCount] ?? 1);
+    const wanted = Number(settings[syncNodeCountSetting] ?? 1);
     return patroni.members.filter(({ role }) => role === 'sync_standby').length > wanted;
   },
   /** In strict synchronous mode, a single remaining member has no standby to confirm its commits. */
-  obstacle({ seen, stays, settings }) {
-    const { syncMode = 'off', members = [] } = seen.report.patroni ?? {};
-    const [only, ...more] = members.filter(({ name }) => stays(name));
+  obstacle({ stackState, remains, settings }) {
+    const { syncMode = 'off', members = [] } = stackState.report.patroni ?? {};
+    const [only, ...more] = members.filter(({ name }) => remains(name));
     const alone = only !== undefined && more.length === 0 && members.length > 1;
     if (settings.synchronous_mode_strict !== true || syncMode === 'off' || !alone) return null;
     return `${only.name} alone would not accept writes, because synchronous_mode_strict is on: turn it off first`;
   },
-  move,
+  planSwitchover,
   /** Commits wait for a stopped sync standby until Patroni's next cycle. */
   effects(seen, sizes) {
     const { syncMode = 'off' } = seen?.report.patroni ?? {};
-    const waits = sizes.leave && syncMode !== 'off' ? ['commits may wait up to 3 s when the sync standby stops'] : [];
+    const waits =
+      sizes.removesMembers && syncMode !== 'off' ? ['commits may wait up to 3 s when the sync standby stops'] : [];
     return [...waits, ...redundancyWarnings('Postgres', sizes)];
   },
 };
@@ -47,34 +48,39 @@ type HandoverPlan = {
   readonly from: string;
   readonly to: string;
   /** The `synchronous_node_count` that makes `to` a sync standby; null if synchronous mode is off. */
-  readonly standbys: number | null;
+  readonly syncNodeCount: number | null;
   /** Whether `to` can be switched over to already. In synchronous mode, it must be a sync standby first. */
-  readonly confirms: boolean;
+  readonly isCandidateReady: boolean;
 };
 
-function move({ seen: { report }, stays }: ScaleDownContext): PlannedSwitchover | string | null {
+function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): PlannedSwitchover | string | null {
   const { patroni } = report;
   const members = patroni?.members ?? [];
-  const staying = members.filter(({ name }) => stays(name));
+  const staying = members.filter(({ name }) => remains(name));
   if (patroni === null || staying.length === members.length || staying.length === 0) return null;
   const { leader } = patroni;
   if (leader === null) return 'Patroni has no leader, so the remaining members may lack data: wait for a leader';
-  if (stays(leader)) return null;
+  if (remains(leader)) return null;
   if (patroni.paused) return `cannot remove the Patroni leader ${leader} in maintenance mode: turn that off first`;
   const to = bestCandidateOf(staying);
   if (to === undefined) return `cannot remove the Patroni leader ${leader}: no remaining member can take over`;
-  const standbys = patroni.syncMode === 'off' ? null : members.length - 1;
-  const plan = { from: leader, to: to.name, standbys, confirms: standbys === null || isSyncRole(to.role) };
+  const syncNodeCount = patroni.syncMode === 'off' ? null : members.length - 1;
+  const plan = {
+    from: leader,
+    to: to.name,
+    syncNodeCount,
+    isCandidateReady: syncNodeCount === null || isSyncRole(to.role),
+  };
   return {
     system: 'patroni',
     from: leader,
     to: to.name,
     ready: to.reading === 'ok' && to.state === 'streaming',
     effect: `${to.name} takes over from ${leader}: writes to Postgres fail for about 2 s, and connections to ${leader} are closed`,
-    steps: (settings) => stepsOf(plan, settings[syncNodeCount] ?? null),
+    steps: (settings) => stepsOf(plan, settings[syncNodeCountSetting] ?? null),
     begin: (access) => begin(plan, access),
     // Wait until the old leader streams again. Stopping it earlier could leave a half-rewound data directory.
-    follows: (now) => now.report.patroni?.members.find(({ name }) => name === leader)?.state === 'streaming',
+    canStopOldLeader: (now) => now.report.patroni?.members.find(({ name }) => name === leader)?.state === 'streaming',
   };
 }
 
@@ -86,19 +92,19 @@ const bestCandidateOf = (staying: PatroniReport['members']): PatroniReport['memb
         Number(isSyncRole(b.role)) - Number(isSyncRole(a.role)) ||
         Number(b.state === 'streaming') - Number(a.state === 'streaming') ||
         (a.lagBytes ?? 0) - (b.lagBytes ?? 0) ||
-        byName(a, b),
+        compareByName(a, b),
     )[0];
 
-function stepsOf({ from, to, standbys, confirms }: HandoverPlan, before: unknown) {
-  const count = (value: unknown) => formatPatroniRequest('PATCH', '/config', { [syncNodeCount]: value });
+function stepsOf({ from, to, syncNodeCount, isCandidateReady }: HandoverPlan, before: unknown) {
+  const count = (value: unknown) => formatPatroniRequest('PATCH', '/config', { [syncNodeCountSetting]: value });
   const first = {
     kind: 'patroni-sync',
     names: [to],
     text: `make ${to} a sync standby for the switchover`,
-    literal: `${count(standbys)}; after the switchover: ${count(before)}`,
+    literal: `${count(syncNodeCount)}; after the switchover: ${count(before)}`,
   };
   return [
-    ...(confirms ? [] : [first]),
+    ...(isCandidateReady ? [] : [first]),
     {
       kind: 'patroni-switchover',
       names: [to, from],
@@ -112,50 +118,50 @@ function stepsOf({ from, to, standbys, confirms }: HandoverPlan, before: unknown
 const syncTimeoutMs = 20_000;
 const retryDelayMs = 500;
 
-async function begin(plan: HandoverPlan, access: readonly Access[]): Promise<PreparedSwitchover> {
-  const undo = plan.standbys === null ? null : await createPatroniConfigUndo(access);
+async function begin(plan: HandoverPlan, access: readonly MemberAccess[]): Promise<PreparedSwitchover> {
+  const undo = plan.syncNodeCount === null ? null : await createPatroniConfigUndo(access);
   return {
     undo,
-    putBack: async () => (undo === null ? null : undoPatroniConfigChange(undo, access)),
+    revert: async () => (undo === null ? null : undoPatroniConfigChange(undo, access)),
     run: (dependencies) => takeOver(plan, access, dependencies),
   };
 }
 
-async function takeOver(plan: HandoverPlan, access: readonly Access[], dependencies: SwitchoverDependencies) {
-  const { from, to, standbys, confirms } = plan;
-  const { means, say, signal, onStep, turn } = dependencies;
-  await turn();
+async function takeOver(plan: HandoverPlan, access: readonly MemberAccess[], dependencies: SwitchoverDependencies) {
+  const { from, to, syncNodeCount, isCandidateReady } = plan;
+  const { dependencies: means, log, signal, onStep, waitForTurn } = dependencies;
+  await waitForTurn();
   const deadline = performance.now() + syncTimeoutMs;
-  for (let needsSync = !confirms; ; needsSync = true) {
+  for (let needsSync = !isCandidateReady; ; needsSync = true) {
     if (needsSync) await makeSyncStandby(plan, access, dependencies);
     signal.throwIfAborted();
     onStep('patroni-switchover');
     try {
-      await switchOverWithRetry({ access, leader: from, candidate: to }, say);
+      await switchOverWithRetry({ access, leader: from, candidate: to }, log);
       break;
     } catch (error) {
-      const isSyncOnly = standbys !== null && error instanceof StackError && /sync_standby/.test(error.message);
+      const isSyncOnly = syncNodeCount !== null && error instanceof StackError && /sync_standby/.test(error.message);
       if (!isSyncOnly || performance.now() > deadline) throw error;
       // Patroni has since picked another sync standby, as it does right after an earlier change was undone.
-      say(`${to} is no longer a sync standby`);
+      log(`${to} is no longer a sync standby`);
       await sleep(retryDelayMs, undefined, { signal });
     }
   }
-  await means.until(({ report: { patroni: now } }) => now?.leader === to && now.writable === true, {
-    deadlineMs: takeoverTimeoutMs,
+  await means.waitUntil(({ report: { patroni: now } }) => now?.leader === to && now.writable === true, {
+    timeoutMs: takeoverTimeoutMs,
     what: `${to} is the leader and accepts writes`,
     signal,
   });
-  say(`${to} has replaced ${from} as the leader`);
+  log(`${to} has replaced ${from} as the leader`);
 }
 
 async function makeSyncStandby(
-  { from, to, standbys }: HandoverPlan,
-  access: readonly Access[],
-  { say, signal, onStep }: SwitchoverDependencies,
+  { from, to, syncNodeCount }: HandoverPlan,
+  access: readonly MemberAccess[],
+  { log, signal, onStep }: SwitchoverDependencies,
 ): Promise<void> {
   onStep('patroni-sync');
-  await setSyncNodeCount(access, from, standbys);
+  await setSyncNodeCount(access, from, syncNodeCount);
   await waitForSyncStandby(access, { leader: from, candidate: to }, signal);
-  say(`${to} is temporarily a sync standby`);
+  log(`${to} is temporarily a sync standby`);
 }

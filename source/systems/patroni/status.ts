@@ -3,7 +3,7 @@ import type { PatroniReport } from '../../stack/report.ts';
 import { cell, rightCell } from '../../text/plain-table.ts';
 import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
-export const status: StatusTableSpec<PatroniReport> = {
+export const patroniStatusTable: StatusTableSpec<PatroniReport> = {
   facts(report) {
     const writable = report.writable === null ? 'writable unknown' : report.writable ? 'writable' : 'not writable';
     const sync = report.syncMode === null ? 'unknown' : report.syncMode;
@@ -17,14 +17,14 @@ export const status: StatusTableSpec<PatroniReport> = {
     return [
       nameCell(row, row.name === report.leader),
       cell(format.roleName(row.role)),
-      cell(valueIfCurrent(row, row.state) ?? format.none),
-      rightCell(format.count(valueIfCurrent(row, row.timeline))),
-      rightCell(format.lag(valueIfCurrent(row, row.lagBytes))),
-      rightCell(format.rate(database?.tps ?? null)),
+      cell(valueIfCurrent(row, row.state) ?? format.missingValue),
+      rightCell(format.formatCount(valueIfCurrent(row, row.timeline))),
+      rightCell(format.formatLag(valueIfCurrent(row, row.lagBytes))),
+      rightCell(format.formatRate(database?.tps ?? null)),
       rightCell(
         database === null
-          ? format.none
-          : `${format.count(database.connections)}/${format.count(database.maxConnections)}`,
+          ? format.missingValue
+          : `${format.formatCount(database.connections)}/${format.formatCount(database.maxConnections)}`,
       ),
       noteCell(row, postgresProblem, row.pendingRestart ? 'pending restart' : ''),
     ];

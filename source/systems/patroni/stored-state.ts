@@ -1,26 +1,26 @@
 import { StackError } from '../../base/errors.ts';
-import { list } from '../../base/format.ts';
-import type { Access } from '../../engine/types.ts';
-import { base64, type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway } from '../etcd/ask/gateway.ts';
+import { formatList } from '../../base/format.ts';
+import type { MemberAccess } from '../../engine/types.ts';
+import { type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../etcd/ask/gateway.ts';
 import {
   type DeclaredMember,
   noRequiredMembers,
   type RequiredMembers,
   type RestartContext,
   type RestartRequirements,
-  servicesOf,
+  serviceNamesOfMembers,
 } from '../kit/actions/needed.ts';
-import { fieldsOf, listOf, numberOf, textOrNull } from '../kit/fields.ts';
+import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull } from '../kit/fields.ts';
 import { pollUntil } from '../kit/until.ts';
-import { parseKeyValue } from './ask/patroni-keys.ts';
+import { parseEtcdJsonValue } from './ask/patroni-keys.ts';
 
-export const patroniRequirements: RestartRequirements = {
-  async byMembers(context) {
-    const members = servicesOf(context.roster.filter(({ role }) => role === 'patroni'));
+export const patroniRestartRequirements: RestartRequirements = {
+  async fromRunningMembers(context) {
+    const members = serviceNamesOfMembers(context.declaredMembers.filter(({ role }) => role === 'patroni'));
     const scopes = context.services.filter(({ name }) => members.includes(name));
     const scope = scopes.find(({ environment }) => environment.PATRONI_SCOPE)?.environment.PATRONI_SCOPE ?? null;
     const past = await readStoredState(context.access, scope, context);
-    return past === null ? null : requiredPatroniMembers(past, context.roster);
+    return past === null ? null : requiredPatroniMembers(past, context.declaredMembers);
   },
 };
 
@@ -43,28 +43,31 @@ export function requiredPatroniMembers(past: PatroniStoredState, roster: readonl
   const named = past.sync.length > 0 ? past.sync : past.leader === null ? [] : [past.leader];
   const known = named.flatMap((name) => members.find(({ addresses }) => addresses.includes(name.toLowerCase())) ?? []);
   const withData = known.filter(({ hasData }) => hasData);
-  const absent = members.filter(({ stays, hasData }) => !stays && hasData);
+  const absent = members.filter(({ isInProfile, hasData }) => !isInProfile && hasData);
   if (known.length === 0) {
     // Either an asynchronous cluster never changed its leader, or the names do not appear in the compose file.
     if (absent.length === 0) return noRequiredMembers;
-    return { services: servicesOf(absent), why: 'the last Patroni leader is unknown' };
+    return { services: serviceNamesOfMembers(absent), why: 'the last Patroni leader is unknown' };
   }
   if (withData.length === 0) {
-    const staying = members.find(({ stays }) => stays)?.service ?? 'NAME';
+    const staying = members.find(({ isInProfile }) => isInProfile)?.service ?? 'NAME';
     return {
       services: [],
-      why: `Patroni can promote only ${list(named)}, whose data is gone; \`patronictl failover --candidate ${staying} --force\` promotes ${staying}, but the writes that it never received are lost`,
+      why: `Patroni can promote only ${formatList(named)}, whose data is gone; \`patronictl failover --candidate ${staying} --force\` promotes ${staying}, but the writes that it never received are lost`,
     };
   }
   if (past.quorum) {
-    const needed = withData.filter(({ stays }) => !stays);
+    const needed = withData.filter(({ isInProfile }) => !isInProfile);
     return needed.length === 0
       ? noRequiredMembers
-      : { services: servicesOf(needed), why: `Patroni requires ${list(named)} for its commit quorum` };
+      : { services: serviceNamesOfMembers(needed), why: `Patroni requires ${formatList(named)} for its commit quorum` };
   }
-  if (withData.some(({ stays }) => stays)) return noRequiredMembers;
+  if (withData.some(({ isInProfile }) => isInProfile)) return noRequiredMembers;
   // One member is enough. A second would become its sync standby and displace the members that stay.
-  return { services: servicesOf(withData.slice(0, 1)), why: `Patroni can promote only ${list(named)}` };
+  return {
+    services: serviceNamesOfMembers(withData.slice(0, 1)),
+    why: `Patroni can promote only ${formatList(named)}`,
+  };
 }
 
 const callTimeoutMs = 1_000;
@@ -74,9 +77,9 @@ const callTimeoutMs = 1_000;
  * null (the compose file does not set it), etcd must hold exactly one cluster.
  */
 async function readStoredState(
-  access: readonly Access[],
+  access: readonly MemberAccess[],
   scope: string | null,
-  { deadlineMs, signal }: Pick<RestartContext, 'deadlineMs' | 'signal'>,
+  { timeoutMs, signal }: Pick<RestartContext, 'timeoutMs' | 'signal'>,
 ): Promise<PatroniStoredState | null> {
   const connections = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
   if (connections.length === 0) return null;
@@ -88,7 +91,7 @@ async function readStoredState(
     return Promise.any(answers).catch(() => null);
   };
   try {
-    return (await pollUntil(tryRead, { everyMs: 200, deadlineMs, what: 'etcd answers' })).past;
+    return (await pollUntil(tryRead, { intervalMs: 200, timeoutMs, what: 'etcd answers' })).past;
   } catch (error) {
     if (error instanceof StackError) return null;
     throw error;
@@ -101,7 +104,7 @@ async function readStoredState(
 async function readStoredStateFrom(gateway: EtcdGateway, scope: string | null): Promise<PatroniStoredState | null> {
   const range = async (request: object) => {
     const { kvs } = await gateway.call('/v3/kv/range', request, callTimeoutMs);
-    return listOf(kvs).map(fieldsOf);
+    return arrayOrEmpty(kvs).map(recordOrEmpty);
   };
   const keys = await range({ ...etcdPrefixRange('/'), keys_only: true, limit: '20000' });
   const clusters = keys.map(({ key }) => fromBase64(key)).filter((key) => key.endsWith('/initialize'));
@@ -109,7 +112,7 @@ async function readStoredStateFrom(gateway: EtcdGateway, scope: string | null): 
   const [cluster] = matching;
   if (cluster === undefined || matching.length > 1) return null;
   const textAt = async (name: string) => {
-    const [pair] = await range({ key: base64(cluster.replace(/initialize$/, name)) });
+    const [pair] = await range({ key: toBase64(cluster.replace(/initialize$/, name)) });
     return fromBase64(pair?.value);
   };
   const [sync, leader, history] = await Promise.all([textAt('sync'), textAt('leader'), textAt('history')]);
@@ -120,13 +123,13 @@ async function readStoredStateFrom(gateway: EtcdGateway, scope: string | null): 
 export function parsePatroniStoredState(
   keys: Readonly<Record<'sync' | 'leader' | 'history', string>>,
 ): PatroniStoredState {
-  const sync = fieldsOf(parseKeyValue(keys.sync));
-  const leader = textOrNull(sync.leader);
-  const standbys = textOrNull(sync.sync_standby) ?? '';
-  const last = listOf(listOf(parseKeyValue(keys.history)).at(-1));
+  const sync = recordOrEmpty(parseEtcdJsonValue(keys.sync));
+  const leader = stringOrNull(sync.leader);
+  const standbys = stringOrNull(sync.sync_standby) ?? '';
+  const last = arrayOrEmpty(arrayOrEmpty(parseEtcdJsonValue(keys.history)).at(-1));
   return {
     sync: leader === null ? [] : [leader, ...standbys.split(',').filter(Boolean)],
-    quorum: numberOf(sync.quorum) > 0,
-    leader: keys.leader || textOrNull(last[4]),
+    quorum: numberOrZero(sync.quorum) > 0,
+    leader: keys.leader || stringOrNull(last[4]),
   };
 }

@@ -1,42 +1,42 @@
-import { createPersistentProbe, subjectOf } from '../kit/connection.ts';
-import { type Fields, numberOf, textOf } from '../kit/fields.ts';
+import { createPersistentProbe, formatMemberLabel } from '../kit/connection.ts';
+import { numberOrZero, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import type { ClientQueries, Session } from '../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
 import { consoleDatabase } from './parse-status.ts';
 
-export const clients: ClientQueries = {
-  sessions({ member, endpoint, credentials }, deadlineMs) {
-    const subject = subjectOf(member.name, endpoint);
+export const pgbouncerClientQueries: ClientQueries = {
+  sessions({ member, endpoint, credentials }, timeoutMs) {
+    const subject = formatMemberLabel(member.name, endpoint);
     return createPersistentProbe({
       subject,
       endpoint,
-      deadlineMs,
+      timeoutMs,
       open: (to) => openPostgresClient(to, { credentials, database: consoleDatabase, pooled: true }),
-      ask: async (client) => sessionsOf(await client.query<Fields>('show clients')),
-      explain: (error) => classifyPostgresError(error, subject),
+      query: async (client) => sessionsOf(await client.query<UnknownRecord>('show clients')),
+      classifyError: (error) => classifyPostgresError(error, subject),
     });
   },
 };
 
 /** PgBouncer prints times to the second in its own time zone, so only differences between them are meaningful. */
-const timeOf = (value: unknown): number => Date.parse(`${textOf(value).slice(0, 19).replace(' ', 'T')}Z`) || 0;
+const timeOf = (value: unknown): number => Date.parse(`${stringOrEmpty(value).slice(0, 19).replace(' ', 'T')}Z`) || 0;
 
-function sessionsOf(rows: readonly Fields[]): readonly Session[] {
+function sessionsOf(rows: readonly UnknownRecord[]): readonly Session[] {
   // The rows include this query itself, so the latest request time is the current time on PgBouncer's clock.
   const now = rows.reduce((latest, row) => Math.max(latest, timeOf(row.request_time)), 0);
   return rows
     .filter((row) => row.database !== consoleDatabase && row.application_name !== 'paws-top')
     .map((row) => {
-      const isWaiting = textOf(row.state).startsWith('waiting');
+      const isWaiting = stringOrEmpty(row.state).startsWith('waiting');
       return {
         id: String(row.id ?? row.ptr),
-        user: textOf(row.user),
-        database: textOf(row.database),
-        application: textOf(row.application_name),
-        address: row.addr === 'unix' ? null : textOf(row.addr),
-        port: numberOf(row.port),
+        user: stringOrEmpty(row.user),
+        database: stringOrEmpty(row.database),
+        application: stringOrEmpty(row.application_name),
+        address: row.addr === 'unix' ? null : stringOrEmpty(row.addr),
+        port: numberOrZero(row.port),
         // PgBouncer calls every non-waiting client active. Only a client linked to a server is running a query.
-        state: isWaiting || textOf(row.link) !== '' ? 'active' : 'idle',
+        state: isWaiting || stringOrEmpty(row.link) !== '' ? 'active' : 'idle',
         sinceMs: now - timeOf(row.request_time),
         ageMs: Math.max(0, now - timeOf(row.connect_time) - 1_000),
         waits: isWaiting ? 'a free server' : null,

@@ -1,15 +1,15 @@
 import { StackError } from '../../base/errors.ts';
-import type { Access, Endpoint } from '../../engine/types.ts';
-import { type ProbeConnection, subjectOf } from '../kit/connection.ts';
+import type { Endpoint, MemberAccess } from '../../engine/types.ts';
+import { formatMemberLabel, type ProbeConnection } from '../kit/connection.ts';
 import { withMemberTimeout } from '../kit/deadline.ts';
 import { noEndpointError, socketFailure } from '../kit/failures.ts';
-import { type Fields, textOf } from '../kit/fields.ts';
+import { stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
 import { consoleDatabase, type PgbouncerStatus, parsePgbouncer } from './parse-status.ts';
 
 /** A connection to the admin console, which accepts only simple queries, one at a time. */
 export type AdminConsole = ProbeConnection & {
-  run(command: string): Promise<readonly Fields[]>;
+  run(command: string): Promise<readonly UnknownRecord[]>;
   read(): Promise<PgbouncerStatus>;
 };
 
@@ -17,15 +17,15 @@ export type AdminConsole = ProbeConnection & {
 const configMaxAgeMs = 30_000;
 const commandTimeoutMs = 5_000;
 
-export function openConsole({ credentials }: Access, endpoint: Endpoint): AdminConsole {
+export function openConsole({ credentials }: MemberAccess, endpoint: Endpoint): AdminConsole {
   const client = openPostgresClient(endpoint, { credentials, database: consoleDatabase, pooled: true });
-  const run = (command: string) => client.query<Fields>(command);
+  const run = (command: string) => client.query<UnknownRecord>(command);
   let hasState: boolean | undefined;
-  let config: { readonly rows: readonly Fields[]; readonly at: number } | undefined;
+  let config: { readonly rows: readonly UnknownRecord[]; readonly at: number } | undefined;
   return {
     run,
     async read() {
-      hasState ??= hasShowState(textOf((await run('show version'))[0]?.version));
+      hasState ??= hasShowState(stringOrEmpty((await run('show version'))[0]?.version));
       if (config === undefined || performance.now() - config.at > configMaxAgeMs) {
         config = { rows: await run('show config'), at: performance.now() };
       }
@@ -49,11 +49,11 @@ function hasShowState(version: string): boolean {
 
 /** Runs `work` on a new console connection, within a timeout. @throws StackError */
 export async function withConsole<T>(
-  access: Access,
+  access: MemberAccess,
   work: (admin: AdminConsole) => Promise<T>,
   { timeoutMs = commandTimeoutMs, signal }: { readonly timeoutMs?: number; readonly signal?: AbortSignal } = {},
 ): Promise<T> {
-  const subject = subjectOf(access.member.name, access.endpoint);
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
   if (access.endpoint === null) throw noEndpointError(subject);
   if (signal?.aborted) throw new StackError('closed', `the request to ${subject} was cancelled`);
   const admin = openConsole(access, access.endpoint);
@@ -67,5 +67,5 @@ export async function withConsole<T>(
   }
 }
 
-export const readPgbouncerStatus = (access: Access): Promise<PgbouncerStatus> =>
+export const readPgbouncerStatus = (access: MemberAccess): Promise<PgbouncerStatus> =>
   withConsole(access, (admin) => admin.read());

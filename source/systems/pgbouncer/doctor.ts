@@ -1,7 +1,7 @@
-import { duration, plural } from '../../base/format.ts';
-import type { Check } from '../kit/check.ts';
+import { formatDuration, plural } from '../../base/format.ts';
+import type { DoctorCheck } from '../kit/check.ts';
 import { probeResultsOf } from '../kit/facts-state.ts';
-import type { Examination } from '../system.ts';
+import type { SystemDoctor } from '../system.ts';
 
 const docs = 'https://www.pgbouncer.org/config.html';
 
@@ -11,19 +11,19 @@ const reservedConnections = 3;
 /** A switchover takes less than this, so a longer reconnect delay would cause most of the downtime. */
 const maxReconnectMs = 5_000;
 
-const checks: readonly Check[] = [
+const checks: readonly DoctorCheck[] = [
   {
     id: 'pgbouncer.pool-size',
     area: 'pgbouncer',
     what: 'the pool sizes fit within max_connections',
     why: 'If the pools open more connections than the database allows, clients wait and then get errors.',
-    mend: 'Lower default_pool_size or set max_db_connections, or raise max_connections.',
+    fix: 'Lower default_pool_size or set max_db_connections, or raise max_connections.',
     source: `${docs}#default_pool_size`,
     find(facts) {
-      const members = facts.seen?.report.patroni?.members ?? [];
+      const members = facts.stackState?.report.patroni?.members ?? [];
       const [maxConnections] = members.flatMap(({ postgres }) => postgres.maxConnections ?? []);
       if (maxConnections === undefined) return [];
-      return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, claim: { databases, pools } }) => {
+      return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, status: { databases, pools } }) => {
         const sizeOf = (database: string) => databases.find((one) => one.name === database)?.poolSize ?? 0;
         // There is one pool per user and database.
         const wanted = pools.reduce((sum, { database }) => sum + sizeOf(database), 0);
@@ -38,11 +38,11 @@ const checks: readonly Check[] = [
     area: 'pgbouncer',
     what: 'pools reconnect soon after a failover',
     why: 'A pool opens one connection at a time, so one attempt that hangs or fails during a failover blocks all its clients.',
-    mend: 'Set server_connect_timeout = 3 and server_login_retry = 1 in pgbouncer.ini, then run RELOAD.',
+    fix: 'Set server_connect_timeout = 3 and server_login_retry = 1 in pgbouncer.ini, then run RELOAD.',
     source: `${docs}#server_connect_timeout; tested with PgBouncer 1.24 in front of HAProxy 3.0`,
     find(facts) {
-      if (!facts.seen?.snapshot.patroni?.length) return [];
-      return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, claim: { reconnect } }) => {
+      if (!facts.stackState?.snapshot.patroni?.length) return [];
+      return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, status: { reconnect } }) => {
         if (reconnect === undefined) return [];
         // A value of 0 disables the timeout (src/janitor.c, pool_server_maint).
         const slow = Object.entries({
@@ -50,7 +50,7 @@ const checks: readonly Check[] = [
           server_login_retry: reconnect.loginRetryMs,
         }).filter(([, ms]) => ms > maxReconnectMs);
         if (slow.length === 0) return [];
-        const values = slow.map(([name, ms]) => `${name} is ${Number.isFinite(ms) ? duration(ms) : 'disabled'}`);
+        const values = slow.map(([name, ms]) => `${name} is ${Number.isFinite(ms) ? formatDuration(ms) : 'disabled'}`);
         const text = `${values.join(' and ')}, so clients can wait that long after the database has recovered`;
         return [{ level: 'warning' as const, subject: member, text, how: 'SHOW CONFIG' }];
       });
@@ -58,4 +58,4 @@ const checks: readonly Check[] = [
   },
 ];
 
-export const examination: Examination<object> = { checks };
+export const pgbouncerDoctor: SystemDoctor<object> = { checks };

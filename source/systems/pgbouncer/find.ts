@@ -1,27 +1,27 @@
-import { onlyAbsolutePath, textAt } from '../find/config.ts';
-import { type Discovery, noCredentials } from '../find/discovery-types.ts';
+import { absolutePathOrEmpty, stringAtPath } from '../find/config.ts';
+import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { parsePlainPort } from '../find/ports.ts';
 import { loginsOf } from './logins.ts';
 
-export const pgbouncerDiscovery: Discovery = {
-  runs: ({ program }) => program === 'pgbouncer',
-  words: ['pgbouncer'],
+export const pgbouncerDiscovery: DiscoveryRules = {
+  matchesCommand: ({ program }) => program === 'pgbouncer',
+  imageKeywords: ['pgbouncer'],
   ports: [6432],
 
-  async file({ args }, read) {
-    const named = args.filter((arg) => arg.endsWith('.ini')).flatMap(onlyAbsolutePath);
+  async readConfigFile({ args }, read) {
+    const named = args.filter((arg) => arg.endsWith('.ini')).flatMap(absolutePathOrEmpty);
     return (await import('./configuration.ts')).loadConfiguration(named.length > 0 ? named : defaultConfigPaths, read);
   },
   names: () => [],
   port: 6432,
   speaksPostgres: true,
   async serverFiles({ file }) {
-    const at = (name: string) => textAt(file, `client_tls_${name}`);
+    const at = (name: string) => stringAtPath(file, `client_tls_${name}`);
     return {
       own: (at('sslmode') ?? 'disable') === 'disable' ? null : { cert: at('cert_file'), clientCa: at('ca_file') },
     };
   },
-  door({ env, file }) {
+  listenConfig({ env, file }) {
     const logins = loginsOf({ env, file });
     const listed = [file?.admin_users ?? env.ADMIN_USERS, file?.stats_users ?? env.STATS_USERS];
     const named = listed.flatMap((names) => String(names ?? '').split(',')).map((name) => name.trim());

@@ -1,11 +1,11 @@
-import { list } from '../../base/format.ts';
-import type { Operations } from '../kit/actions/operations.ts';
+import { formatList } from '../../base/format.ts';
+import type { SystemOperations } from '../kit/actions/operations.ts';
 import { pgbouncerActions } from './actions.ts';
 
-export const operations: Operations = {
+export const pgbouncerOperations: SystemOperations = {
   actions: { below: pgbouncerActions },
-  spares: (names) =>
-    `${list(names)}: clients are disconnected, and the remaining PgBouncer instances accept new connections.`,
-  breaks: (remaining) =>
+  describeImpact: (names) =>
+    `${formatList(names)}: clients are disconnected, and the remaining PgBouncer instances accept new connections.`,
+  describeOutage: (remaining) =>
     remaining > 0 ? null : 'No PgBouncer would be left, so its clients could not reach any database',
 };

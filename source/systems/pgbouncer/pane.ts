@@ -1,15 +1,15 @@
-import { count, duration } from '../../base/format.ts';
+import { formatCount, formatDuration } from '../../base/format.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { latencyColumn, memberColumn, memberTable, type SystemPane } from '../kit/pane.ts';
+import { latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
 import type { PgbouncerRow } from './rules.ts';
 
 export const pgbouncerPane: SystemPane = {
   title: 'pgbouncer',
   key: { label: 'pgbouncer', help: 'Go to the PgBouncer pane' },
-  usualLines: 2,
+  typicalLines: 2,
   present: (report) => report.pgbouncer != null,
   content(view, options) {
     const members = view.report.pgbouncer?.members ?? [];
@@ -18,33 +18,40 @@ export const pgbouncerPane: SystemPane = {
       level: view.report.pgbouncer?.verdict ?? 'ok',
       facts: members.some(({ paused }) => paused) ? [span('paused', 'bad')] : [],
       sections: [memberTable('pgbouncer', { columns, rows }, view, options)],
-      empty: members.length === 0 ? 'no pgbouncer in this stack' : 'no member matches',
+      emptyMessage: members.length === 0 ? 'no pgbouncer in this stack' : 'no member matches',
     };
   },
 };
 
-const countColumn = (id: 'clients' | 'servers', title: string, keep: number): Column<PgbouncerRow> => ({
-  ...{ id, title, kind: 'figure', width: title.length, keep },
-  cell: (row) => count(row[id]),
+const countColumn = (id: 'clients' | 'servers', title: string, priority: number): Column<PgbouncerRow> => ({
+  ...{ id, title, kind: 'figure', width: title.length, priority },
+  cell: (row) => formatCount(row[id]),
   sort: (row) => row[id],
 });
 
 const columns: readonly Column<PgbouncerRow>[] = [
-  memberColumn(() => false),
+  memberNameColumn(() => false),
   {
-    ...{ id: 'to', title: 'CONNECTED TO', kind: 'identity', width: 12, grows: { by: 'content', max: 30 }, keep: 80 },
+    ...{
+      id: 'to',
+      title: 'CONNECTED TO',
+      kind: 'identity',
+      width: 12,
+      grows: { by: 'content', max: 30 },
+      priority: 80,
+    },
     cell: (row) => sanitizeText(row.to.join(' ')) || '–',
     sort: (row) => row.to.join(' '),
   },
   countColumn('clients', 'CLIENTS', 70),
   {
-    ...{ id: 'waiting', title: 'WAITING', kind: 'figure', width: 7, keep: 90 },
-    cell: ({ waiting }) => (waiting ? span(count(waiting), 'warning') : count(waiting)),
+    ...{ id: 'waiting', title: 'WAITING', kind: 'figure', width: 7, priority: 90 },
+    cell: ({ waiting }) => (waiting ? span(formatCount(waiting), 'warning') : formatCount(waiting)),
     sort: ({ waiting }) => waiting,
   },
   {
-    ...{ id: 'waited', title: 'MAXWAIT', kind: 'figure', width: 7, keep: 50 },
-    cell: ({ waitedMs }) => (waitedMs ? duration(waitedMs) : '–'),
+    ...{ id: 'waited', title: 'MAXWAIT', kind: 'figure', width: 7, priority: 50 },
+    cell: ({ waitedMs }) => (waitedMs ? formatDuration(waitedMs) : '–'),
     sort: ({ waitedMs }) => waitedMs,
   },
   countColumn('servers', 'SERVERS', 60),

@@ -1,4 +1,4 @@
-import { type Fields, numberOf, textOf, textOrNull } from '../kit/fields.ts';
+import { numberOrZero, stringOrEmpty, stringOrNull, type UnknownRecord } from '../kit/fields.ts';
 
 export type PgbouncerPool = {
   readonly database: string;
@@ -42,18 +42,18 @@ export type PgbouncerStatus = {
 export const consoleDatabase = 'pgbouncer';
 const serverCountColumns = ['sv_active', 'sv_idle', 'sv_used', 'sv_tested', 'sv_login'];
 
-export type PgbouncerShowResults = Readonly<Record<'databases' | 'pools' | 'servers', readonly Fields[]>> & {
+export type PgbouncerShowResults = Readonly<Record<'databases' | 'pools' | 'servers', readonly UnknownRecord[]>> & {
   /** null if this version has no SHOW STATE. */
-  readonly state: readonly Fields[] | null;
-  readonly config?: readonly Fields[];
+  readonly state: readonly UnknownRecord[] | null;
+  readonly config?: readonly UnknownRecord[];
 };
 
 /** Parses SHOW results by column name, because the columns vary by version (pgbouncer.org/usage.html, "Show commands"). */
 export function parsePgbouncer(results: PgbouncerShowResults): PgbouncerStatus {
   const { databases, pools, servers, state, config = [] } = results;
-  const isUserDatabase = (row: Fields) => row.database !== consoleDatabase;
-  const open = servers.filter((row) => isUserDatabase(row) && textOf(row.addr) !== '');
-  const byAddress = Map.groupBy(open, (row) => `${textOf(row.addr)}:${textOf(String(row.port ?? ''))}`);
+  const isUserDatabase = (row: UnknownRecord) => row.database !== consoleDatabase;
+  const open = servers.filter((row) => isUserDatabase(row) && stringOrEmpty(row.addr) !== '');
+  const byAddress = Map.groupBy(open, (row) => `${stringOrEmpty(row.addr)}:${stringOrEmpty(String(row.port ?? ''))}`);
   const reconnect = reconnectSettings(config);
   return {
     paused: (state ?? []).some((row) => (row.key === 'paused' || row.key === 'suspended') && row.value === 'yes'),
@@ -62,27 +62,27 @@ export function parsePgbouncer(results: PgbouncerShowResults): PgbouncerStatus {
     databases: databases
       .filter((row) => row.name !== consoleDatabase)
       .map((row) => ({
-        name: textOf(row.name),
-        host: textOrNull(row.host) || null,
-        paused: numberOf(row.paused) === 1,
-        disabled: numberOf(row.disabled) === 1,
-        poolSize: numberOf(row.pool_size),
+        name: stringOrEmpty(row.name),
+        host: stringOrNull(row.host) || null,
+        paused: numberOrZero(row.paused) === 1,
+        disabled: numberOrZero(row.disabled) === 1,
+        poolSize: numberOrZero(row.pool_size),
       })),
     pools: pools.filter(isUserDatabase).map((row) => ({
-      database: textOf(row.database),
-      user: textOf(row.user),
-      clients: numberOf(row.cl_active) + numberOf(row.cl_waiting),
-      waiting: numberOf(row.cl_waiting),
-      waitedMs: 1_000 * numberOf(row.maxwait) + Math.round(numberOf(row.maxwait_us) / 1_000),
-      servers: serverCountColumns.reduce((sum, name) => sum + numberOf(row[name]), 0),
-      ...(row.pool_mode === 'session' ? { sessionClients: numberOf(row.sv_active) } : {}),
+      database: stringOrEmpty(row.database),
+      user: stringOrEmpty(row.user),
+      clients: numberOrZero(row.cl_active) + numberOrZero(row.cl_waiting),
+      waiting: numberOrZero(row.cl_waiting),
+      waitedMs: 1_000 * numberOrZero(row.maxwait) + Math.round(numberOrZero(row.maxwait_us) / 1_000),
+      servers: serverCountColumns.reduce((sum, name) => sum + numberOrZero(row[name]), 0),
+      ...(row.pool_mode === 'session' ? { sessionClients: numberOrZero(row.sv_active) } : {}),
     })),
     open: Object.fromEntries([...byAddress].map(([address, rows]) => [address, rows.length])),
   };
 }
 
 /** SHOW CONFIG gives times in seconds, possibly with a fraction. */
-function reconnectSettings(config: readonly Fields[]): ReconnectSettings | null {
+function reconnectSettings(config: readonly UnknownRecord[]): ReconnectSettings | null {
   const ms = (key: string): number => Math.round(1_000 * Number(config.find((row) => row.key === key)?.value));
   const [connectTimeoutMs, loginRetryMs] = [ms('server_connect_timeout'), ms('server_login_retry')];
   return Number.isNaN(connectTimeoutMs + loginRetryMs) ? null : { connectTimeoutMs, loginRetryMs };

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
-import { list, plural, sanitizeLine } from '../../base/format.ts';
-import type { Access } from '../../engine/types.ts';
-import { undoInMemory } from '../kit/actions/rollback.ts';
+import { formatList, plural, sanitizeLine } from '../../base/format.ts';
+import type { MemberAccess } from '../../engine/types.ts';
+import { undoIfStillRunning } from '../kit/actions/rollback.ts';
 import type { SystemUndo } from '../kit/types.ts';
 import { readPgbouncerStatus, withConsole } from './console.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
@@ -10,7 +10,7 @@ import type { PgbouncerStatus } from './parse-status.ts';
 export type PauseScope = string | null;
 
 /** The console expects quotes inside a quoted name to be doubled (src/admin.c, cmd_normal_rx). */
-export const commandFor = (verb: 'PAUSE' | 'RESUME', scope: PauseScope): string =>
+export const formatPauseCommand = (verb: 'PAUSE' | 'RESUME', scope: PauseScope): string =>
   scope === null ? verb : `${verb} "${scope.replaceAll('"', '""')}"`;
 
 export const isPaused = (status: PgbouncerStatus, scope: PauseScope): boolean =>
@@ -28,12 +28,12 @@ export const scopesToResume = (status: PgbouncerStatus): readonly PauseScope[] =
 ];
 
 /** Returns why a pause cannot succeed now, or null if it can. */
-export function pauseObstacle(status: PgbouncerStatus): string | null {
+export function whyCannotPause(status: PgbouncerStatus): string | null {
   // PAUSE waits until all server connections are released, which in session mode requires a disconnect (doc/usage.md).
   const pools = status.pools.filter(({ sessionClients = 0 }) => sessionClients > 0);
   if (pools.length > 0) {
     const clients = pools.reduce((sum, { sessionClients = 0 }) => sum + sessionClients, 0);
-    const databases = list([...new Set(pools.map(({ database }) => sanitizeLine(database)))]);
+    const databases = formatList([...new Set(pools.map(({ database }) => sanitizeLine(database)))]);
     return `a pause would wait for ${plural(clients, 'client')} of ${databases} to disconnect (session mode) and block new clients meanwhile: disconnect them first, or use pool_mode = transaction`;
   }
   if (scopesToPause(status).length > 0) return null;
@@ -43,11 +43,11 @@ export function pauseObstacle(status: PgbouncerStatus): string | null {
 }
 
 /** Resumes one scope and verifies the result. Returns whether it was paused. @throws StackError */
-export async function resume(access: Access, scope: PauseScope): Promise<boolean> {
+export async function resume(access: MemberAccess, scope: PauseScope): Promise<boolean> {
   const before = await readPgbouncerStatus(access);
   if (!isPaused(before, scope) && !(scope === null && before.isGlobalPauseUnknown)) return false;
   const wasPaused = await withConsole(access, (admin) =>
-    admin.run(commandFor('RESUME', scope)).then(
+    admin.run(formatPauseCommand('RESUME', scope)).then(
       () => true,
       (error: unknown) => {
         // Before 1.19, this error is the only evidence that it was not paused (src/admin.c, admin_cmd_resume).
@@ -57,11 +57,11 @@ export async function resume(access: Access, scope: PauseScope): Promise<boolean
     ),
   );
   if (!isPaused(await readPgbouncerStatus(access), scope)) return wasPaused;
-  const command = sanitizeLine(commandFor('RESUME', scope));
+  const command = sanitizeLine(formatPauseCommand('RESUME', scope));
   throw new StackError('rejected.not-applied', `${access.member.name} is still paused after ${command}`);
 }
 
-export const resumeStep = ({ member }: Access, scope: PauseScope): SystemUndo => ({
+export const createResumeUndo = ({ member }: MemberAccess, scope: PauseScope): SystemUndo => ({
   op: 'system',
   system: 'pgbouncer',
   action: 'resume',
@@ -69,8 +69,11 @@ export const resumeStep = ({ member }: Access, scope: PauseScope): SystemUndo =>
   data: { member: member.name, container: member.container, database: scope },
 });
 
-export async function undoPause(access: Access, { name, data: { database } }: SystemUndo): Promise<string | null> {
+export async function undoPause(
+  access: MemberAccess,
+  { name, data: { database } }: SystemUndo,
+): Promise<string | null> {
   return (await resume(access, typeof database === 'string' ? database : null)) ? `ended the ${name}` : null;
 }
 
-export const runUndo = undoInMemory(undoPause);
+export const runPauseUndo = undoIfStillRunning(undoPause);

@@ -4,28 +4,28 @@ import { pgbouncerDiscovery } from './find.ts';
 import { pgbouncerMetrics } from './metrics.ts';
 import { pgbouncerPane } from './pane.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
-import { predictPgbouncer } from './predict.ts';
+import { predictPgbouncerDowntime } from './predict.ts';
 import { assessPgbouncer, type PgbouncerReport } from './rules.ts';
 
-type Pgbouncer = { claims: { pgbouncer: PgbouncerStatus }; report: PgbouncerReport };
+type Pgbouncer = { probeResults: { pgbouncer: PgbouncerStatus }; report: PgbouncerReport };
 
 export const pgbouncer: System<Pgbouncer> = {
   title: 'PgBouncer',
-  find: pgbouncerDiscovery,
-  standsOn: ['patroni'],
-  judge: assessPgbouncer,
+  discovery: pgbouncerDiscovery,
+  dependsOn: ['patroni'],
+  assess: assessPgbouncer,
   changes: pgbouncerChanges,
-  figures: pgbouncerMetrics,
+  metrics: pgbouncerMetrics,
   pane: pgbouncerPane,
-  status: async () => (await import('./status.ts')).status,
+  status: async () => (await import('./status.ts')).pgbouncerStatusTable,
   probes: { pgbouncer: async () => (await import('./probe.ts')).openPgbouncerProbe },
-  clients: async () => (await import('./clients.ts')).clients,
+  clients: async () => (await import('./clients.ts')).pgbouncerClientQueries,
   writes: {
-    through: 'patroni',
-    ways: async (proxies, direct) => (await import('./pooled-routes.ts')).findPooledRoutes(proxies, direct),
-    predict: predictPgbouncer,
+    backend: 'patroni',
+    connections: async (proxies, direct) => (await import('./pooled-routes.ts')).findPooledRoutes(proxies, direct),
+    predict: predictPgbouncerDowntime,
   },
-  operations: async () => (await import('./operations.ts')).operations,
-  undo: { resume: async () => (await import('./pause.ts')).runUndo },
-  doctor: async () => (await import('./doctor.ts')).examination,
+  operations: async () => (await import('./operations.ts')).pgbouncerOperations,
+  undo: { resume: async () => (await import('./pause.ts')).runPauseUndo },
+  doctor: async () => (await import('./doctor.ts')).pgbouncerDoctor,
 };

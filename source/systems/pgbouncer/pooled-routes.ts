@@ -1,7 +1,7 @@
 import { StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import type { Access, Credentials } from '../../engine/types.ts';
-import { fallbackOnStackError, memberConfig } from '../find/config.ts';
+import type { Credentials, MemberAccess } from '../../engine/types.ts';
+import { fallbackOnStackError, readMemberConfig } from '../find/config.ts';
 import { withMemberTimeout } from '../kit/deadline.ts';
 import { noEndpointError, socketFailure } from '../kit/failures.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
@@ -12,7 +12,7 @@ import { pgbouncerDiscovery } from './find.ts';
 import { loginsOf } from './logins.ts';
 import { consoleDatabase } from './parse-status.ts';
 
-type Postgres = NonNullable<Access['postgres']>;
+type Postgres = NonNullable<MemberAccess['postgres']>;
 
 const attemptTimeoutMs = 3_000;
 /** The search is limited because it delays the drill, and the pooler logs every refused login. */
@@ -25,8 +25,8 @@ const primaryQuery = 'select extract(epoch from pg_postmaster_start_time())::tex
 /** Finds a database and login that reach the primary through each pooler. @throws StackError if no pooler has any */
 export async function findPooledRoutes(
   proxies: readonly RunningMember[],
-  direct: readonly Access[],
-): Promise<readonly Access[]> {
+  direct: readonly MemberAccess[],
+): Promise<readonly MemberAccess[]> {
   const servers = direct.flatMap(({ postgres }) => postgres ?? []);
   const [first] = servers;
   if (first === undefined || proxies.length === 0) return [];
@@ -45,7 +45,7 @@ async function findRoute(
   proxy: RunningMember,
   direct: Postgres,
   primaries: readonly string[],
-): Promise<Access | string> {
+): Promise<MemberAccess | string> {
   const { access } = proxy;
   const { databases, logins } = await candidatesOf(proxy, direct);
   const reasons = new Map<string, string>();
@@ -74,7 +74,7 @@ async function findRoute(
 /** Lists databases and logins, likeliest first. Only names in [databases] work, unless it has `*` (pgbouncer.org/config.html). */
 async function candidatesOf({ engine, details, access }: RunningMember, direct: Postgres) {
   const [config, poolerStatus] = await Promise.all([
-    memberConfig(engine, details, pgbouncerDiscovery).catch(fallbackOnStackError(null)),
+    readMemberConfig(engine, details, pgbouncerDiscovery).catch(fallbackOnStackError(null)),
     readPgbouncerStatus(access).catch(fallbackOnStackError(null)),
   ]);
   const file = (config?.file ?? {}) as Partial<PgbouncerFile>;

@@ -1,12 +1,12 @@
-import { memberAt } from '../../base/members.ts';
-import { predictHaproxy } from '../haproxy/predict.ts';
+import { findMemberByAddress } from '../../base/members.ts';
+import { predictHaproxyDowntime } from '../haproxy/predict.ts';
 import {
   formatSecondsRange,
   type PredictionInput,
-  predictionOf,
   predictionStep,
+  sumPredictionSteps,
 } from '../kit/drills/prediction-steps.ts';
-import type { Prediction } from '../kit/drills/types.ts';
+import type { DowntimePrediction } from '../kit/drills/types.ts';
 import type { ReconnectSettings } from './parse-status.ts';
 
 /** PgBouncer's defaults (pgbouncer.org/config.html). */
@@ -16,19 +16,20 @@ const defaults: ReconnectSettings = { connectTimeoutMs: 15_000, loginRetryMs: 15
  * A pool opens one server connection at a time, and server_login_retry counts from the start of the last attempt (src/objects.c,
  * launch_new_connection). An attempt made just before the database is back therefore costs the longer of the two settings.
  */
-export function predictPgbouncer(input: PredictionInput, direct: Prediction): Prediction {
+export function predictPgbouncerDowntime(input: PredictionInput, direct: DowntimePrediction): DowntimePrediction {
   if (direct.maxMs === 0) return direct;
-  const { pgbouncer, patroni } = input.seen.snapshot;
+  const { pgbouncer, patroni } = input.stackState.snapshot;
   const statuses = (pgbouncer ?? []).flatMap(({ reading }) => reading.value ?? []);
   const hosts = statuses.flatMap(({ databases }) => databases.map(({ host }) => host));
-  const bypassesHaproxy = hosts.length > 0 && hosts.every((host) => host === null || memberAt(patroni ?? [], host));
-  const upstream = bypassesHaproxy ? direct : predictHaproxy(input, direct);
+  const bypassesHaproxy =
+    hosts.length > 0 && hosts.every((host) => host === null || findMemberByAddress(patroni ?? [], host));
+  const upstream = bypassesHaproxy ? direct : predictHaproxyDowntime(input, direct);
   const settings = statuses.length === 0 ? [defaults] : statuses.map(({ reconnect }) => reconnect ?? defaults);
   const hangMs = Math.max(...settings.map(({ connectTimeoutMs }) => connectTimeoutMs));
   const retryMs = Math.max(...settings.map(({ loginRetryMs }) => loginRetryMs));
   const waitMs = Math.max(hangMs, retryMs);
   const causes = `server_connect_timeout ${formatSecondsRange(hangMs)}, server_login_retry ${formatSecondsRange(retryMs)}`;
-  return predictionOf([
+  return sumPredictionSteps([
     predictionStep(upstream.minMs, upstream.boundMs, upstream.why),
     predictionStep(0, waitMs, `PgBouncer reconnects within ${formatSecondsRange(waitMs)} (${causes})`),
   ]);

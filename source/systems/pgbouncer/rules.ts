@@ -1,7 +1,7 @@
-import { duration, list, plural, sanitizeLine } from '../../base/format.ts';
+import { formatDuration, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberReasons } from '../../base/member-reasons.ts';
-import { memberAt } from '../../base/members.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import { type MemberWithPresence, rowReading, withPresence } from '../../base/presence.ts';
 import type { Level, PatroniReport, Reason, RowReading } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
@@ -36,7 +36,7 @@ export function assessPgbouncer(
   if (!snapshot.pgbouncer?.length) return null;
   const nodes = withPresence(snapshot.pgbouncer, snapshot);
   const reasons = [
-    ...memberReasons(nodes, { system: 'pgbouncer', role: () => null, unknown: false, canLose: null }),
+    ...memberReasons(nodes, { system: 'pgbouncer', role: () => null, isSystemUnknown: false, canLose: null }),
     ...nodes.flatMap(poolReasons),
     ...staleLeaderReasons(nodes, snapshot.patroni ?? [], [
       assessments.patroni?.report,
@@ -47,7 +47,7 @@ export function assessPgbouncer(
 }
 
 const currentStatusOf = (node: PgbouncerNode): PgbouncerStatus | null =>
-  node.presence === 'current' ? node.claim : null;
+  node.presence === 'current' ? node.status : null;
 
 function poolReasons(node: PgbouncerNode): readonly Reason[] {
   const status = currentStatusOf(node);
@@ -56,7 +56,7 @@ function poolReasons(node: PgbouncerNode): readonly Reason[] {
     createReason(code, level, node.name, `${node.name} ${text}`);
   if (status.paused) return [reason('pgbouncer.paused', 'down', 'is paused: its clients wait until it is resumed')];
   const names = (databases: PgbouncerStatus['databases']) =>
-    `database${databases.length === 1 ? '' : 's'} ${list(databases.map(({ name }) => sanitizeLine(name)))}`;
+    `database${databases.length === 1 ? '' : 's'} ${formatList(databases.map(({ name }) => sanitizeLine(name)))}`;
   const paused = status.databases.filter((one) => one.paused);
   const disabled = status.databases.filter((one) => one.disabled);
   const stalledPools = status.pools.filter(
@@ -72,7 +72,7 @@ function poolReasons(node: PgbouncerNode): readonly Reason[] {
     ...(paused.length > 0 ? [reason('pgbouncer.database-paused', 'down', pausedText)] : []),
     ...(disabled.length > 0 ? [reason('pgbouncer.database-disabled', 'degraded', disabledText)] : []),
     ...stalledPools.map(({ database, user, waiting, waitedMs }) => {
-      const text = `has ${plural(waiting, 'client')} waiting for a connection to ${sanitizeLine(database)} as ${sanitizeLine(user)} (longest wait ${duration(waitedMs)})${hint}`;
+      const text = `has ${plural(waiting, 'client')} waiting for a connection to ${sanitizeLine(database)} as ${sanitizeLine(user)} (longest wait ${formatDuration(waitedMs)})${hint}`;
       return reason('pgbouncer.clients-waiting', 'degraded', text);
     }),
   ];
@@ -91,13 +91,13 @@ function staleLeaderReasons(
   const open = nodes.flatMap((node) => {
     const to = Object.entries(currentStatusOf(node)?.open ?? {});
     return to.flatMap(([address, count]) => {
-      const member = memberAt(databases, address)?.name;
+      const member = findMemberByAddress(databases, address)?.name;
       return member === undefined ? [] : [{ node, member, count }];
     });
   });
   if (leaders.length === 0 || open.some(({ member }) => leaders.includes(member))) return [];
   return open.map(({ node, member, count }) => {
-    const text = `${node.name} has ${plural(count, 'connection')} to ${member} but none to the leader (${list(leaders)})`;
+    const text = `${node.name} has ${plural(count, 'connection')} to ${member} but none to the leader (${formatList(leaders)})`;
     return createReason('pgbouncer.no-leader-connection', 'degraded', node.name, text);
   });
 }
@@ -108,7 +108,8 @@ function rowOf(node: PgbouncerNode, snapshot: Snapshot): PgbouncerRow {
     status === null ? null : status.pools.reduce((all, pool) => all + pool[field], 0);
   const patroni = snapshot.patroni ?? [];
   const to = Object.keys(status?.open ?? {}).map(
-    (address) => (memberAt(patroni, address) ?? memberAt(snapshot.haproxy ?? [], address))?.name ?? address,
+    (address) =>
+      (findMemberByAddress(patroni, address) ?? findMemberByAddress(snapshot.haproxy ?? [], address))?.name ?? address,
   );
   return {
     ...rowReading(node, snapshot.at),

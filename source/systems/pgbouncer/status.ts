@@ -3,7 +3,7 @@ import { cell, rightCell } from '../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 import type { PgbouncerReport } from './rules.ts';
 
-export const status: StatusTableSpec<PgbouncerReport> = {
+export const pgbouncerStatusTable: StatusTableSpec<PgbouncerReport> = {
   facts({ members }) {
     if (members.some(({ paused }) => paused)) return ['paused'];
     if (members.some(({ paused }) => paused === null)) return [];
@@ -12,10 +12,10 @@ export const status: StatusTableSpec<PgbouncerReport> = {
   columns: ['MEMBER', 'CONNECTED TO', ...['CLIENTS', 'WAITING', 'SERVERS', 'RTT'].map((one) => rightCell(one)), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
-    cell(valueIfCurrent(row, row.to.join(' ')) || format.none),
-    rightCell(format.count(valueIfCurrent(row, row.clients))),
-    rightCell(format.count(valueIfCurrent(row, row.waiting))),
-    rightCell(format.count(valueIfCurrent(row, row.servers))),
+    cell(valueIfCurrent(row, row.to.join(' ')) || format.missingValue),
+    rightCell(format.formatCount(valueIfCurrent(row, row.clients))),
+    rightCell(format.formatCount(valueIfCurrent(row, row.waiting))),
+    rightCell(format.formatCount(valueIfCurrent(row, row.servers))),
     rightCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
     noteCell(row, row.paused === true ? 'paused' : ''),
   ],

@@ -1,13 +1,13 @@
 import type { Fact } from '../../base/events.ts';
-import { list } from '../../base/format.ts';
-import type { Difference } from '../../stack/differences.ts';
+import { formatList } from '../../base/format.ts';
+import type { ChangeEvent } from '../../stack/differences.ts';
 import type { RedisReport } from '../../stack/report.ts';
-import { createDifference, fact, pairRowsByName } from '../kit/changes.ts';
-import type { FactMeaning } from '../system.ts';
+import { createDifference, eventFactFields, pairRowsByName } from '../kit/changes.ts';
+import type { FactInterpretation } from '../system.ts';
 import { newMasterEvent } from './sentinel/facts.ts';
 
 /** Lists the changes of master and of replication links between two reports. */
-export function redisChanges(old: RedisReport, now: RedisReport): Difference[] {
+export function diffRedisReports(old: RedisReport, now: RedisReport): ChangeEvent[] {
   const mastersOf = (report: RedisReport) => {
     if (report.master === null || report.masters !== undefined) return [];
     const masters = report.members
@@ -17,13 +17,17 @@ export function redisChanges(old: RedisReport, now: RedisReport): Difference[] {
     return masters.length > 1 && report.verdict !== 'down' ? [report.master] : masters;
   };
   const [masters, oldCount] = [mastersOf(now), mastersOf(old).length];
-  const events: Difference[] = [];
+  const events: ChangeEvent[] = [];
   if (old.master !== now.master) {
     if (now.master !== null) events.push(newMasterEvent(now.master, old.master));
-    else events.push({ ...createDifference('redis.leader-lost', 'bad', 'no master'), ...fact('redis.master', null) });
+    else
+      events.push({
+        ...createDifference('redis.leader-lost', 'bad', 'no master'),
+        ...eventFactFields('redis.master', null),
+      });
   }
   if (masters.length > 1 && oldCount < 2)
-    events.push(createDifference('redis.split-brain', 'bad', `split brain: ${list(masters)} are masters`));
+    events.push(createDifference('redis.split-brain', 'bad', `split brain: ${formatList(masters)} are masters`));
   if (masters.length === 1 && oldCount > 1)
     events.push(
       createDifference('redis.split-brain-resolved', 'good', `split brain resolved: ${masters[0]} is the only master`),
@@ -40,7 +44,7 @@ export function redisChanges(old: RedisReport, now: RedisReport): Difference[] {
 }
 
 /** A Redis server reporting itself as master does not count as an election; elections are reported by the Sentinels. */
-export function redisMeaning({ topic, value }: Fact): FactMeaning {
-  if (topic === 'redis.writable') return { taken: value === 'yes' };
-  return topic === 'redis.master' ? { taken: value !== null } : {};
+export function interpretRedisFact({ topic, value }: Fact): FactInterpretation {
+  if (topic === 'redis.writable') return { acceptsWrites: value === 'yes' };
+  return topic === 'redis.master' ? { acceptsWrites: value !== null } : {};
 }

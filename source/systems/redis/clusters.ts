@@ -1,4 +1,4 @@
-import { memberAt, mostFrequent } from '../../base/members.ts';
+import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import type { SentinelMaster } from '../../base/usage.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { type Cluster, firstSortedName, heartbeatForMembers } from '../kit/clusters.ts';
@@ -8,7 +8,7 @@ import { redisReplicationSets } from './sets.ts';
  * Splits the snapshot by master: each cluster gets its servers and its Sentinels' data for that master only. Unassigned
  * servers join the first cluster; unassigned Sentinels join the first cluster that has Sentinels.
  */
-export function redisClusters(snapshot: Snapshot): readonly Cluster[] {
+export function splitRedisClusters(snapshot: Snapshot): readonly Cluster[] {
   const sets = redisReplicationSets(snapshot);
   if (sets.length < 2)
     return [{ name: majorityMasterName(snapshot.sentinel ?? []) ?? firstSortedName(sets.flat()), snapshot }];
@@ -43,5 +43,7 @@ const majorityMasterName = (sentinels: NonNullable<Snapshot['sentinel']>): strin
   mostFrequent(sentinels.flatMap(({ reading }) => reading.value?.masters.map(({ name }) => name) ?? []))?.value;
 
 function isAmong(nodes: NonNullable<Snapshot['redis']>, names: readonly string[], master: SentinelMaster): boolean {
-  return [master, ...master.replicas].some(({ address }) => names.includes(memberAt(nodes, address)?.name ?? ''));
+  return [master, ...master.replicas].some(({ address }) =>
+    names.includes(findMemberByAddress(nodes, address)?.name ?? ''),
+  );
 }

@@ -1,11 +1,12 @@
-import type { Access, Credentials } from '../../engine/types.ts';
+import type { Credentials, MemberAccess } from '../../engine/types.ts';
 import {
   buildConnectionString,
   type ConnectionStringsBuilder,
   connectionsOfSystem,
-  credentialsOf,
-  detailsOf,
-  hostPort,
+  containerOfMember,
+  containerPortOf,
+  firstCredentialsWithPassword,
+  formatHostPort,
   localAddressesOf,
   type MemberAddress,
   type MemberConnections,
@@ -13,13 +14,12 @@ import {
   type PasswordFormatter,
   passwordLiteral,
   percentEncoded,
-  portInside,
-  quoted,
+  toStringLiteral,
 } from '../kit/connection-parts.ts';
 import type { ConnectionString } from '../kit/console-types.ts';
 
 /** Builds connection strings for Redis and for its Sentinels, which clients use to find the master. */
-export const redisConnections: ConnectionStringsBuilder = (memberConnections, report) => {
+export const buildRedisConnectionStrings: ConnectionStringsBuilder = (memberConnections, report) => {
   // Exclude standalone servers, which have their own clients and their own password.
   const { members: rows = [], master = null } = report?.redis ?? {};
   const others = rows.filter(({ name, replicated }) => !replicated && name !== master).map(({ name }) => name);
@@ -28,28 +28,28 @@ export const redisConnections: ConnectionStringsBuilder = (memberConnections, re
   const nodes = localAddressesOf(members);
   const masterName = report?.redis?.masterName ?? null;
   return {
-    here: hostConnections({
+    local: hostConnections({
       nodes,
       sentinels: localAddressesOf(sentinels),
       masterName,
       master,
-      credentials: { node: credentialsOf(members), sentinel: credentialsOf(sentinels) },
+      credentials: { node: firstCredentialsWithPassword(members), sentinel: firstCredentialsWithPassword(sentinels) },
       tls: { node: members.some(isSecured), sentinel: sentinels.some(isSecured) },
-      mapped: mappedTo(nodes, memberConnections),
+      natMappings: mappedTo(nodes, memberConnections),
     }),
-    inside: networkConnections(networkAddressesOf(sentinels, memberConnections, 26_379), masterName),
+    inNetwork: networkConnections(networkAddressesOf(sentinels, memberConnections, 26_379), masterName),
   };
 };
 
-const isSecured = ({ tls }: Access): boolean => tls !== false;
+const isSecured = ({ tls }: MemberAccess): boolean => tls !== false;
 
-const mappedTo = (nodes: readonly MemberAddress[], memberConnections: MemberConnections): RedisSetup['mapped'] =>
+const mappedTo = (nodes: readonly MemberAddress[], memberConnections: MemberConnections): RedisSetup['natMappings'] =>
   nodes.flatMap((address) => {
     const member = connectionsOfSystem('redis', memberConnections).find((one) => one.member.name === address.name);
-    const details = member && detailsOf(member, memberConnections);
+    const details = member && containerOfMember(member, memberConnections);
     const host = details?.networks.find((network) => network.address !== null)?.address;
     if (member === undefined || details === undefined || host == null || host === address.host) return [];
-    return [{ inside: hostPort({ host, port: portInside(member.endpoint, details, 6_379) }), address }];
+    return [{ inside: formatHostPort({ host, port: containerPortOf(member.endpoint, details, 6_379) }), address }];
   });
 
 type RedisSetup = {
@@ -62,7 +62,7 @@ type RedisSetup = {
   readonly credentials: { readonly node: Credentials; readonly sentinel: Credentials };
   readonly tls: { readonly node: boolean; readonly sentinel: boolean };
   /** Maps node addresses announced by the Sentinels to addresses reachable from this machine; empty if they are equal. */
-  readonly mapped: readonly { readonly inside: string; readonly address: MemberAddress }[];
+  readonly natMappings: readonly { readonly inside: string; readonly address: MemberAddress }[];
 };
 
 const internalAddressNote =
@@ -91,7 +91,7 @@ function hostConnections(redis: RedisSetup): readonly ConnectionString[] {
 function urlOf({ credentials: { node }, tls }: RedisSetup, address: MemberAddress, password: PasswordFormatter) {
   const isOpen = node.username === null && node.password === null;
   const login = isOpen ? '' : `${percentEncoded(node.username ?? 'default')}:${password(node.password)}@`;
-  return `redis${tls.node ? 's' : ''}://${login}${hostPort(address)}/0`;
+  return `redis${tls.node ? 's' : ''}://${login}${formatHostPort(address)}/0`;
 }
 
 const withTlsNote = ({ tls }: RedisSetup, note: string): string =>
@@ -100,11 +100,11 @@ const withTlsNote = ({ tls }: RedisSetup, note: string): string =>
 type Monitored = RedisSetup & { readonly masterName: string };
 
 function sentinelConnections(redis: RedisSetup): readonly ConnectionString[] {
-  const { sentinels, masterName, mapped } = redis;
+  const { sentinels, masterName, natMappings } = redis;
   if (sentinels.length === 0 || masterName === null) return [];
   const monitored = { ...redis, masterName };
   const noted = (always: string, ifMapped: string): string =>
-    withTlsNote(redis, mapped.length === 0 ? always : `${always} ${ifMapped}`);
+    withTlsNote(redis, natMappings.length === 0 ? always : `${always} ${ifMapped}`);
   return [
     buildConnectionString(
       'ioredis via Sentinel',
@@ -131,17 +131,17 @@ function sentinelConnections(redis: RedisSetup): readonly ConnectionString[] {
 const timeoutSeconds = 3;
 
 const field = (name: string, value: string): readonly string[] => (value === '' ? [] : [`${name}${value}`]);
-const optional = (value: string | null, encode = quoted): string => (value === null ? '' : encode(value));
+const optional = (value: string | null, encode = toStringLiteral): string => (value === null ? '' : encode(value));
 
 function ioredisSnippet(
-  { sentinels, masterName, credentials: { node, sentinel }, mapped, tls }: Monitored,
+  { sentinels, masterName, credentials: { node, sentinel }, natMappings, tls }: Monitored,
   password: PasswordFormatter,
 ): string {
-  const literal = ({ host, port }: MemberAddress): string => `{ host: ${quoted(host)}, port: ${port} }`;
-  const nat = mapped.map(({ inside, address }) => `${quoted(inside)}: ${literal(address)}`);
+  const literal = ({ host, port }: MemberAddress): string => `{ host: ${toStringLiteral(host)}, port: ${port} }`;
+  const nat = natMappings.map(({ inside, address }) => `${toStringLiteral(inside)}: ${literal(address)}`);
   const options = [
     `sentinels: [${sentinels.map(literal).join(', ')}]`,
-    `name: ${quoted(masterName)}`,
+    `name: ${toStringLiteral(masterName)}`,
     `sentinelCommandTimeout: ${timeoutSeconds * 1_000}`,
     ...field('username: ', optional(node.username)),
     ...field('password: ', passwordLiteral(password, node.password)),
@@ -166,14 +166,14 @@ function redisPySnippet(
     `"socket_timeout": ${timeoutSeconds}`,
   ];
   const options = [
-    `[${sentinels.map(({ host, port }) => `(${quoted(host)}, ${port})`).join(', ')}]`,
+    `[${sentinels.map(({ host, port }) => `(${toStringLiteral(host)}, ${port})`).join(', ')}]`,
     `sentinel_kwargs={${ofSentinels.join(', ')}}`,
     ...field('username=', optional(node.username)),
     ...field('password=', passwordLiteral(password, node.password)),
     ...(tls.node ? ['ssl=True'] : []),
     `socket_timeout=${timeoutSeconds}`,
   ];
-  return `Sentinel(${options.join(', ')}).master_for(${quoted(masterName)})`;
+  return `Sentinel(${options.join(', ')}).master_for(${toStringLiteral(masterName)})`;
 }
 
 const springProperties = (
@@ -182,7 +182,7 @@ const springProperties = (
 ): string =>
   [
     `sentinel.master=${escapeProperty(masterName)}`,
-    `sentinel.nodes=${sentinels.map(hostPort).join(',')}`,
+    `sentinel.nodes=${sentinels.map(formatHostPort).join(',')}`,
     ...field('sentinel.username=', optional(sentinel.username, escapeProperty)),
     ...field('sentinel.password=', password(sentinel.password, escapeProperty)),
     ...field('username=', optional(node.username, escapeProperty)),
@@ -202,6 +202,6 @@ const escapeProperty = (text: string): string =>
 function networkConnections(sentinels: readonly MemberAddress[], masterName: string | null): ConnectionString[] {
   if (sentinels.length === 0 || masterName === null) return [];
   const note = `Use this for sentinel.nodes; other clients take the same addresses. The master name is ${masterName}.`;
-  const format = () => sentinels.map(hostPort).join(',');
+  const format = () => sentinels.map(formatHostPort).join(',');
   return [buildConnectionString('inside the network: Sentinels', ['Spring Boot 3'], format, note)];
 }

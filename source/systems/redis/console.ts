@@ -1,5 +1,5 @@
 import type { SystemConsole } from '../kit/actions/console.ts';
-import { portInside } from '../kit/connection-parts.ts';
+import { containerPortOf } from '../kit/connection-parts.ts';
 
 /** The interactive console for a Redis server or Sentinel. */
 export const redisConsole = (defaultPort: number): SystemConsole => ({
@@ -8,14 +8,14 @@ export const redisConsole = (defaultPort: number): SystemConsole => ({
     argv: [
       client,
       '-p',
-      String(portInside(endpoint, details, defaultPort)),
+      String(containerPortOf(endpoint, details, defaultPort)),
       ...(tls ? ['--tls', '--insecure'] : []),
       ...(typeof tls === 'object' ? ['--cert', tls.files.cert, '--key', tls.files.key] : []),
       ...(credentials.username === null ? [] : ['--user', credentials.username]),
     ],
     env: credentials.password === null ? {} : { REDISCLI_AUTH: credentials.password },
     name: client,
-    leave: 'quit or Ctrl+D',
-    ownStatus: true,
+    exitHint: 'quit or Ctrl+D',
+    hasOwnExitStatus: true,
   }),
 });

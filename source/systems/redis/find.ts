@@ -1,7 +1,7 @@
 import { optionValue } from '../find/command.ts';
-import { type MemberConfig, onlyAbsolutePath, readFirstExisting, textAt } from '../find/config.ts';
-import { type Discovery, type ListenConfig, noCredentials } from '../find/discovery-types.ts';
-import { parsePlainPort, withPort } from '../find/ports.ts';
+import { absolutePathOrEmpty, type MemberConfig, readFirstExisting, stringAtPath } from '../find/config.ts';
+import { type DiscoveryRules, type ListenConfig, noCredentials } from '../find/discovery-types.ts';
+import { joinHostPort, parsePlainPort } from '../find/ports.ts';
 
 const server = /^(redis|valkey|keydb)-server$/;
 
@@ -14,49 +14,50 @@ function isContainerPrivate({ args: [title = ''], listening = [] }: MemberConfig
   return port !== undefined && listening.length > 0 && !listening.includes(Number(port));
 }
 
-export const redisDiscovery: Discovery = {
-  runs: ({ program, args }) => server.test(program) && !isSentinel(args),
-  words: ['redis', 'valkey', 'keydb'],
+export const redisDiscovery: DiscoveryRules = {
+  matchesCommand: ({ program, args }) => server.test(program) && !isSentinel(args),
+  imageKeywords: ['redis', 'valkey', 'keydb'],
   ports: [6379],
 
-  file: (given, read) =>
+  readConfigFile: (given, read) =>
     readRedisConf(given, read, {
       passwordVariables: ['REDIS_PASSWORD', 'VALKEY_PASSWORD', 'ALLOW_EMPTY_PASSWORD'],
       defaultPaths: ['/data/redis.conf', '/usr/local/etc/redis/redis.conf', '/etc/redis/redis.conf', '/etc/redis.conf'],
     }),
   names({ args, env, file }) {
-    const configured = (name: string) => optionValue(args, name) ?? textAt(file, name);
+    const configured = (name: string) => optionValue(args, name) ?? stringAtPath(file, name);
     const host = configured('replica-announce-ip') ?? configured('slave-announce-ip') ?? env.REDIS_REPLICA_IP ?? null;
     const port = configured('replica-announce-port') ?? env.REDIS_REPLICA_PORT ?? null;
     // Include the announced port if set: the address is then the host's, which several servers may share.
-    return [host === null || port === null ? host : withPort(host, port)];
+    return [host === null || port === null ? host : joinHostPort(host, port)];
   },
   port: 6379,
   ...tlsFilesFor('REDIS', 'VALKEY'),
-  door(config) {
+  listenConfig(config) {
     const { args, env, file } = config;
     if (isContainerPrivate(config)) return null;
     const password =
       optionValue(args, 'requirepass') ||
-      textAt(file, 'requirepass') ||
+      stringAtPath(file, 'requirepass') ||
       env.REDIS_PASSWORD ||
       env.VALKEY_PASSWORD ||
       env.REDISCLI_AUTH;
     return redisListenConfig(config, ['REDIS', 'VALKEY'], password, masterPassword(config));
   },
-  knows(config) {
+  peerCredentials(config) {
     const { env } = config;
     const password = masterPassword(config);
     const master = setting(config, 'replicaof', 'slaveof') ?? env.REDIS_MASTER_HOST ?? env.VALKEY_PRIMARY_HOST;
     if (!password || !master) return [];
     const username = setting(config, 'primaryuser', 'masteruser');
-    return [{ system: 'redis', at: [addressOf(master)], credentials: { username, password } }];
+    return [{ system: 'redis', addresses: [addressOf(master)], credentials: { username, password } }];
   },
 };
 
 /** A setting under any of its names; the command line overrides the file. */
 const setting = ({ args, file }: MemberConfig, ...names: readonly string[]): string | null =>
-  [...names.map((name) => optionValue(args, name)), ...names.map((name) => textAt(file, name))].find(Boolean) ?? null;
+  [...names.map((name) => optionValue(args, name)), ...names.map((name) => stringAtPath(file, name))].find(Boolean) ??
+  null;
 
 /** Valkey 8 renamed `masterauth` and `masteruser`, and accepts both names (valkey src/config.c). */
 const masterPassword = (config: MemberConfig): string | undefined =>
@@ -67,17 +68,18 @@ const masterPassword = (config: MemberConfig): string | undefined =>
 /** Converts the Redis notation `redis1 6379` to `redis1:6379`. */
 const addressOf = (text: string): string => text.trim().split(/\s+/).slice(0, 2).join(':');
 
-export const sentinelDiscovery: Discovery = {
-  runs: ({ program, args }) => /^(redis|valkey)-sentinel$/.test(program) || (server.test(program) && isSentinel(args)),
-  words: ['sentinel'],
-  shows: ({ argv, env, ports, words }) =>
-    (redisDiscovery.words.some((token) => words.includes(token)) ||
+export const sentinelDiscovery: DiscoveryRules = {
+  matchesCommand: ({ program, args }) =>
+    /^(redis|valkey)-sentinel$/.test(program) || (server.test(program) && isSentinel(args)),
+  imageKeywords: ['sentinel'],
+  matchesClues: ({ argv, env, ports, imageKeywords }) =>
+    (redisDiscovery.imageKeywords.some((token) => imageKeywords.includes(token)) ||
       ports.some(({ port }) => port === redisDiscovery.port)) &&
     (argv.some((token) => token.toLowerCase().includes('sentinel')) || env.REDIS_SENTINEL_QUORUM !== undefined),
   ports: [26379],
 
   // REDIS_PASSWORD is not conclusive here, because it may be the master's password.
-  file: (given, read) =>
+  readConfigFile: (given, read) =>
     readRedisConf(given, read, {
       passwordVariables: [
         'REDIS_SENTINEL_PASSWORD',
@@ -96,28 +98,28 @@ export const sentinelDiscovery: Discovery = {
   names: ({ env }) => [env.REDIS_SENTINEL_ANNOUNCE_IP ?? null],
   port: 26379,
   ...tlsFilesFor('REDIS_SENTINEL', 'VALKEY_SENTINEL'),
-  door(config) {
+  listenConfig(config) {
     const { args, env, file } = config;
     // REDIS_PASSWORD is defaultPathsly the master's password, so use it only if the Sentinel's config file is unavailable.
     const password =
       optionValue(args, 'requirepass') ||
-      textAt(file, 'requirepass') ||
+      stringAtPath(file, 'requirepass') ||
       env.REDIS_SENTINEL_PASSWORD ||
       env.VALKEY_SENTINEL_PASSWORD ||
       env.SENTINEL_PASSWORD ||
       (file === null ? env.REDIS_PASSWORD : undefined);
     return redisListenConfig(config, ['REDIS_SENTINEL', 'VALKEY_SENTINEL', 'SENTINEL'], password);
   },
-  knows({ file }) {
+  peerCredentials({ file }) {
     const lines = Object.entries(file ?? {}).map(([line, value]) => [line.split(' '), String(value)] as const);
     return lines.flatMap(([[, directive, name], password]) => {
       if (directive !== 'auth-pass') return [];
       const at = lines.filter(
         ([tokens]) => /^(monitor|known-(replica|slave))$/.test(tokens[1] ?? '') && tokens[2] === name,
       );
-      const username = textAt(file, `sentinel auth-user ${name}`);
+      const username = stringAtPath(file, `sentinel auth-user ${name}`);
       const addresses = at.map(([tokens, value]) => addressOf([...tokens.slice(3), value].join(' ')));
-      return [{ system: 'redis' as const, at: addresses, credentials: { username, password } }];
+      return [{ system: 'redis' as const, addresses: addresses, credentials: { username, password } }];
     });
   },
 };
@@ -126,7 +128,7 @@ export const sentinelDiscovery: Discovery = {
 const tlsVariable = (env: MemberConfig['env'], prefixes: readonly string[], name: string): string | null =>
   prefixes.map((prefix) => env[`${prefix}_TLS_${name}`]).find(Boolean) ?? null;
 
-function tlsFilesFor(...prefixes: readonly string[]): Pick<Discovery, 'certificates' | 'serverFiles'> {
+function tlsFilesFor(...prefixes: readonly string[]): Pick<DiscoveryRules, 'certificates' | 'serverFiles'> {
   const at = (config: MemberConfig, name: string) =>
     setting(config, `tls-${name}`) ?? tlsVariable(config.env, prefixes, name.toUpperCase().replaceAll('-', '_'));
   return {
@@ -151,13 +153,13 @@ function redisListenConfig(
   password: string | undefined,
   replicationPassword?: string,
 ): ListenConfig {
-  const aclUser = { username: textAt(file, 'acl user'), password: textAt(file, 'acl password') };
+  const aclUser = { username: stringAtPath(file, 'acl user'), password: stringAtPath(file, 'acl password') };
   // Use the replication password only as a last resort: it may belong to a user that is only allowed to replicate.
   const generalPassword = password || (aclUser.password === null && replicationPassword);
   const fallback = aclUser.password === null ? noCredentials : aclUser;
   const credentials = generalPassword ? { username: null, password: generalPassword } : fallback;
-  const plain = parsePlainPort(optionValue(args, 'port') ?? textAt(file, 'port'));
-  const secured = parsePlainPort(optionValue(args, 'tls-port') ?? textAt(file, 'tls-port'));
+  const plain = parsePlainPort(optionValue(args, 'port') ?? stringAtPath(file, 'port'));
+  const secured = parsePlainPort(optionValue(args, 'tls-port') ?? stringAtPath(file, 'tls-port'));
   if (secured && plain === 0) return { port: secured, tls: true, credentials };
   const named = prefixes
     .flatMap((prefix) => [env[`${prefix}_PORT_NUMBER`], env[`${prefix}_PORT`]])
@@ -176,21 +178,21 @@ function redisListenConfig(
 
 /** Reads the config file named on the command line or, if the password is still unknown, from the images' default paths. */
 async function readRedisConf(
-  { args, env }: Parameters<Discovery['file']>[0],
-  read: Parameters<Discovery['file']>[1],
+  { args, env }: Parameters<DiscoveryRules['readConfigFile']>[0],
+  read: Parameters<DiscoveryRules['readConfigFile']>[1],
   {
     passwordVariables,
     defaultPaths,
   }: { readonly passwordVariables: readonly string[]; readonly defaultPaths: readonly string[] },
 ): Promise<MemberConfig['file']> {
-  const named = onlyAbsolutePath(args.find((token) => token.endsWith('.conf')));
+  const named = absolutePathOrEmpty(args.find((token) => token.endsWith('.conf')));
   const isPasswordKnown =
     optionValue(args, 'requirepass') !== null || passwordVariables.some((name) => Boolean(env[name]));
   const main = await readFirstExisting(named.length > 0 ? named : isPasswordKnown ? [] : defaultPaths, read);
   const hasIncludes = main !== null && /^[ \t]*include\s/im.test(main);
   const text = hasIncludes ? await (await import('../find/includes.ts')).expandRedisIncludes(main, read) : main;
   const directives = text === null ? null : parseRedisConf(text);
-  const users = await readFirstExisting(onlyAbsolutePath(optionValue(args, 'aclfile') ?? directives?.aclfile), read);
+  const users = await readFirstExisting(absolutePathOrEmpty(optionValue(args, 'aclfile') ?? directives?.aclfile), read);
   const user = findAdminUser(users ?? text ?? '');
   return user === null ? directives : { ...directives, ...user };
 }

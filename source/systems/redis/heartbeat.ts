@@ -49,7 +49,7 @@ function toFailedOutcome(error: unknown): HeartbeatOutcome {
 }
 
 /** Verifies that writes work by setting a key and deleting it in the same round trip. */
-export const openRedisWriteCheck: OpenWriteTest = (access) => {
+export const openRedisWriteTest: OpenWriteTest = (access) => {
   const client = openRedisMemberClient(access, timeoutMs);
   const testKey = 'paws-top:proof';
   return {

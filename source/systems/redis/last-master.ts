@@ -1,32 +1,37 @@
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
-import type { Access } from '../../engine/types.ts';
+import type { MemberAccess } from '../../engine/types.ts';
 import {
   type DeclaredMember,
   noRequiredMembers,
   type RequiredMembers,
   type RestartContext,
   type RestartRequirements,
-  servicesOf,
+  serviceNamesOfMembers,
 } from '../kit/actions/needed.ts';
 import { pollUntil } from '../kit/until.ts';
-import { openRedisNodes, replicationOf } from './actions/nodes.ts';
+import { openRedisNodes, readReplicationStatus } from './actions/nodes.ts';
 
-export const redisRequirements: RestartRequirements = {
+export const redisRestartRequirements: RestartRequirements = {
   /**
    * If most Sentinels are running, they determine the master themselves. Otherwise check their saved state: a Redis
    * that runs alone may be a former master that no Sentinel can demote, and it must not act as master.
    */
-  async byData({ roster, services, running, volumes, cli, signal }) {
-    const sentinels = servicesOf(roster.filter(({ role }) => role === 'sentinel'));
+  async fromStoredData({ declaredMembers, services, running, volumes, cli, signal }) {
+    const sentinels = serviceNamesOfMembers(declaredMembers.filter(({ role }) => role === 'sentinel'));
     if (sentinels.filter((service) => running.has(service)).length > sentinels.length / 2) return null;
     const sentinelServices = services.filter(({ name }) => sentinels.includes(name));
-    return requiredRedisServices(await readSavedSentinelStates(cli, sentinelServices, volumes, signal), roster);
+    return requiredRedisServices(
+      await readSavedSentinelStates(cli, sentinelServices, volumes, signal),
+      declaredMembers,
+    );
   },
-  async byMembers({ roster, access, ...waitOptions }) {
-    const staying = servicesOf(roster.filter(({ role, stays }) => role === 'redis' && stays));
+  async fromRunningMembers({ declaredMembers, access, ...waitOptions }) {
+    const staying = serviceNamesOfMembers(
+      declaredMembers.filter(({ role, isInProfile }) => role === 'redis' && isInProfile),
+    );
     const connections = access.filter(({ member }) => member.system !== 'redis' || staying.includes(member.name));
-    return requiredRedisServicesByRole(await readRedisMasters(connections, waitOptions), roster);
+    return requiredRedisServicesByRole(await readRedisMasters(connections, waitOptions), declaredMembers);
   },
 };
 
@@ -53,7 +58,7 @@ export function requiredRedisServices(
   const masters = views.filter(({ epoch }) => epoch === newest).map(({ master }) => master);
   const known = masters.flatMap((address) => redisAt(roster, address) ?? []);
   if (known.length === 0) return null;
-  const leaving = known.find(({ stays }) => !stays);
+  const leaving = known.find(({ isInProfile }) => !isInProfile);
   return leaving === undefined ? noRequiredMembers : requireRedisAndSentinels(leaving.service, roster);
 }
 
@@ -64,7 +69,7 @@ export function requiredRedisServicesByRole(
 ): RequiredMembers {
   if (follows.length === 0 || follows.includes(null)) return noRequiredMembers;
   const masters = follows.map((address) => redisAt(roster, address ?? ''));
-  if (masters.some((member) => member?.stays)) return noRequiredMembers;
+  if (masters.some((member) => member?.isInProfile)) return noRequiredMembers;
   return requireRedisAndSentinels(masters[0]?.service ?? follows[0] ?? '', roster);
 }
 
@@ -73,12 +78,12 @@ export function requiredRedisServicesByRole(
  * Sentinels may change the master, because their saved state is trusted at every start.
  */
 function requireRedisAndSentinels(master: string, roster: readonly DeclaredMember[]): RequiredMembers {
-  const absent = roster.filter(({ role, stays }) => (role === 'redis' || role === 'sentinel') && !stays);
+  const absent = roster.filter(({ role, isInProfile }) => (role === 'redis' || role === 'sentinel') && !isInProfile);
   const withData = absent.filter(({ hasData }) => hasData);
   if (withData.some(({ role, service }) => role === 'redis' && service === master)) {
-    return { services: servicesOf(withData), why: `the last Redis master is ${master}` };
+    return { services: serviceNamesOfMembers(withData), why: `the last Redis master is ${master}` };
   }
-  const staying = roster.find(({ role, stays }) => role === 'redis' && stays)?.service ?? 'another node';
+  const staying = roster.find(({ role, isInProfile }) => role === 'redis' && isInProfile)?.service ?? 'another node';
   const fix = `run \`replicaof no one\` on ${staying} to make it master, losing any writes that it did not receive`;
   return { services: [], why: `the last Redis master was ${master}, and its data is gone; ${fix}` };
 }
@@ -120,17 +125,17 @@ export async function readSavedSentinelStates(
 
 /** Returns each node's master address, or null for a master. Nodes that do not answer within the timeout are omitted. */
 async function readRedisMasters(
-  access: readonly Access[],
-  { deadlineMs, signal }: Pick<RestartContext, 'deadlineMs' | 'signal'>,
+  access: readonly MemberAccess[],
+  { timeoutMs, signal }: Pick<RestartContext, 'timeoutMs' | 'signal'>,
 ): Promise<readonly (string | null)[]> {
   const nodes = openRedisNodes(access);
   try {
     const answers = nodes.redis.map((node) => {
       const ask = async () => {
         signal?.throwIfAborted();
-        return replicationOf(node);
+        return readReplicationStatus(node);
       };
-      return pollUntil(ask, { everyMs: 200, deadlineMs, what: `${node.member.name} responds` }).catch(() => null);
+      return pollUntil(ask, { intervalMs: 200, timeoutMs, what: `${node.member.name} responds` }).catch(() => null);
     });
     return (await Promise.all(answers))
       .filter((status) => status !== null)

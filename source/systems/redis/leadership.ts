@@ -1,5 +1,5 @@
-import { duration } from '../../base/format.ts';
-import { describeDowntimeEnd, type Leadership } from '../kit/actions/operations.ts';
+import { formatDuration } from '../../base/format.ts';
+import { describeDowntimeEnd, type LeadershipOperations } from '../kit/actions/operations.ts';
 import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
 import { withTemporaryChanges } from '../kit/actions/temporary-changes.ts';
 import { sentinelSettings } from './sentinel/settings.ts';
@@ -7,31 +7,32 @@ import { sentinelSettings } from './sentinel/settings.ts';
 /** Assumed when no Sentinel reports down-after-milliseconds. Sentinel's own default is 30 s. */
 const defaultDownAfterMs = 2_000;
 
-export const redisLeadership: Leadership = {
+export const redisLeadership: LeadershipOperations = {
   leader: ({ redis }) => redis?.master ?? null,
-  heirs: ({ report: { redis } }, excluded) =>
+  candidates: ({ report: { redis } }, excluded) =>
     (redis?.members ?? [])
       .filter(({ name, reading, link }) => reading === 'ok' && link === 'up' && name !== redis?.master)
       .flatMap(({ name }) => (excluded.includes(name) ? [] : [name])),
-  stops(leader, { away, heir }, seen) {
-    if (!heir) return `${leader} is the master and no replica can take over: writes stop ${describeDowntimeEnd(away)}.`;
+  describeLeaderLoss(leader, { outage, hasCandidate }, seen) {
+    if (!hasCandidate)
+      return `${leader} is the master and no replica can take over: writes stop ${describeDowntimeEnd(outage)}.`;
     const detectionMs = sentinelSettings(seen)?.downAfterMs ?? defaultDownAfterMs;
-    return `${leader} is the master: writes stop for about ${duration(detectionMs + 3_000)}, and some acknowledged writes may be lost; a switchover pauses writes for about 1 s and loses none.`;
+    return `${leader} is the master: writes stop for about ${formatDuration(detectionMs + 3_000)}, and some acknowledged writes may be lost; a switchover pauses writes for about 1 s and loses none.`;
   },
-  handsOver: 'is the master and switches over first: writes pause for about 1 s, with no data loss.',
-  literal: ({ leader, candidate }, { report }) => [
+  switchoverImpact: 'is the master and switches over first: writes pause for about 1 s, with no data loss.',
+  switchoverCommands: ({ leader, candidate }, { report }) => [
     `CONFIG SET replica-priority 1   # on ${candidate}; 100 on the others; restored afterwards`,
     `CLIENT PAUSE 8000 WRITE   # on ${leader}`,
     `SENTINEL FAILOVER ${report.redis?.masterName ?? 'mymaster'}`,
     `REPLICAOF ${candidate}   # on ${leader}`,
   ],
-  async move({ means, say }, { candidate }) {
+  async switchover({ dependencies, log }, { candidate }) {
     const { beginSwitchover } = await import('./leaving.ts');
-    await undoLeftoverChanges(means);
-    const begun = await beginSwitchover(await means.access(), candidate);
+    await undoLeftoverChanges(dependencies);
+    const begun = await beginSwitchover(await dependencies.access(), candidate);
     const { signal } = new AbortController(); // never aborted: a partial switchover is worse than a full one
-    await withTemporaryChanges({ means, say }, `planned switchover to ${candidate}`, [begun], () =>
-      begun.run({ means, say, signal, onStep: () => {}, turn: async () => {} }),
+    await withTemporaryChanges({ dependencies, log }, `planned switchover to ${candidate}`, [begun], () =>
+      begun.run({ dependencies, log, signal, onStep: () => {}, waitForTurn: async () => {} }),
     );
   },
 };

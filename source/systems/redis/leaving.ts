@@ -1,5 +1,5 @@
-import { byName } from '../../base/topology.ts';
-import type { Access } from '../../engine/types.ts';
+import { compareByName } from '../../base/topology.ts';
+import type { MemberAccess } from '../../engine/types.ts';
 import {
   type PlannedSwitchover,
   redundancyWarnings,
@@ -8,29 +8,29 @@ import {
 } from '../kit/actions/scale-down.ts';
 import { excludeUnresponsiveRedis } from './actions/nodes.ts';
 import { switchOverRedis } from './actions/switchover.ts';
-import { cleanUpRedisSwitchover, redisSwitchoverUndo } from './actions/switchover-cleanup.ts';
-import { tiltBlocker } from './sentinel/facts.ts';
+import { cleanUpRedisSwitchover, createRedisSwitchoverUndo } from './actions/switchover-cleanup.ts';
+import { sentinelTiltMessage } from './sentinel/facts.ts';
 
-export const redisLeaving: ScaleDownRules = {
-  move: planSwitchover,
+export const redisScaleDownRules: ScaleDownRules = {
+  planSwitchover: planSwitchover,
   effects: (_seen, sizes) => redundancyWarnings('Redis', sizes),
 };
 
-function planSwitchover({ seen: { report }, stays }: ScaleDownContext): PlannedSwitchover | string | null {
+function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): PlannedSwitchover | string | null {
   const { redis, sentinel } = report;
   const members = redis?.members ?? [];
-  const staying = members.filter(({ name }) => stays(name));
+  const staying = members.filter(({ name }) => remains(name));
   if (redis === null || staying.length === members.length || staying.length === 0) return null;
   const { master } = redis;
   if (master === null) return 'Redis has no master, so the remaining nodes may be missing data: wait for a master';
-  if (stays(master)) return null;
+  if (remains(master)) return null;
   if (sentinel === null || !sentinel.members.some(({ reading }) => reading === 'ok')) {
     return `cannot remove the Redis master ${master}: no Sentinel is responding to fail over; start a Sentinel`;
   }
-  if (sentinel.tilt) return tiltBlocker;
+  if (sentinel.tilt) return sentinelTiltMessage;
   const [to] = staying.toSorted(
     (a, b) =>
-      Number(b.link === 'up') - Number(a.link === 'up') || (a.lagBytes ?? 0) - (b.lagBytes ?? 0) || byName(a, b),
+      Number(b.link === 'up') - Number(a.link === 'up') || (a.lagBytes ?? 0) - (b.lagBytes ?? 0) || compareByName(a, b),
   );
   if (to === undefined) return null;
   return {
@@ -53,20 +53,20 @@ function planSwitchover({ seen: { report }, stays }: ScaleDownContext): PlannedS
 
 /** Prepares a switchover. Its wait for a Sentinel to prefer the candidate overlaps with other systems' switchovers. */
 export async function beginSwitchover(
-  all: readonly Access[],
+  all: readonly MemberAccess[],
   candidate: string,
 ): ReturnType<PlannedSwitchover['begin']> {
   const access = await excludeUnresponsiveRedis(all);
-  const undo = await redisSwitchoverUndo(access);
+  const undo = await createRedisSwitchoverUndo(access);
   return {
     undo,
-    putBack: () => cleanUpRedisSwitchover(undo, access),
-    async run({ say, signal, onStep, turn }) {
-      const before = async () => {
-        await turn();
+    revert: () => cleanUpRedisSwitchover(undo, access),
+    async run({ log, signal, onStep, waitForTurn }) {
+      const beforePause = async () => {
+        await waitForTurn();
         onStep('redis-switchover');
       };
-      await switchOverRedis({ access, candidate, signal, before, onStep: ({ text }) => say(text) });
+      await switchOverRedis({ access, candidate, signal, beforePause, onStep: ({ text }) => log(text) });
     },
   };
 }

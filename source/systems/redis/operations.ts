@@ -1,20 +1,20 @@
-import { describeToleratedLoss, type Operations } from '../kit/actions/operations.ts';
-import { endSession } from './actions/end-session.ts';
-import { redisConnections } from './connections.ts';
+import { describeToleratedLoss, type SystemOperations } from '../kit/actions/operations.ts';
+import { redisEndSessionAction } from './actions/end-session.ts';
+import { buildRedisConnectionStrings } from './connections.ts';
 import { redisConsole } from './console.ts';
-import { redisRequirements } from './last-master.ts';
+import { redisRestartRequirements } from './last-master.ts';
 import { redisLeadership } from './leadership.ts';
-import { redisLeaving } from './leaving.ts';
+import { redisScaleDownRules } from './leaving.ts';
 
-export const operations: Operations = {
-  actions: { above: [endSession] },
-  spares: (names, away) => describeToleratedLoss(names, 'the Redis master keeps accepting writes', away),
-  breaks: (left, { passing }) =>
-    passing || left > 0 ? null : 'No Redis node would be left: reads and writes fail until one is started',
-  bereft: () => 'a failed Redis master would not be replaced',
+export const redisOperations: SystemOperations = {
+  actions: { above: [redisEndSessionAction] },
+  describeImpact: (names, away) => describeToleratedLoss(names, 'the Redis master keeps accepting writes', away),
+  describeOutage: (left, { isTemporary }) =>
+    isTemporary || left > 0 ? null : 'No Redis node would be left: reads and writes fail until one is started',
+  dependencyLossImpact: () => 'a failed Redis master would not be replaced',
   leadership: redisLeadership,
-  leaving: redisLeaving,
-  needed: redisRequirements,
+  scaleDown: redisScaleDownRules,
+  restartRequirements: redisRestartRequirements,
   console: redisConsole(6_379),
-  connections: redisConnections,
+  connections: buildRedisConnectionStrings,
 };

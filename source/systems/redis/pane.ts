@@ -1,5 +1,5 @@
-import { bytes, count, lag, plural, rate, roleName } from '../../base/format.ts';
-import { memberAt } from '../../base/members.ts';
+import { formatBytes, formatCount, formatLag, formatRate, plural, roleName } from '../../base/format.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import type { MetricHistory, StackView } from '../../monitor/types.ts';
 import type { Level, RedisReport, RedisRow, SentinelRow } from '../../stack/report.ts';
 import { applyFilter } from '../../text/filter.ts';
@@ -8,20 +8,20 @@ import type { Column, TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
   latencyColumn,
-  memberColumn,
+  memberNameColumn,
   memberTable,
   type PaneOptions,
   type PeerReport,
   type PeerReports,
   type SystemPane,
-  sparkColumn,
+  sparklineColumn,
 } from '../kit/pane.ts';
 import { formatNotWritable } from '../patroni/pane.ts';
 
 export const redisPane: SystemPane = {
   title: 'Redis · Sentinel',
   key: { label: 'redis and sentinel', help: 'Go to the Redis and Sentinel pane' },
-  usualLines: 9,
+  typicalLines: 9,
   present: (report) => report.redis !== null || report.sentinel !== null,
   content(view, options) {
     const { redis, sentinel } = view.report;
@@ -30,7 +30,7 @@ export const redisPane: SystemPane = {
       level: levelOf(view),
       facts: factsOf(view),
       sections: sectionsOf(view, options),
-      empty: 'no member matches the filter',
+      emptyMessage: 'no member matches the filter',
     };
   },
 };
@@ -77,19 +77,19 @@ function sectionsOf(view: StackView, options: PaneOptions): readonly TableSectio
   ].filter((part) => part.keys.length > 0);
 }
 
-const numeric = <Field extends string>(field: Field, format = count) => {
+const numeric = <Field extends string>(field: Field, format = formatCount) => {
   const sort = (row: Readonly<Record<Field, number | null>>) => row[field];
   return { kind: 'figure', cell: (row: Parameters<typeof sort>[0]) => format(sort(row)), sort } as const;
 };
 
 const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
-  { ...memberColumn<RedisRow>((row) => row.role === 'master' && row.reading === 'ok'), title: 'REDIS', width: 9 },
+  { ...memberNameColumn<RedisRow>((row) => row.role === 'master' && row.reading === 'ok'), title: 'REDIS', width: 9 },
   {
     id: 'role',
     title: 'ROLE',
     kind: 'identity',
     width: 7,
-    keep: 90,
+    priority: 90,
     cell: (row) => sanitizeText(roleName(row.role)),
     sort: (row) => row.role,
   },
@@ -98,24 +98,24 @@ const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
     title: 'LINK',
     kind: 'identity',
     width: 4,
-    keep: 65,
+    priority: 65,
     cell: (row) =>
       row.link === null ? span('–', 'faint') : span(sanitizeText(row.link), row.link === 'up' ? 'plain' : 'bad'),
     sort: (row) => row.link,
   },
-  { id: 'clients', title: 'CLIENTS', width: 7, keep: 30, ...numeric('clients') },
-  { id: 'memory', title: 'MEM', width: 5, keep: 50, ...numeric('memoryBytes', bytes) },
+  { id: 'clients', title: 'CLIENTS', width: 7, priority: 30, ...numeric('clients') },
+  { id: 'memory', title: 'MEM', width: 5, priority: 50, ...numeric('memoryBytes', formatBytes) },
   {
     id: 'lag',
     title: 'LAG',
     kind: 'figure',
     width: 5,
-    keep: 70,
-    cell: (row) => (row.role === 'master' ? span('–', 'faint') : lag(row.lagBytes)),
+    priority: 70,
+    cell: (row) => (row.role === 'master' ? span('–', 'faint') : formatLag(row.lagBytes)),
     sort: (row) => row.lagBytes,
   },
-  sparkColumn('OPS 5m', history, 'ops', 20),
-  { id: 'ops', title: 'OPS/s', width: 6, keep: 68, ...numeric('opsPerSecond', rate) },
+  sparklineColumn('OPS 5m', history, 'ops', 20),
+  { id: 'ops', title: 'OPS/s', width: 6, priority: 68, ...numeric('opsPerSecond', formatRate) },
   latencyColumn(),
 ];
 
@@ -128,13 +128,13 @@ function masterStateOf(row: SentinelRow): TextSpan {
 }
 
 const sentinelColumns: readonly Column<SentinelRow>[] = [
-  { ...memberColumn<SentinelRow>(() => false), title: 'SENTINEL', width: 9 },
+  { ...memberNameColumn<SentinelRow>(() => false), title: 'SENTINEL', width: 9 },
   {
     id: 'sees',
     title: 'MASTER',
     kind: 'identity',
     width: 12,
-    keep: 90,
+    priority: 90,
     cell: (row) => sanitizeText(row.masterSeen ?? '–'),
     sort: (row) => row.masterSeen,
   },
@@ -143,16 +143,16 @@ const sentinelColumns: readonly Column<SentinelRow>[] = [
     title: 'STATUS',
     kind: 'identity',
     width: 6,
-    keep: 80,
+    priority: 80,
     cell: masterStateOf,
     sort: (row) => Number(row.odown),
   },
-  { id: 'epoch', title: 'EPOCH', width: 5, keep: 60, ...numeric('epoch') },
+  { id: 'epoch', title: 'EPOCH', width: 5, priority: 60, ...numeric('epoch') },
   latencyColumn(),
 ];
 
 export const redisPeerReports: PeerReports = ({ redis, sentinel }, self) => {
-  const isSelf = (address: string | null) => memberAt(redis ?? [], address)?.name === self;
+  const isSelf = (address: string | null) => findMemberByAddress(redis ?? [], address)?.name === self;
   const ofRedis = (redis ?? []).flatMap((row): PeerReport[] => {
     if (row.name === self || row.reading.value === null) return [];
     const { masterAddress, replicas } = row.reading.value;
@@ -176,7 +176,7 @@ export const sentinelPeerReports: PeerReports = ({ sentinel }, self) =>
   (sentinel ?? []).flatMap((row): PeerReport[] => {
     if (row.name === self || row.reading.value === null) return [];
     return row.reading.value.masters.flatMap((master): PeerReport[] => {
-      const peer = master.sentinels.find((entry) => memberAt(sentinel ?? [], entry.address)?.name === self);
+      const peer = master.sentinels.find((entry) => findMemberByAddress(sentinel ?? [], entry.address)?.name === self);
       return peer === undefined
         ? []
         : [[row.name, `${master.name}: ${peer.flags.join(', ')}${peer.sdown ? ' (s_down)' : ''}`]];

@@ -1,4 +1,4 @@
-import { memberAt } from '../../base/members.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import { type MemberWithPresence, rowReading } from '../../base/presence.ts';
 import type { RedisProbeResult } from '../../base/usage.ts';
 import type { RedisRow } from '../../stack/report.ts';
@@ -6,7 +6,7 @@ import type { ProbedMember } from '../../stack/snapshot.ts';
 
 type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
 
-export function redisRow(
+export function buildRedisRow(
   node: RedisNode,
   master: RedisNode | null,
   nodes: readonly RedisNode[],
@@ -14,7 +14,7 @@ export function redisRow(
 ): Omit<RedisRow, 'replicated'> {
   const last = node.reading.value;
   // A member that is down is no longer shown as master, whatever role it last reported.
-  const role = last === null || (last.role === 'master' && node !== master && node.claim === null) ? null : last.role;
+  const role = last === null || (last.role === 'master' && node !== master && node.status === null) ? null : last.role;
   return {
     ...rowReading(node, now),
     role,
@@ -33,6 +33,6 @@ export function redisLagOf(node: RedisNode, master: RedisNode | null, nodes: rea
   const own = node.reading.value;
   const lead = master?.reading.value ?? null;
   if (own === null || lead === null || node === master) return null;
-  const listed = lead.replicas.find((replica) => memberAt(nodes, replica.address) === node);
+  const listed = lead.replicas.find((replica) => findMemberByAddress(nodes, replica.address) === node);
   return Math.max(0, lead.offset - (listed?.offset ?? own.offset));
 }

@@ -1,17 +1,17 @@
-import { bytes, duration, list } from '../../base/format.ts';
+import { formatBytes, formatDuration, formatList } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heartbeat.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberReasons, nameWithRole } from '../../base/member-reasons.ts';
-import { memberAt, mostFrequent } from '../../base/members.ts';
+import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import { isKnownDown, isStartingOrPending, type MemberWithPresence, withPresence } from '../../base/presence.ts';
-import { filterContemporaneous } from '../../base/reading.ts';
+import { filterReadAtSameTime } from '../../base/reading.ts';
 import type { RedisProbeResult } from '../../base/usage.ts';
 import type { Reason, ReasonCode, RedisReport } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
-import { redisLagOf, redisRow } from './rows.ts';
+import { buildRedisRow, redisLagOf } from './rows.ts';
 import type { SentinelConsensus } from './sentinel/rules.ts';
 import { redisReplicationSets } from './sets.ts';
-import { assessShards } from './shards.ts';
+import { assessRedisCluster } from './shards.ts';
 
 type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
 
@@ -24,7 +24,7 @@ export function assessRedis(
   sentinels: SentinelConsensus | null,
 ): { report: RedisReport; reasons: readonly Reason[] } | null {
   if (snapshot.redis === null || snapshot.redis.length === 0) return null;
-  const shards = assessShards(snapshot);
+  const shards = assessRedisCluster(snapshot);
   if (shards !== null) return shards;
   const all = withPresence(snapshot.redis, snapshot);
   const sets = redisReplicationSets(snapshot);
@@ -33,8 +33,8 @@ export function assessRedis(
   const others = all.filter((node) => node.reading.value !== null && !set.includes(node.name));
   const standalone = set.length > 0 || others.length > 1 ? others : [];
   const nodes = all.filter((node) => !standalone.includes(node));
-  const masters = filterContemporaneous(
-    nodes.filter((node) => node.presence === 'current' && node.claim?.role === 'master'),
+  const masters = filterReadAtSameTime(
+    nodes.filter((node) => node.presence === 'current' && node.status?.role === 'master'),
     (node) => node.reading,
     snapshot.intervalMs,
   );
@@ -42,15 +42,15 @@ export function assessRedis(
   const master = pickMaster(nodes, masters, expected);
   const hasLiveMaster = master !== null && !isKnownDown(master);
   const inSync = master === null ? [] : nodes.filter((node) => isInSync(node, master, nodes));
-  const failoverCandidates = inSync.filter(({ claim }) => claim?.neverMaster !== true);
+  const failoverCandidates = inSync.filter(({ status }) => status?.neverMaster !== true);
   const isMultiMaster = isActiveActive(masters);
   const canFailOver = hasLiveMaster && sentinels?.canElect === true && masters.length < 2;
   const canLose = isMultiMaster ? masters.length - 1 : canFailOver ? failoverCandidates.length : 0;
   const requiredMaster = set.length > 0 ? expected : all.length === 1 ? all[0]?.name : null;
-  const unknown = nodes.every((node) => node.presence !== 'current') && !nodes.every(isKnownDown);
+  const isSystemUnknown = nodes.every((node) => node.presence !== 'current') && !nodes.every(isKnownDown);
   const reasons = [
     ...masterReasons(nodes, masters, master, expected, sentinels),
-    ...(unknown && nodes.length > 1 && !nodes.every(isStartingOrPending)
+    ...(isSystemUnknown && nodes.length > 1 && !nodes.every(isStartingOrPending)
       ? [
           createReason(
             'redis.state-unknown',
@@ -63,16 +63,16 @@ export function assessRedis(
     ...memberReasons(nodes, {
       system: 'redis',
       role: (node) => roleOf(node, master, expected),
-      unknown,
-      canLose: hasLiveMaster && (sentinels !== null || isMultiMaster) && !unknown ? canLose : null,
-      special: (node) =>
+      isSystemUnknown,
+      canLose: hasLiveMaster && (sentinels !== null || isMultiMaster) && !isSystemUnknown ? canLose : null,
+      override: (node) =>
         node.name === requiredMaster && masters.length === 0 ? masterDownReason(node, sentinels, nodes) : null,
     }),
-    ...memberReasons(standalone, { system: 'redis', role: () => null, unknown: false, canLose: null }),
+    ...memberReasons(standalone, { system: 'redis', role: () => null, isSystemUnknown: false, canLose: null }),
     ...(hasLiveMaster ? replicaReasons(nodes, master, sentinels !== null) : []),
     ...loadingReasons(all, master),
     ...(hasLiveMaster ? writeRefusalReasons(master) : []),
-    ...(hasLiveMaster && master.claim?.full === undefined ? unacknowledgedWriteReasons(master, snapshot) : []),
+    ...(hasLiveMaster && master.status?.full === undefined ? unacknowledgedWriteReasons(master, snapshot) : []),
   ];
   const report: RedisReport = {
     verdict: worstLevelOf(reasons),
@@ -81,7 +81,7 @@ export function assessRedis(
     ...unwrittenMsField(snapshot.heartbeat?.redis, snapshot.at),
     canLose,
     members: all.map((node) => ({
-      ...redisRow(node, hasLiveMaster && !standalone.includes(node) ? master : null, nodes, snapshot.at),
+      ...buildRedisRow(node, hasLiveMaster && !standalone.includes(node) ? master : null, nodes, snapshot.at),
       replicated: set.length > 1 && set.includes(node.name),
     })),
   };
@@ -90,7 +90,7 @@ export function assessRedis(
 
 /** With multi-master replication (KeyDB active-replica), several masters are not a split brain. */
 const isActiveActive = (masters: readonly RedisNode[]): boolean =>
-  masters.length > 0 && masters.every(({ claim }) => claim?.active === true);
+  masters.length > 0 && masters.every(({ status }) => status?.active === true);
 
 /** Reports a master that does not acknowledge our heartbeat writes. */
 function unacknowledgedWriteReasons(master: RedisNode, { heartbeat, at }: Snapshot): readonly Reason[] {
@@ -103,7 +103,7 @@ function unacknowledgedWriteReasons(master: RedisNode, { heartbeat, at }: Snapsh
 /** The expected master: the one the Sentinels name, else the one most replicas follow, else the last known master. */
 function expectedMaster(nodes: readonly RedisNode[], sentinels: SentinelConsensus | null): string | null {
   if (sentinels?.master != null) return sentinels.master;
-  const followed = nodes.map((node) => memberAt(nodes, node.claim?.masterAddress ?? null)?.name ?? null);
+  const followed = nodes.map((node) => findMemberByAddress(nodes, node.status?.masterAddress ?? null)?.name ?? null);
   return mostFrequent(followed)?.value ?? nodes.find((node) => node.reading.value?.role === 'master')?.name ?? null;
 }
 
@@ -119,8 +119,8 @@ function pickMaster(nodes: readonly RedisNode[], masters: readonly RedisNode[], 
 function mayStillLead(node: RedisNode, nodes: readonly RedisNode[]): boolean {
   if (node.presence === 'current' || isKnownDown(node)) return false;
   const { value } = node.reading;
-  const isFollowed = ({ presence, claim }: RedisNode) =>
-    presence === 'current' && claim?.link === 'up' && memberAt(nodes, claim.masterAddress) === node;
+  const isFollowed = ({ presence, status }: RedisNode) =>
+    presence === 'current' && status?.link === 'up' && findMemberByAddress(nodes, status.masterAddress) === node;
   return value === null ? nodes.some(isFollowed) : value.role === 'master';
 }
 
@@ -133,15 +133,17 @@ function masterReasons(
 ): readonly Reason[] {
   if (isActiveActive(masters)) {
     return masters
-      .filter(({ claim }) => claim?.link === 'down')
-      .map(({ name, claim }) => {
+      .filter(({ status }) => status?.link === 'down')
+      .map(({ name, status }) => {
         const other =
-          memberAt(nodes, claim?.masterAddress ?? null)?.name ?? claim?.masterAddress ?? 'the other masters';
+          findMemberByAddress(nodes, status?.masterAddress ?? null)?.name ??
+          status?.masterAddress ??
+          'the other masters';
         const text = `${name} has lost its link to ${other} and is missing the writes made there`;
         return createReason('redis.link-down', 'degraded', name, text);
       });
   }
-  const accepting = masters.filter(({ claim }) => claim?.full === undefined);
+  const accepting = masters.filter(({ status }) => status?.full === undefined);
   if (masters.length > 1 && accepting.length < 2) {
     const text = 'also reports being master, but it rejects writes';
     const stale = masters.filter((node) => node !== master);
@@ -150,7 +152,7 @@ function masterReasons(
   if (masters.length > 1) {
     const names = accepting.map((node) => node.name);
     const [quantifier, losers] = names.length > 2 ? ['all', 'all but one'] : ['both', 'one'];
-    const text = `split brain: ${list(names)} ${quantifier} accept writes; writes to ${losers} will be lost`;
+    const text = `split brain: ${formatList(names)} ${quantifier} accept writes; writes to ${losers} will be lost`;
     const hint = sentinels?.master != null ? `; the Sentinels report ${sentinels.master} as master` : '';
     return [createReason('redis.split-brain', 'down', names.find((name) => name !== expected) ?? null, text + hint)];
   }
@@ -158,11 +160,11 @@ function masterReasons(
   const lost = nodes.find((node) => node.name === expected);
   if (master === null) {
     if (answering.length === 0 || (lost !== undefined && isKnownDown(lost))) return []; // see memberReasons
-    const followed = answering.flatMap(({ claim }) => (claim?.link === 'up' ? (claim.masterAddress ?? []) : []));
-    const external = followed.find((address) => memberAt(nodes, address) === null);
+    const followed = answering.flatMap(({ status }) => (status?.link === 'up' ? (status.masterAddress ?? []) : []));
+    const external = followed.find((address) => findMemberByAddress(nodes, address) === null);
     const externalText = `the master ${external} is not a container in this stack`;
     if (external !== undefined) return [createReason('redis.leader-not-monitored', 'degraded', null, externalText)];
-    const replicas = `${list(answering.map(({ name }) => name))} ${answering.length > 1 ? 'are replicas' : 'is a replica'}`;
+    const replicas = `${formatList(answering.map(({ name }) => name))} ${answering.length > 1 ? 'are replicas' : 'is a replica'}`;
     return [createReason('redis.no-leader', 'down', null, `Redis has no master: ${replicas}`)];
   }
   if (sentinels?.master != null && sentinels.master !== master.name) {
@@ -182,10 +184,12 @@ function masterDownReason(node: RedisNode, sentinels: SentinelConsensus | null, 
   if (sentinels === null) return down('there are no Sentinels to fail over');
   if (!sentinels.canElect) return down('too few Sentinels are available to fail over');
   const replicas = nodes.filter((one) => one !== node && one.presence === 'current');
-  if (replicas.length > 0 && replicas.every(({ claim }) => claim?.neverMaster === true))
+  if (replicas.length > 0 && replicas.every(({ status }) => status?.neverMaster === true))
     return down('no replica can be promoted (replica-priority 0)');
-  if (sentinels.againMs !== null && (node.silentMs ?? 0) > electionMs)
-    return down(`the Sentinels have not promoted a replica and will retry within ${duration(sentinels.againMs)}`);
+  if (sentinels.nextAttemptMs !== null && (node.silentMs ?? 0) > electionMs)
+    return down(
+      `the Sentinels have not promoted a replica and will retry within ${formatDuration(sentinels.nextAttemptMs)}`,
+    );
   return down('the Sentinels have not elected a new master yet');
 }
 
@@ -196,22 +200,24 @@ function roleOf(node: RedisNode, master: RedisNode | null, expected: string | nu
 }
 
 function isInSync(node: RedisNode, master: RedisNode, nodes: readonly RedisNode[]): boolean {
-  const status = node.presence === 'current' ? node.claim : null;
+  const status = node.presence === 'current' ? node.status : null;
   if (status === null || status.role !== 'slave' || status.link !== 'up' || status.loading) return false;
-  return memberAt(nodes, status.masterAddress) === master && (redisLagOf(node, master, nodes) ?? 0) <= maxLagBytes;
+  return (
+    findMemberByAddress(nodes, status.masterAddress) === master && (redisLagOf(node, master, nodes) ?? 0) <= maxLagBytes
+  );
 }
 
 function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, withSentinels: boolean): readonly Reason[] {
   return nodes.flatMap((node) => {
-    const status = node.presence === 'current' ? node.claim : null;
+    const status = node.presence === 'current' ? node.status : null;
     if (status === null || status.role !== 'slave' || node === master) return [];
     const subject = nameWithRole(node.name, 'replica');
-    const followed = memberAt(nodes, status.masterAddress);
+    const followed = findMemberByAddress(nodes, status.masterAddress);
     const reason = (code: ReasonCode, text: string) => [
       createReason(code, 'degraded', node.name, `${subject} ${text}`),
     ];
     // Without Sentinels, chained replication is assumed to be intentional.
-    const chained = !withSentinels && followed?.claim?.role === 'slave';
+    const chained = !withSentinels && followed?.status?.role === 'slave';
     if (followed !== master && !chained) {
       const source = followed?.name ?? status.masterAddress ?? 'an unknown node';
       return reason('redis.wrong-master', `replicates from ${source} instead of the master ${master.name}`);
@@ -219,15 +225,15 @@ function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, withSent
     if (status.link === 'down')
       return reason('redis.link-down', `has lost its link to ${followed?.name ?? master.name}`);
     const lag = redisLagOf(node, master, nodes) ?? 0;
-    return lag > maxLagBytes ? reason('redis.replica-lagging', `is ${bytes(lag)} behind`) : [];
+    return lag > maxLagBytes ? reason('redis.replica-lagging', `is ${formatBytes(lag)} behind`) : [];
   });
 }
 
 function loadingReasons(nodes: readonly RedisNode[], master: RedisNode | null): readonly Reason[] {
   return nodes.flatMap((node) => {
-    if (node.presence !== 'current' || node.claim?.loading !== true) return [];
+    if (node.presence !== 'current' || node.status?.loading !== true) return [];
     const isMaster = node === master;
-    const role = isMaster ? 'master' : node.claim.role === 'slave' ? 'replica' : null;
+    const role = isMaster ? 'master' : node.status.role === 'slave' ? 'replica' : null;
     const text = `${nameWithRole(node.name, role)} is loading its data${isMaster ? ' and rejects commands' : ''}`;
     return [createReason('redis.loading', isMaster ? 'down' : 'degraded', node.name, text)];
   });
@@ -235,12 +241,12 @@ function loadingReasons(nodes: readonly RedisNode[], master: RedisNode | null): 
 
 /** Reports a master that refuses writes. Replicas are not checked: they apply writes regardless of their memory limit. */
 function writeRefusalReasons(master: RedisNode): readonly Reason[] {
-  const status = master.presence === 'current' ? master.claim : null;
+  const status = master.presence === 'current' ? master.status : null;
   if (status?.full === undefined) return [];
   const causes: Readonly<Record<typeof status.full, readonly [code: ReasonCode, why: string, fix: string]>> = {
     memory: [
       'redis.out-of-memory',
-      `memory is full (${bytes(status.maxMemoryBytes)})`,
+      `memory is full (${formatBytes(status.maxMemoryBytes)})`,
       'Delete keys or raise maxmemory',
     ],
     disk: ['redis.disk-error', 'disk writes fail', 'Free up disk space; Redis then recovers automatically'],

@@ -1,4 +1,4 @@
-import { memberAt } from '../../base/members.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import type { RedisProbeResult } from '../../base/usage.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { mergeOverlappingGroups } from '../kit/clusters.ts';
@@ -24,7 +24,8 @@ export function redisReplicationSets({ redis, sentinel }: Pick<Snapshot, 'redis'
     // Until the cluster is created, no slots are assigned and each node knows only itself.
     return listed.some(({ slots }) => slots > 0) ? [[name, ...listed.map(({ address }) => address)]] : [];
   });
-  const known = (addresses: readonly string[]) => addresses.flatMap((address) => memberAt(nodes, address)?.name ?? []);
+  const known = (addresses: readonly string[]) =>
+    addresses.flatMap((address) => findMemberByAddress(nodes, address)?.name ?? []);
   return mergeOverlappingGroups([
     ...[...watched, ...clustered].map(known),
     // Require two members: a running backup also appears as a replica of an otherwise standalone server.

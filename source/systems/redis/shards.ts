@@ -1,14 +1,14 @@
-import { list, plural } from '../../base/format.ts';
+import { formatList, plural } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberReasons } from '../../base/member-reasons.ts';
-import { memberAt } from '../../base/members.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import { isKnownDown, isStartingOrPending, type MemberWithPresence, withPresence } from '../../base/presence.ts';
 import { majorityOf } from '../../base/tolerance.ts';
-import { byName } from '../../base/topology.ts';
+import { compareByName } from '../../base/topology.ts';
 import type { RedisCluster, RedisProbeResult } from '../../base/usage.ts';
 import type { Reason, RedisReport } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
-import { redisRow } from './rows.ts';
+import { buildRedisRow } from './rows.ts';
 
 type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
 /** A master and the replicas that hold the same hash slots. */
@@ -18,7 +18,7 @@ type Shard = { readonly master: RedisNode | null; readonly replicas: readonly Re
 const allSlots = 16_384;
 
 /** Builds the report for a Redis Cluster, which shards its keys and fails over without Sentinel. Null if not a cluster. */
-export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons: readonly Reason[] } | null {
+export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; reasons: readonly Reason[] } | null {
   const all = withPresence(snapshot.redis ?? [], snapshot);
   // A node that has not answered yet may belong to the cluster.
   const nodes = all.filter(({ reading: { value } }) => value === null || value.cluster !== undefined);
@@ -30,10 +30,10 @@ export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons
   if (view === undefined) return null;
   const shards = shardsOf(view, nodes);
   const masters = shards.flatMap(({ master }) => master ?? []);
-  const refusing = responding.filter(({ claim }) => claim?.cluster?.ok === false);
-  const unknown = responding.length === 0 && !nodes.every(isKnownDown);
-  const lost = !unknown && refusing.length > responding.length / 2;
-  const canLose = lost || unknown ? 0 : toleranceOf(shards);
+  const refusing = responding.filter(({ status }) => status?.cluster?.ok === false);
+  const isSystemUnknown = responding.length === 0 && !nodes.every(isKnownDown);
+  const lost = !isSystemUnknown && refusing.length > responding.length / 2;
+  const canLose = lost || isSystemUnknown ? 0 : toleranceOf(shards);
   const roleOf = (node: RedisNode) =>
     masters.includes(node) ? 'master' : shards.some(({ replicas }) => replicas.includes(node)) ? 'replica' : null;
   const unreplicatedShards = shards.filter(
@@ -43,7 +43,7 @@ export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons
     ...(lost || nodes.every(isKnownDown)
       ? [createReason('redis.cluster-down', 'down', null, clusterDownText(shards, view, nodes))]
       : []),
-    ...(unknown && !nodes.every(isStartingOrPending)
+    ...(isSystemUnknown && !nodes.every(isStartingOrPending)
       ? [
           createReason(
             'redis.state-unknown',
@@ -53,9 +53,14 @@ export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons
           ),
         ]
       : []),
-    ...memberReasons(nodes, { system: 'redis', role: roleOf, unknown, canLose: lost || unknown ? null : canLose }),
-    ...memberReasons(others, { system: 'redis', role: () => null, unknown: false, canLose: null }),
-    ...(lost || unknown
+    ...memberReasons(nodes, {
+      system: 'redis',
+      role: roleOf,
+      isSystemUnknown,
+      canLose: lost || isSystemUnknown ? null : canLose,
+    }),
+    ...memberReasons(others, { system: 'redis', role: () => null, isSystemUnknown: false, canLose: null }),
+    ...(lost || isSystemUnknown
       ? []
       : unreplicatedShards.map(({ master, slots }) => {
           const text = `${master?.name} has no working replica: ${formatSlotShare(slots)} of the keys would be lost if it failed`;
@@ -68,12 +73,12 @@ export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons
     master: null,
     masters: masters
       .filter((master) => !isKnownDown(master))
-      .toSorted(byName)
+      .toSorted(compareByName)
       .map(({ name }) => name),
     canLose,
     members: all.map((node) => {
       const own = shards.find(({ replicas }) => replicas.includes(node))?.master ?? null;
-      const row = redisRow(node, masters.includes(node) ? node : own, nodes, snapshot.at);
+      const row = buildRedisRow(node, masters.includes(node) ? node : own, nodes, snapshot.at);
       return { ...row, replicated: nodes.includes(node) };
     }),
   };
@@ -83,7 +88,7 @@ export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons
 function shardsOf({ nodes: listed }: RedisCluster, nodes: readonly RedisNode[]): readonly Shard[] {
   const nodeOf = ({ id, address }: RedisCluster['nodes'][number]): RedisNode | null =>
     nodes.find(({ reading }) => reading.value?.cluster?.nodes.some((peer) => peer.self && peer.id === id)) ??
-    memberAt(nodes, address);
+    findMemberByAddress(nodes, address);
   return listed
     .filter(({ masterId, slots }) => masterId === null && slots > 0)
     .map((master) => ({
@@ -93,8 +98,8 @@ function shardsOf({ nodes: listed }: RedisCluster, nodes: readonly RedisNode[]):
     }));
 }
 
-const isLinkedReplica = ({ presence, claim }: RedisNode): boolean =>
-  presence === 'current' && claim?.role === 'slave' && claim.link === 'up';
+const isLinkedReplica = ({ presence, status }: RedisNode): boolean =>
+  presence === 'current' && status?.role === 'slave' && status.link === 'up';
 
 /**
  * How many nodes can fail at once: every shard needs that many linked replicas, and a majority of the masters must
@@ -119,7 +124,7 @@ function clusterDownText(shards: readonly Shard[], view: RedisCluster, nodes: re
   const why =
     slots > 0 ? `${formatSlotShare(slots)} of the keys have no running node` : `${plural(failed, 'node')} failed`;
   const out = nodes.filter(isKnownDown).map(({ name }) => name);
-  return `${headline}: ${why}${out.length === 0 ? '' : `; ${list(out)} ${out.length > 1 ? 'are' : 'is'} down`}`;
+  return `${headline}: ${why}${out.length === 0 ? '' : `; ${formatList(out)} ${out.length > 1 ? 'are' : 'is'} down`}`;
 }
 
 const formatSlotShare = (slots: number): string => `${Math.round((100 * slots) / allSlots)} %`;

@@ -3,9 +3,9 @@ import type { RedisReport } from '../../stack/report.ts';
 import { cell, rightCell } from '../../text/plain-table.ts';
 import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
-export const status: StatusTableSpec<RedisReport> = {
+export const redisStatusTable: StatusTableSpec<RedisReport> = {
   facts: (report) => [
-    report.masters === undefined ? `master ${report.master ?? 'none'}` : `masters ${format.list(report.masters)}`,
+    report.masters === undefined ? `master ${report.master ?? 'none'}` : `masters ${format.formatList(report.masters)}`,
     ...(report.masterName === null ? [] : [`master name ${report.masterName}`]),
   ],
   columns: [
@@ -18,12 +18,12 @@ export const status: StatusTableSpec<RedisReport> = {
   cells: (row, report) => [
     nameCell(row, row.name === report.master || report.masters?.includes(row.name) === true),
     cell(format.roleName(row.role)),
-    cell(valueIfCurrent(row, row.link) ?? format.none),
-    rightCell(format.count(valueIfCurrent(row, row.offset))),
-    rightCell(format.lag(valueIfCurrent(row, row.lagBytes))),
-    rightCell(format.rate(valueIfCurrent(row, row.opsPerSecond))),
-    rightCell(format.bytes(valueIfCurrent(row, row.memoryBytes))),
-    rightCell(format.count(valueIfCurrent(row, row.clients))),
+    cell(valueIfCurrent(row, row.link) ?? format.missingValue),
+    rightCell(format.formatCount(valueIfCurrent(row, row.offset))),
+    rightCell(format.formatLag(valueIfCurrent(row, row.lagBytes))),
+    rightCell(format.formatRate(valueIfCurrent(row, row.opsPerSecond))),
+    rightCell(format.formatBytes(valueIfCurrent(row, row.memoryBytes))),
+    rightCell(format.formatCount(valueIfCurrent(row, row.clients))),
     noteCell(row),
   ],
 };

@@ -1,63 +1,65 @@
-import { list } from '../../base/format.ts';
-import type { ActionPreview, DangerLevel, DiffLine, Target } from '../../systems/kit/types.ts';
+import { formatList } from '../../base/format.ts';
+import type { ActionPreview, ActionTarget, DangerLevel, DiffLine } from '../../systems/kit/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { hangingIndentSpans, type Spans, span, type TextSpan, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateStart } from '../../text/text.ts';
-import { markedPanelLines, type Panel, type PanelLine, panelOf } from '../frame/panel.ts';
+import { bulletedPanelLines, drawPanel, type Panel, type PanelLine } from '../frame/panel.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
 import type { ActionDialog } from './action-types.ts';
 import { confirmationText, needsTypedConfirmation } from './state-actions.ts';
 
 /** Renders an action's confirmation dialog: targets, effects, requests and choices. The footer stays visible on long text. */
-export function actionDialog(layer: ActionDialog, model: ScreenModel, room: number): Panel {
+export function drawActionDialog(layer: ActionDialog, model: ScreenModel, room: number): Panel {
   const columns = model.columns - 4;
-  const { action, targets, preview, top, trouble } = layer;
+  const { action, targets, preview, top, error } = layer;
   const title = actionTitleOf(action.label, targets);
   const warningLines =
-    trouble === null || needsTypedConfirmation(layer) ? [] : markedPanelLines([span('▲', 'warning')], trouble, columns);
+    error === null || needsTypedConfirmation(layer) ? [] : bulletedPanelLines([span('▲', 'warning')], error, columns);
   const promptLines = needsTypedConfirmation(layer) ? confirmationLines(layer, columns) : [];
   if (preview === null)
-    return panelOf({ title, text: [line('loading …')], top, foot: [...warningLines, ...promptLines] }, model, room);
+    return drawPanel({ title, text: [line('loading …')], top, footer: [...warningLines, ...promptLines] }, model, room);
   if (preview.refused !== null) {
     const text = [
       line('This action cannot run now:'),
-      ...markedPanelLines([span('✖', 'bad')], preview.refused, columns),
+      ...bulletedPanelLines([span('✖', 'bad')], preview.refused, columns),
     ];
-    return panelOf({ title, text, top, foot: warningLines }, model, room);
+    return drawPanel({ title, text, top, footer: warningLines }, model, room);
   }
-  const skippedLines = layer.left.flatMap((sentence) => markedPanelLines([span('▲', 'warning')], sentence, columns));
+  const skippedLines = layer.skippedMessages.flatMap((sentence) =>
+    bulletedPanelLines([span('▲', 'warning')], sentence, columns),
+  );
   const text = [...skippedLines, ...previewLines(preview, action.danger, columns)];
-  const foot = [...warningLines, ...choiceLines(layer), ...promptLines];
-  return panelOf({ title, text, top, foot }, model, room);
+  const footer = [...warningLines, ...choiceLines(layer), ...promptLines];
+  return drawPanel({ title, text, top, footer }, model, room);
 }
 
-export function actionInputDialog(
+export function drawActionInputDialog(
   layer: Extract<Layer, { kind: 'action-input' }>,
   model: ScreenModel,
   room: number,
 ): Panel {
   const columns = model.columns - 4;
-  const { action, targets, typed, trouble } = layer;
-  const { what = '', hint = '' } = action.ask ?? {};
-  const text = [line(what), ...hangingIndentSpans([], hint, columns, 'faint').map((spans) => ({ spans }))];
-  const foot = [
+  const { action, targets, typed, error } = layer;
+  const { label = '', hint = '' } = action.prompt ?? {};
+  const text = [line(label), ...hangingIndentSpans([], hint, columns, 'faint').map((spans) => ({ spans }))];
+  const footer = [
     { spans: [span('> ', 'strong'), span(truncateStart(sanitizeText(typed, 4_000), columns - 4)), span('▏')] },
-    ...(trouble === null ? [] : markedPanelLines([span('✖', 'bad')], trouble, columns)),
+    ...(error === null ? [] : bulletedPanelLines([span('✖', 'bad')], error, columns)),
   ];
-  return panelOf({ title: actionTitleOf(action.label, targets), text, top: 0, foot }, model, room);
+  return drawPanel({ title: actionTitleOf(action.label, targets), text, top: 0, footer }, model, room);
 }
 
 const line = (text: string): PanelLine => ({ spans: [span(sanitizeText(text))] });
 
 /** Formats a title such as `Restart ── patroni2 (paws-patroni2-1)`. */
-export const actionTitleOf = (label: string, targets: readonly Target[]): Spans =>
+export const actionTitleOf = (label: string, targets: readonly ActionTarget[]): Spans =>
   titleSpans(
     label.charAt(0).toUpperCase() + label.slice(1),
-    targets.length === 1 ? fullName(targets[0]) : list(targets.map(({ name }) => name)),
+    targets.length === 1 ? fullName(targets[0]) : formatList(targets.map(({ name }) => name)),
   );
 
-function fullName(target: Target | undefined): string {
+function fullName(target: ActionTarget | undefined): string {
   if (target === undefined) return '';
   const { name, container, system, member } = target;
   if (container !== null) return container === name ? name : `${name} (${container})`;
@@ -71,14 +73,14 @@ const dangerMarks: Readonly<Record<DangerLevel, TextSpan>> = {
 };
 
 function previewLines(
-  { effects, diff, literal }: ActionPreview,
+  { effects, diff, commands }: ActionPreview,
   danger: DangerLevel,
   columns: number,
 ): readonly PanelLine[] {
   return [
-    ...effects.flatMap((text) => markedPanelLines([dangerMarks[danger]], text, columns)),
+    ...effects.flatMap((text) => bulletedPanelLines([dangerMarks[danger]], text, columns)),
     ...diff.flatMap((change) => diffLines(change, columns)),
-    ...literal.flatMap((request, index) => literalLines(request, index === 0 ? 'request' : '', columns)),
+    ...commands.flatMap((request, index) => literalLines(request, index === 0 ? 'request' : '', columns)),
   ];
 }
 
@@ -89,7 +91,7 @@ const signs: Readonly<Record<DiffLine['sign'], TextSpan>> = {
 };
 
 const diffLines = ({ sign, text }: DiffLine, columns: number): readonly PanelLine[] =>
-  markedPanelLines([signs[sign]], text, columns).map(({ spans: [mark, ...rest] }) => ({
+  bulletedPanelLines([signs[sign]], text, columns).map(({ spans: [mark, ...rest] }) => ({
     spans: [mark ?? span(' '), ...rest.map(({ text: part }) => span(part, sign === ' ' ? 'faint' : 'strong'))],
   }));
 
@@ -99,13 +101,13 @@ const literalLines = (request: string, name: string, columns: number): readonly 
 const choiceLines = ({ preview, index }: ActionDialog): readonly PanelLine[] =>
   (preview?.choices ?? []).map(({ label }, at) => ({
     spans: [span(at === index ? '› ' : '  '), span(sanitizeText(label))],
-    picked: at === index,
+    isSelected: at === index,
     choice: at,
   }));
 
 /** Renders the confirmation prompt, the text typed so far and any error. */
 function confirmationLines(layer: ActionDialog, columns: number): readonly PanelLine[] {
-  const { typed, trouble } = layer;
+  const { typed, error: trouble } = layer;
   const input = truncateStart(sanitizeText(typed), Math.max(8, columns - 40));
   const error = trouble === null ? [] : [span(' ✖', 'bad'), span(` ${sanitizeText(trouble)}`, 'strong')];
   return [

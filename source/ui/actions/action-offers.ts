@@ -1,35 +1,38 @@
 import type { SystemName } from '../../base/topology.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
-import type { Action, ActionScope, StackState, Target } from '../../systems/kit/types.ts';
+import type { Action, ActionScope, ActionTarget, StackState } from '../../systems/kit/types.ts';
 import { fuzzySearch } from '../../text/filter.ts';
-import type { ActionOffer, RowSubject } from './action-types.ts';
+import type { ActionMenuItem, RowTarget } from './action-types.ts';
 
 /** The order of the groups in the action menu. */
 const scopes: readonly ActionScope[] = ['container', 'member', 'cluster', 'stack'];
 
 /** Lists the actions that apply to all subjects, grouped by scope. Unavailable actions come last in each group. */
-export const offersOn = (
+export const actionMenuItemsFor = (
   actions: readonly Action[],
-  subjects: readonly RowSubject[],
+  subjects: readonly RowTarget[],
   seen: StackState,
-): readonly ActionOffer[] => scopes.flatMap((scope) => offersOf(scope, actions, subjects, seen));
+): readonly ActionMenuItem[] => scopes.flatMap((scope) => offersOf(scope, actions, subjects, seen));
 
 /** Lists the profiles in order, followed by the actions on the whole stack. */
-export const profileOffers = (actions: readonly Action[], seen: StackState): readonly ActionOffer[] => [
-  ...actions.filter(({ scope }) => scope === 'profile').flatMap((action) => offerOf(action, [], seen) ?? []),
+export const profileMenuItems = (actions: readonly Action[], seen: StackState): readonly ActionMenuItem[] => [
+  ...actions.filter(({ scope }) => scope === 'profile').flatMap((action) => toActionMenuItem(action, [], seen) ?? []),
   ...offersOf('stack', actions, [], seen),
 ];
 
 function offersOf(
   scope: ActionScope,
   actions: readonly Action[],
-  subjects: readonly RowSubject[],
+  subjects: readonly RowTarget[],
   seen: StackState,
-): readonly ActionOffer[] {
+): readonly ActionMenuItem[] {
   const offers = actions
     .filter((action) => action.scope === scope)
-    .flatMap((action) => offerOf(action, subjects, seen) ?? []);
-  return [...offers.filter(({ why }) => why === null), ...offers.filter(({ why }) => why !== null)];
+    .flatMap((action) => toActionMenuItem(action, subjects, seen) ?? []);
+  return [
+    ...offers.filter(({ unavailableReason }) => unavailableReason === null),
+    ...offers.filter(({ unavailableReason }) => unavailableReason !== null),
+  ];
 }
 
 /** Returns the reason why all actions are unavailable if the container engine is not responding; otherwise null. */
@@ -40,7 +43,11 @@ export const engineUnavailableReason = ({ report }: Pick<StackState, 'report'>):
 const isClusterIndependent = ({ scope, danger }: Action): boolean => scope === 'container' && danger === 'safe';
 
 /** Builds the menu entry for an action on these subjects. Returns null if the action does not apply to them. */
-export function offerOf(action: Action, subjects: readonly RowSubject[], seen: StackState): ActionOffer | null {
+export function toActionMenuItem(
+  action: Action,
+  subjects: readonly RowTarget[],
+  seen: StackState,
+): ActionMenuItem | null {
   const targets = targetsFor(action, subjects, seen);
   if (targets.length === 0) return null;
   const changed = ['stack', 'profile'].includes(action.scope) ? undefined : targets.map(({ system }) => system);
@@ -49,18 +56,18 @@ export function offerOf(action: Action, subjects: readonly RowSubject[], seen: S
     (isClusterIndependent(action) ? null : ambiguousClusterMessage(seen.report, changed));
   const checked = targets.map((target) => ({ target, why: blockReason ?? action.unavailable(target, seen) }));
   const available = checked.filter(({ why }) => why === null).map(({ target }) => target);
-  const without = checked.flatMap(({ target, why }) => (why === null ? [] : [{ target, why }]));
+  const skipped = checked.flatMap(({ target, why }) => (why === null ? [] : [{ target, unavailableReason: why }]));
   return available.length === 0
-    ? { action, targets, why: without[0]?.why ?? null, without: [] }
-    : { action, targets: available, why: null, without };
+    ? { action, targets, unavailableReason: skipped[0]?.unavailableReason ?? null, skipped: [] }
+    : { action, targets: available, unavailableReason: null, skipped };
 }
 
 /** Returns the action's targets for the selected subjects, or an empty list unless it applies to all of them. */
 function targetsFor(
-  { scope, system, many }: Action,
-  subjects: readonly RowSubject[],
+  { scope, system, acceptsMultiple }: Action,
+  subjects: readonly RowTarget[],
   seen: StackState,
-): readonly Target[] {
+): readonly ActionTarget[] {
   switch (scope) {
     case 'stack':
     case 'profile':
@@ -75,7 +82,7 @@ function targetsFor(
       const fit = subjects.every(
         (subject) => subject[scope] !== null && (system === null || subject.system === system),
       );
-      return fit && (many || subjects.length === 1) ? subjects : [];
+      return fit && (acceptsMultiple || subjects.length === 1) ? subjects : [];
     }
     default:
       return scope satisfies never;
@@ -83,14 +90,14 @@ function targetsFor(
 }
 
 /** A cluster target is named after its system. */
-const clusterOf = (system: SystemName): Target => ({ name: system, system, member: null, container: null });
+const clusterOf = (system: SystemName): ActionTarget => ({ name: system, system, member: null, container: null });
 
 /** Lists every pair of an action and a single target. The command palette offers these in addition to key bindings. */
 export function listActionTargetPairs(
   actions: readonly Action[],
-  subjects: readonly RowSubject[],
+  subjects: readonly RowTarget[],
   seen: StackState,
-): readonly { readonly action: Action; readonly target: Target }[] {
+): readonly { readonly action: Action; readonly target: ActionTarget }[] {
   const known = new Set<string>();
   return actions.flatMap((action) =>
     (action.scope === 'stack' || action.scope === 'profile' ? [null] : subjects).flatMap((subject) => {
@@ -105,5 +112,5 @@ export function listActionTargetPairs(
 }
 
 /** Returns the offers that match the typed text, best first. Empty text returns all offers in their original order. */
-export const filterOffers = (offers: readonly ActionOffer[], typed: string): readonly ActionOffer[] =>
+export const filterActionMenuItems = (offers: readonly ActionMenuItem[], typed: string): readonly ActionMenuItem[] =>
   typed === '' ? offers : fuzzySearch(typed, offers, ({ action }) => `${action.label} ${action.scope}`);

@@ -1,28 +1,28 @@
-import { duration } from '../../base/format.ts';
+import { formatDuration } from '../../base/format.ts';
 import type { ActionProgress } from '../../systems/kit/types.ts';
 import { hangingIndentSpans, span } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
-import { markedPanelLines, type Panel, type PanelLine, panelOf } from '../frame/panel.ts';
+import { bulletedPanelLines, drawPanel, type Panel, type PanelLine } from '../frame/panel.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
 import { actionTitleOf } from './action-dialog.ts';
 
 /** Renders an action's progress: its timed steps, scrolled to the newest, and its result. */
-export function progressPanel(
+export function drawActionProgress(
   layer: Extract<Layer, { kind: 'action-progress' }>,
   model: ScreenModel,
   room: number,
 ): Panel {
   const progress = model.actions?.progress ?? null;
   if (progress === null) {
-    return panelOf({ title: [span('no action is running', 'faint')], text: [], top: 0, foot: [] }, model, room);
+    return drawPanel({ title: [span('no action is running', 'faint')], text: [], top: 0, footer: [] }, model, room);
   }
   const columns = model.columns - 4;
   const text = progress.steps.flatMap((step) => stepLines(step, progress.startedAt, columns));
   const title = actionTitleOf(progress.action.label, progress.targets);
   // Use about half the height, so that the action's effect stays visible above the panel.
   const height = Math.max(8, Math.ceil(room / 2));
-  return panelOf({ title, text, top: layer.top, foot: footerOf(progress, model.now, columns) }, model, height);
+  return drawPanel({ title, text, top: layer.top, footer: footerOf(progress, model.now, columns) }, model, height);
 }
 
 function stepLines({ at, text }: ActionProgress['steps'][number], since: number, columns: number): PanelLine[] {
@@ -33,16 +33,16 @@ function stepLines({ at, text }: ActionProgress['steps'][number], since: number,
 function footerOf(progress: ActionProgress, now: number, columns: number): readonly PanelLine[] {
   const { stage, startedAt, endedAt, result } = progress;
   const elapsedMs = Math.max(0, (endedAt ?? now) - startedAt);
-  const took = endedAt === null ? `${Math.floor(elapsedMs / 1000)} s` : duration(elapsedMs);
+  const took = endedAt === null ? `${Math.floor(elapsedMs / 1000)} s` : formatDuration(elapsedMs);
   switch (stage) {
     case 'running':
       return [{ spans: [span(`running for ${took}`, 'strong'), span('; continues if you press Esc', 'faint')] }];
     case 'stopping':
       return [{ spans: [span(`stopping at the next safe point (running for ${took})`, 'strong')] }];
     case 'done':
-      return markedPanelLines([span('✔', 'good')], `Done after ${took}: ${result ?? ''}`, columns);
+      return bulletedPanelLines([span('✔', 'good')], `Done after ${took}: ${result ?? ''}`, columns);
     case 'failed':
-      return markedPanelLines([span('✖', 'bad')], `Failed after ${took}: ${result ?? ''}`, columns);
+      return bulletedPanelLines([span('✖', 'bad')], `Failed after ${took}: ${result ?? ''}`, columns);
     default:
       return stage satisfies never;
   }

@@ -1,4 +1,4 @@
-import type { Action, ActionPreview, Target } from '../../systems/kit/types.ts';
+import type { Action, ActionPreview, ActionTarget } from '../../systems/kit/types.ts';
 
 /** The overlays that actions, connection strings and the doctor show on top of the overview. */
 export type ActionLayer =
@@ -6,7 +6,7 @@ export type ActionLayer =
   | {
       readonly kind: 'actions';
       readonly of: 'selection' | 'profiles';
-      readonly subjects: readonly RowSubject[];
+      readonly subjects: readonly RowTarget[];
       readonly index: number;
       readonly filter: string;
       /** In the profile menu, a loading or error message; null once the profiles have been loaded. */
@@ -16,9 +16,9 @@ export type ActionLayer =
   | {
       readonly kind: 'action-input';
       readonly action: Action;
-      readonly targets: readonly Target[];
+      readonly targets: readonly ActionTarget[];
       readonly typed: string;
-      readonly trouble: string | null;
+      readonly error: string | null;
     }
   | ActionDialog
   /**
@@ -26,18 +26,23 @@ export type ActionLayer =
    * that started the action and reopens if the action did not start; null if this layer was opened later.
    */
   | { readonly kind: 'action-progress'; readonly top: number | null; readonly from: ActionDialog | null }
-  /** `looking` is true while the connection strings are still loading. */
-  | { readonly kind: 'connections'; readonly index: number; readonly said: string | null; readonly looking: boolean }
+  /** `isLoading` is true while the connection strings are still loading. */
+  | {
+      readonly kind: 'connections';
+      readonly index: number;
+      readonly message: string | null;
+      readonly isLoading: boolean;
+    }
   | { readonly kind: 'doctor'; readonly top: number; readonly filter: string };
 
 /** The dialog that confirms an action before it runs, or explains why it cannot run. */
 export type ActionDialog = {
   readonly kind: 'action';
   readonly action: Action;
-  readonly targets: readonly Target[];
+  readonly targets: readonly ActionTarget[];
   readonly input: string;
   /** One message for each selected target that is skipped, with the reason. */
-  readonly left: readonly string[];
+  readonly skippedMessages: readonly string[];
   /** The preview shown to the user; null while it is loading. */
   readonly preview: ActionPreview | null;
   /** Index of the selected choice. */
@@ -47,21 +52,21 @@ export type ActionDialog = {
   /** The text typed so far, if the target's name is required as confirmation. */
   readonly typed: string;
   /** A message explaining why Enter did not start the action. */
-  readonly trouble: string | null;
+  readonly error: string | null;
 };
 
 /** The member or container that a row represents. */
-export type RowSubject = Target;
+export type RowTarget = ActionTarget;
 
 /** An action menu entry. */
-export type ActionOffer = {
+export type ActionMenuItem = {
   readonly action: Action;
   /** The targets for which the action is available, or all selected targets if it is available for none. */
-  readonly targets: readonly Target[];
+  readonly targets: readonly ActionTarget[];
   /** Why the action is unavailable, as a sentence fragment; null if it is available. */
-  readonly why: string | null;
+  readonly unavailableReason: string | null;
   /** The selected targets that are skipped, each with the reason. */
-  readonly without: readonly { readonly target: Target; readonly why: string }[];
+  readonly skipped: readonly { readonly target: ActionTarget; readonly unavailableReason: string }[];
 };
 
 /** The intents of the keys that change the stack or leave the UI for a console. */
@@ -72,7 +77,7 @@ export type ActionIntent =
   | {
       readonly ui: 'act';
       readonly actions: readonly string[];
-      readonly on?: readonly Target[];
+      readonly on?: readonly ActionTarget[];
       readonly input?: string;
     }
   /** Asks the running action to stop at its next safe point. */

@@ -1,26 +1,33 @@
-import { bytes, list, plural } from '../../base/format.ts';
+import { formatBytes, formatList, plural } from '../../base/format.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, truncateEnd, wrap } from '../../text/text.ts';
-import { type Menu, menuOf } from '../frame/menu.ts';
+import { padToWidth, sanitizeText, truncateEnd, wrapText } from '../../text/text.ts';
+import { drawMenu, type Menu } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
-import { filterOffers, offersOn, profileOffers } from './action-offers.ts';
-import type { ActionOffer } from './action-types.ts';
+import { actionMenuItemsFor, filterActionMenuItems, profileMenuItems } from './action-offers.ts';
+import type { ActionMenuItem } from './action-types.ts';
 import { loadingProfilesText } from './state-actions.ts';
 
 type MenuLayer = Extract<Layer, { kind: 'actions' }>;
 
 /** Returns the current menu entries in order. This is the only place where the menu evaluates availability. */
-export function offersIn(layer: MenuLayer, { actions, view }: ScreenModel): readonly ActionOffer[] {
+export function visibleActionMenuItems(layer: MenuLayer, { actions, view }: ScreenModel): readonly ActionMenuItem[] {
   if (actions === null || view === null || layer.note === loadingProfilesText) return [];
   const all =
-    layer.of === 'profiles' ? profileOffers(actions.list(), view) : offersOn(actions.list(), layer.subjects, view);
-  return filterOffers(all, layer.filter);
+    layer.of === 'profiles'
+      ? profileMenuItems(actions.list(), view)
+      : actionMenuItemsFor(actions.list(), layer.subjects, view);
+  return filterActionMenuItems(all, layer.filter);
 }
 
 /** Renders the action menu, grouped by scope. Unavailable actions show the reason. */
-export function actionsMenu(layer: MenuLayer, offers: readonly ActionOffer[], model: ScreenModel, room: number): Menu {
+export function drawActionMenu(
+  layer: MenuLayer,
+  offers: readonly ActionMenuItem[],
+  model: ScreenModel,
+  room: number,
+): Menu {
   const inner = model.columns - 4;
   const hasRoom = model.rows >= 20 || offers.length + 2 + detailLineCount <= room;
   const selectedDetails = hasRoom ? detailLines(offers[layer.index], inner) : [];
@@ -31,16 +38,19 @@ export function actionsMenu(layer: MenuLayer, offers: readonly ActionOffer[], mo
     const end = badgeOf(offer, model);
     const before: Spans = [
       span(padToWidth(repeated ? '' : group, 11), 'faint'),
-      span(`${padToWidth(sanitizeText(nameOf(offer.action)), name)}  `, offer.why === null ? 'plain' : 'faint'),
+      span(
+        `${padToWidth(sanitizeText(nameOf(offer.action)), name)}  `,
+        offer.unavailableReason === null ? 'plain' : 'faint',
+      ),
     ];
     const summary = profileSummary(offer, model);
-    const isDescribed = offer.why === null || (summary !== null && isRunningProfile(offer, model));
-    const reason = `${model.columns < 76 ? '✖' : 'unavailable:'} ${offer.why}`;
-    const description = sanitizeText(isDescribed ? (summary ?? offer.action.does) : reason);
+    const isDescribed = offer.unavailableReason === null || (summary !== null && isRunningProfile(offer, model));
+    const reason = `${model.columns < 76 ? '✖' : 'unavailable:'} ${offer.unavailableReason}`;
+    const description = sanitizeText(isDescribed ? (summary ?? offer.action.description) : reason);
     return [[...before, span(truncateEnd(description, inner - spansWidth([...before, ...end]) - 1), 'faint')], end];
   });
   const menuLines = room - selectedDetails.length - (layer.note === null ? 0 : 1);
-  const menu = menuOf(titleOf(layer, model), rows, layer.index, model, menuLines, 'no action matches');
+  const menu = drawMenu(titleOf(layer, model), rows, layer.index, model, menuLines, 'no action matches');
   const note =
     layer.note === null ? [] : [`  ${paintLine([span(sanitizeText(layer.note), 'faint')], inner, model.theme)}  `];
   const details = selectedDetails.map((text) => `  ${model.theme.paint.faint(padToWidth(text, inner))}  `);
@@ -50,26 +60,26 @@ export function actionsMenu(layer: MenuLayer, offers: readonly ActionOffer[], mo
 const detailLineCount = 2;
 
 /** The full description of the selected entry, always with the same number of lines so that the layout does not shift. */
-function detailLines(offer: ActionOffer | undefined, columns: number): readonly string[] {
+function detailLines(offer: ActionMenuItem | undefined, columns: number): readonly string[] {
   const text =
     offer === undefined
       ? ''
       : [
-          offer.action.does,
-          offer.why === null ? '' : `Unavailable: ${offer.why}.`,
-          ...offer.without.map(({ target, why }) => `Skips ${target.name}: ${why}.`),
+          offer.action.description,
+          offer.unavailableReason === null ? '' : `Unavailable: ${offer.unavailableReason}.`,
+          ...offer.skipped.map(({ target, unavailableReason }) => `Skips ${target.name}: ${unavailableReason}.`),
         ].join(' ');
-  const lines = wrap(sanitizeText(text, 1_000).trim(), columns);
+  const lines = wrapText(sanitizeText(text, 1_000).trim(), columns);
   return Array.from({ length: detailLineCount }, (_, index) => lines[index] ?? '');
 }
 
-function groupOf({ action, targets }: ActionOffer): string {
+function groupOf({ action, targets }: ActionMenuItem): string {
   const system = targets[0]?.system ?? null;
   return action.scope === 'cluster' && system !== null ? systemTitle(system) : action.scope;
 }
 
 /** Describes a profile's container count, and its memory use if all are running. Null if the entry is not a profile. */
-function profileSummary({ action }: ActionOffer, { view }: ScreenModel): string | null {
+function profileSummary({ action }: ActionMenuItem, { view }: ScreenModel): string | null {
   const { services } = action;
   if (services === undefined || view === null) return null;
   const running = view.report.containers.filter(
@@ -78,27 +88,27 @@ function profileSummary({ action }: ActionOffer, { view }: ScreenModel): string 
   const missing = services.filter((name) => !running.some(({ service }) => service === name)).length;
   const used = running.reduce((sum, row) => sum + (row.memoryBytes ?? 0), 0);
   const amount = plural(services.length, 'container');
-  if (missing === 0) return `${amount}, using ${bytes(used)}`;
+  if (missing === 0) return `${amount}, using ${formatBytes(used)}`;
   return `${amount}, ${missing === services.length ? 'all' : missing} to start`;
 }
 
 /** The badge at the end of an entry, which marks the running profile or an available destructive action. */
-function badgeOf(offer: ActionOffer, model: ScreenModel): Spans {
+function badgeOf(offer: ActionMenuItem, model: ScreenModel): Spans {
   if (isRunningProfile(offer, model)) return [span('●', 'good'), span(' active')];
-  return offer.action.danger === 'destroys' && offer.why === null ? [span('destructive', 'strong')] : [];
+  return offer.action.danger === 'destroys' && offer.unavailableReason === null ? [span('destructive', 'strong')] : [];
 }
 
-const isRunningProfile = ({ action }: ActionOffer, { view }: ScreenModel): boolean =>
+const isRunningProfile = ({ action }: ActionMenuItem, { view }: ScreenModel): boolean =>
   action.id === `profile.${view?.report.profile}`;
 
 /** Strips the scope from the start of the label, because the group name already shows it. */
-const nameOf = ({ label, scope }: ActionOffer['action']): string =>
+const nameOf = ({ label, scope }: ActionMenuItem['action']): string =>
   label.startsWith(`${scope} `) ? label.slice(scope.length + 1) : label;
 
 function titleOf({ of, subjects, filter }: MenuLayer, { view }: ScreenModel): Spans {
   const stack = view?.report.stack ?? '';
   const names = subjects.map(({ name }) => name);
-  const subjectLabel = names.length > 1 ? `${names.length} marked: ${list(names)}` : (names[0] ?? stack);
+  const subjectLabel = names.length > 1 ? `${names.length} marked: ${formatList(names)}` : (names[0] ?? stack);
   const title = of === 'profiles' ? titleSpans('Profiles', stack) : titleSpans('Actions', subjectLabel);
   return [...title, span('  : ', 'strong'), span(sanitizeText(filter)), span('▏')];
 }

@@ -1,19 +1,19 @@
 import { useEffect } from 'react';
 import { toProblem } from '../../base/errors.ts';
-import { list } from '../../base/format.ts';
-import type { Intent } from '../../keys/types.ts';
+import { formatList } from '../../base/format.ts';
+import type { KeyIntent } from '../../keys/types.ts';
 import { refusedPreview } from '../../systems/kit/preview.ts';
 import type { ActionController } from '../../systems/kit/types.ts';
-import { withNote } from '../connections/state-connections.ts';
-import { subjectsOf } from '../detail/subject.ts';
+import { withStatusMessage } from '../connections/state-connections.ts';
+import { markedOrSelectedTargets } from '../detail/subject.ts';
 import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
-import { type Layer, moveRowSelection, replaceTop, type UiState } from '../layers.ts';
-import { engineUnavailableReason, offerOf } from './action-offers.ts';
-import type { ActionDialog, ActionOffer } from './action-types.ts';
+import { type Layer, moveRowSelection, replaceTopLayer, type UiState } from '../layers.ts';
+import { engineUnavailableReason, toActionMenuItem } from './action-offers.ts';
+import type { ActionDialog, ActionMenuItem } from './action-types.ts';
 import {
   actionStage,
-  isOverRows,
+  canActOnRow,
   loadingProfilesText,
   needsTypedConfirmation,
   openActionDialog,
@@ -23,7 +23,7 @@ import {
   runningActionReason,
   showActionProgress,
   submitActionDialog,
-  withDialog,
+  updateActionDialog,
   withProfilesLoaded,
 } from './state-actions.ts';
 import { toggleRowMark } from './state-marks.ts';
@@ -35,20 +35,20 @@ const menuKeyLayers: ReadonlySet<Layer['kind'] | undefined> = new Set(['action-p
 export const actionsFeature: Feature = {
   keys: {
     mark: {
-      there: ({ actions }) => actions,
-      enabled: ({ actions, layers, pane }) => actions && layers.length === 0 && pane !== 'timeline',
+      isAvailable: ({ actions }) => actions,
+      isEnabled: ({ actions, layers, pane }) => actions && layers.length === 0 && pane !== 'timeline',
       // Also move down, so that several rows can be marked in succession.
       reduce: (state, _, shown) => moveRowSelection(toggleRowMark(state, shown), 1, shown),
     },
     actions: {
-      there: ({ actions }) => actions,
-      enabled: (state) => isOverRows(state) || (state.actions && menuKeyLayers.has(state.layers.at(-1)?.kind)),
+      isAvailable: ({ actions }) => actions,
+      isEnabled: (state) => canActOnRow(state) || (state.actions && menuKeyLayers.has(state.layers.at(-1)?.kind)),
     },
-    profiles: { there: ({ actions }) => actions },
-    act: { there: ({ actions }) => actions, enabled: isOverRows },
+    profiles: { isAvailable: ({ actions }) => actions },
+    act: { isAvailable: ({ actions }) => actions, isEnabled: canActOnRow },
     'action-stop': {
-      there: ({ actions }) => actions,
-      enabled: ({ actions, layers }) => actions && layers.at(-1)?.kind === 'action-progress',
+      isAvailable: ({ actions }) => actions,
+      isEnabled: ({ actions, layers }) => actions && layers.at(-1)?.kind === 'action-progress',
     },
   },
   scopes: {
@@ -58,24 +58,27 @@ export const actionsFeature: Feature = {
       needsTypedConfirmation(layer) ? ['text', 'dialog', 'list', 'global'] : ['dialog', 'list', 'global'],
     'action-progress': () => ['dialog', 'list', 'global'],
   },
-  hands: (context) => {
-    const { actions } = context.means;
+  createEffects: (context) => {
+    const { actions } = context.dependencies;
     if (actions === null) return {};
     const { perform, follow, reopenIfStackChanged } = actionEffects(actions, context);
     return {
       perform,
-      follow,
+      afterIntent: follow,
       // Redraw on every step. The elapsed time updates with the regular screen refresh.
-      begin: () => actions.progress.subscribe(context.redraw),
+      start: () => actions.progress.subscribe(context.redraw),
       useFrame: () => useEffect(reopenIfStackChanged),
     };
   },
 };
 
 /** Performs the side effects of the action keys. Pure UI state changes are left to the reducer. */
-function actionEffects(actions: ActionController, { means, monitor, view, state, change, shown }: FeatureContext) {
+function actionEffects(
+  actions: ActionController,
+  { dependencies, monitor, view, state, setState, layout }: FeatureContext,
+) {
   const { store } = monitor;
-  const busy = () => drillBusyReason(means.drills);
+  const busy = () => drillBusyReason(dependencies.drills);
 
   /** Dismisses a finished action when its panel closes, and loads the profiles when they are about to be shown. */
   const follow = (before: UiState, after: UiState): void => {
@@ -87,8 +90,8 @@ function actionEffects(actions: ActionController, { means, monitor, view, state,
     // The profile menu always reloads; the palette loads only once. On failure the other entries remain.
     if (from?.kind !== to?.kind && (menu || (to?.kind === 'palette' && !hasProfiles(actions)))) {
       actions.refresh().then(
-        () => change(withProfilesLoaded(state(), null)),
-        (error: unknown) => change(withProfilesLoaded(state(), toProblem(error).message)),
+        () => setState(withProfilesLoaded(state(), null)),
+        (error: unknown) => setState(withProfilesLoaded(state(), toProblem(error).message)),
       );
     }
   };
@@ -101,83 +104,86 @@ function actionEffects(actions: ActionController, { means, monitor, view, state,
         : actions
             .preview(subject.action, subject.targets, subject.input, seen)
             .catch((error: unknown) => refusedPreview(toProblem(error).message));
-    void pendingPreview.then((preview) => change(withDialog(state(), subject, { preview })));
+    void pendingPreview.then((preview) => setState(updateActionDialog(state(), subject, { preview })));
   };
 
   const openDialog = (subject: DialogSubject): void => {
     const why = runningActionReason(actions) ?? busy();
-    change(openActionDialog(state(), subject, why === null ? null : refusedPreview(why)));
+    setState(openActionDialog(state(), subject, why === null ? null : refusedPreview(why)));
     if (why === null) loadPreview(subject);
   };
 
-  const open = ({ action, targets, why, without }: ActionOffer, input = ''): void => {
-    const left = without.map(({ target, why: reason }) => `Skips ${target.name}: ${reason}.`);
-    const subject = { action, targets: [...targets], input, left };
-    if (why !== null) change(openActionDialog(state(), subject, refusedPreview(why)));
-    else if (action.ask !== null && input === '') change(openActionPrompt(state(), action, targets));
+  const open = ({ action, targets, unavailableReason, skipped }: ActionMenuItem, input = ''): void => {
+    const skippedMessages = skipped.map(({ target, unavailableReason: reason }) => `Skips ${target.name}: ${reason}.`);
+    const subject = { action, targets: [...targets], input, skippedMessages };
+    if (unavailableReason !== null) setState(openActionDialog(state(), subject, refusedPreview(unavailableReason)));
+    else if (action.prompt !== null && input === '') setState(openActionPrompt(state(), action, targets));
     else openDialog(subject);
   };
 
   /** Opens the first listed action that is available for the subjects, or else shows why the first one is unavailable. */
-  const act = (intent: Extract<Intent, { ui: 'act' }>): void => {
+  const act = (intent: Extract<KeyIntent, { ui: 'act' }>): void => {
     const seen = store.get();
     if (seen === null) return;
-    const subjects = intent.on ?? subjectsOf(state(), shown(), view());
+    const subjects = intent.on ?? markedOrSelectedTargets(state(), layout(), view());
     const offers = intent.actions.flatMap((id) => {
       const action = actions.list().find((one) => one.id === id);
-      return action === undefined ? [] : (offerOf(action, subjects, seen) ?? []);
+      return action === undefined ? [] : (toActionMenuItem(action, subjects, seen) ?? []);
     });
-    const offer = offers.find(({ why }) => why === null) ?? offers[0];
+    const offer = offers.find(({ unavailableReason }) => unavailableReason === null) ?? offers[0];
     if (offer !== undefined) open(offer, intent.input);
-    else if (subjects.length === 0) change(withNote(state(), 'select a member or container first'));
-    else change(withNote(state(), `this action does not apply to ${list(subjects.map(({ name }) => name))}`));
+    else if (subjects.length === 0) setState(withStatusMessage(state(), 'select a member or container first'));
+    else
+      setState(
+        withStatusMessage(state(), `this action does not apply to ${formatList(subjects.map(({ name }) => name))}`),
+      );
   };
 
   const confirm = (top: ActionDialog): void => {
     const next = submitActionDialog(state(), top);
     if (next.choice === null || top.preview === null) {
-      change(next.state);
+      setState(next.state);
       return;
     }
     const seen = store.get();
     const why = busy() ?? (seen === null ? null : engineUnavailableReason(seen));
     if (why !== null) {
-      change(withDialog(state(), top, { trouble: why }));
+      setState(updateActionDialog(state(), top, { error: why }));
       return;
     }
     try {
       const { action, targets, input, preview } = top;
       actions.start(action, { targets, input, choice: next.choice, preview });
-      change(showActionProgress(state(), top));
+      setState(showActionProgress(state(), top));
     } catch (error) {
-      change(withDialog(state(), top, { trouble: toProblem(error).message }));
+      setState(updateActionDialog(state(), top, { error: toProblem(error).message }));
     }
   };
 
   const accept = (): boolean => {
     const top = state().layers.at(-1);
     if (top?.kind === 'actions') {
-      const offer = shown().offers[top.index];
+      const offer = layout().actionMenuItems[top.index];
       if (offer !== undefined) open(offer);
     } else if (top?.kind === 'action-input') {
       const input = top.typed.trim();
       const { action, targets } = top;
-      if (input === '') change(replaceTop(state(), { ...top, trouble: 'a value is required' }));
-      else openDialog({ action, targets: [...targets], input, left: [] });
+      if (input === '') setState(replaceTopLayer(state(), { ...top, error: 'a value is required' }));
+      else openDialog({ action, targets: [...targets], input, skippedMessages: [] });
     } else if (top?.kind === 'action') confirm(top);
     else return false;
     return true;
   };
 
   return {
-    perform(intent: Intent): boolean {
+    perform(intent: KeyIntent): boolean {
       switch (intent.ui) {
         case 'actions':
         case 'profiles': {
           const of = intent.ui === 'actions' ? 'selection' : 'profiles';
-          const subjects = of === 'selection' ? subjectsOf(state(), shown(), view()) : [];
+          const subjects = of === 'selection' ? markedOrSelectedTargets(state(), layout(), view()) : [];
           const note = of === 'profiles' && !hasProfiles(actions) ? loadingProfilesText : null;
-          change(openActionMenu(state(), of, subjects, actionStage(actions.progress.get()), note));
+          setState(openActionMenu(state(), of, subjects, actionStage(actions.progress.get()), note));
           return true;
         }
         case 'act':
@@ -195,10 +201,13 @@ function actionEffects(actions: ActionController, { means, monitor, view, state,
     },
     /** Runs after each frame: reopens the confirmation dialog if the action did not start because the stack had changed. */
     reopenIfStackChanged(): void {
-      const fresh = actions.progress.get()?.fresh;
-      if (fresh === undefined || !state().layers.some((layer) => layer.kind === 'action-progress' && layer.from))
+      const changedPreview = actions.progress.get()?.changedPreview;
+      if (
+        changedPreview === undefined ||
+        !state().layers.some((layer) => layer.kind === 'action-progress' && layer.from)
+      )
         return;
-      change(reopenActionDialog(state(), fresh));
+      setState(reopenActionDialog(state(), changedPreview));
       actions.dismiss();
     },
     follow,
@@ -207,4 +216,4 @@ function actionEffects(actions: ActionController, { means, monitor, view, state,
 
 const hasProfiles = (actions: ActionController): boolean => actions.list().some(({ scope }) => scope === 'profile');
 
-type DialogSubject = Pick<ActionDialog, 'action' | 'targets' | 'input' | 'left'>;
+type DialogSubject = Pick<ActionDialog, 'action' | 'targets' | 'input' | 'skippedMessages'>;

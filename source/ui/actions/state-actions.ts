@@ -1,7 +1,15 @@
 import { cancelChoice } from '../../systems/kit/preview.ts';
-import type { Action, ActionController, ActionPreview, ActionProgress, Target } from '../../systems/kit/types.ts';
-import { clamp, closeTop, type Layer, replaceTop, type ScreenLayout, toggleLayer, type UiState } from '../layers.ts';
-import type { ActionDialog, RowSubject } from './action-types.ts';
+import type { Action, ActionController, ActionPreview, ActionProgress, ActionTarget } from '../../systems/kit/types.ts';
+import {
+  clampIndex,
+  closeTopLayer,
+  type Layer,
+  replaceTopLayer,
+  type ScreenLayout,
+  toggleLayer,
+  type UiState,
+} from '../layers.ts';
+import type { ActionDialog, RowTarget } from './action-types.ts';
 
 /** Whether an action is running, or has ended but has not been dismissed. Null if there is no action. */
 export const actionStage = (progress: ActionProgress | null): ScreenLayout['action'] =>
@@ -28,7 +36,7 @@ export function actionExitMessage(actions: Pick<ActionController, 'progress'> | 
 const overRows: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events', 'log']);
 
 /** Whether the keys that act on a row currently have a row to act on. */
-export const isOverRows = ({ actions, layers }: UiState): boolean => actions && overRows.has(layers.at(-1)?.kind);
+export const canActOnRow = ({ actions, layers }: UiState): boolean => actions && overRows.has(layers.at(-1)?.kind);
 
 const actionLayerKinds: readonly Layer['kind'][] = ['actions', 'action-input', 'action', 'action-progress'];
 
@@ -40,7 +48,7 @@ const closeActionLayers = (state: UiState): UiState => ({
 });
 
 /** Returns the state without the action layers at the top of the layer stack. */
-export function beneathActions(state: UiState): UiState {
+export function withoutTopActionLayers(state: UiState): UiState {
   const last = state.layers.findLastIndex(({ kind }) => !actionLayerKinds.includes(kind));
   return { ...state, layers: state.layers.slice(0, last + 1) };
 }
@@ -49,12 +57,12 @@ export function beneathActions(state: UiState): UiState {
 export function openActionMenu(
   state: UiState,
   of: 'selection' | 'profiles',
-  subjects: readonly RowSubject[],
+  subjects: readonly RowTarget[],
   stage: ScreenLayout['action'],
   note: string | null = null,
 ): UiState {
   const top = state.layers.at(-1)?.kind;
-  if (stage !== null && top === 'action-progress') return closeTop(state);
+  if (stage !== null && top === 'action-progress') return closeTopLayer(state);
   if (stage !== null) return toggleLayer(closeActionLayers(state), { kind: 'action-progress', top: null, from: null });
   return toggleLayer(closeActionLayers(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
 }
@@ -68,22 +76,22 @@ export const withProfilesLoaded = (state: UiState, errorMessage: string | null):
   layers: state.layers.map((layer) => (layer.kind === 'actions' ? { ...layer, note: errorMessage } : layer)),
 });
 
-export const openActionPrompt = (state: UiState, action: Action, targets: readonly Target[]): UiState =>
-  toggleLayer(state, { kind: 'action-input', action, targets, typed: action.ask?.initial ?? '', trouble: null });
+export const openActionPrompt = (state: UiState, action: Action, targets: readonly ActionTarget[]): UiState =>
+  toggleLayer(state, { kind: 'action-input', action, targets, typed: action.prompt?.initial ?? '', error: null });
 
 /** Opens an action's confirmation dialog. `preview` is null while the preview is loading. */
 export const openActionDialog = (
   state: UiState,
-  about: Pick<ActionDialog, 'action' | 'targets' | 'input' | 'left'>,
+  about: Pick<ActionDialog, 'action' | 'targets' | 'input' | 'skippedMessages'>,
   preview: ActionPreview | null = null,
 ): UiState => ({
   ...state,
   typing: false,
-  layers: [...state.layers, { kind: 'action', ...about, preview, index: 0, top: 0, typed: '', trouble: null }],
+  layers: [...state.layers, { kind: 'action', ...about, preview, index: 0, top: 0, typed: '', error: null }],
 });
 
 /** Updates this specific dialog wherever it is in the layer stack. Does nothing if it has been closed. */
-export const withDialog = (
+export const updateActionDialog = (
   state: UiState,
   { targets, input }: Pick<ActionDialog, 'targets' | 'input'>,
   change: Partial<ActionDialog>,
@@ -107,10 +115,10 @@ export function submitActionDialog(state: UiState, dialog: ActionDialog): { stat
   const { preview, index, typed } = dialog;
   const choice = preview?.choices[index];
   if (preview === null || preview.refused !== null || choice === undefined) return { state, choice: null };
-  if (choice.id === cancelChoice.id) return { state: closeTop(state), choice: null };
+  if (choice.id === cancelChoice.id) return { state: closeTopLayer(state), choice: null };
   const wanted = confirmationText(dialog);
   if (needsTypedConfirmation(dialog) && typed.trim() !== wanted) {
-    return { state: withDialog(state, dialog, { trouble: `does not match "${wanted}"` }), choice: null };
+    return { state: updateActionDialog(state, dialog, { error: `does not match "${wanted}"` }), choice: null };
   }
   return { state, choice: choice.id };
 }
@@ -126,7 +134,7 @@ export const reopenActionDialog = (state: UiState, fresh: ActionPreview): UiStat
   ...state,
   layers: state.layers.map((layer) =>
     layer.kind === 'action-progress' && layer.from !== null
-      ? { ...layer.from, preview: fresh, index: 0, top: 0, typed: '', trouble: stackChangedText }
+      ? { ...layer.from, preview: fresh, index: 0, top: 0, typed: '', error: stackChangedText }
       : layer,
   ),
 });
@@ -140,10 +148,10 @@ export function moveInActionLayer(state: UiState, by: number, shown: ScreenLayou
     const choices = top.preview?.choices.length ?? 0;
     // Scroll the text when paging or when there is no choice to make.
     return choices > 1 && Math.abs(by) === 1
-      ? replaceTop(state, { ...top, index: clamp(top.index + by, choices - 1) })
-      : replaceTop(state, { ...top, top: clamp(clamp(top.top, last) + by, last) });
+      ? replaceTopLayer(state, { ...top, index: clampIndex(top.index + by, choices - 1) })
+      : replaceTopLayer(state, { ...top, top: clampIndex(clampIndex(top.top, last) + by, last) });
   }
   if (top?.kind !== 'action-progress') return null;
-  const to = clamp((top.top ?? last) + by, last);
-  return replaceTop(state, { ...top, top: to === last ? null : to });
+  const to = clampIndex((top.top ?? last) + by, last);
+  return replaceTopLayer(state, { ...top, top: to === last ? null : to });
 }

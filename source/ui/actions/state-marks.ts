@@ -1,18 +1,18 @@
 import type { StackView } from '../../monitor/types.ts';
 import type { PaneId } from '../../systems/kit/pane.ts';
-import { subjectAt } from '../detail/subject.ts';
-import { type ScreenLayout, selectedKey, type UiState } from '../layers.ts';
+import { targetOfRow } from '../detail/subject.ts';
+import { type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
 
 /** The symbol before a marked row; the same as for a marked log line. */
-export const markSign = '*';
+export const markedRowSymbol = '*';
 
 /** Keys of the focused pane's marked rows, in the order in which they were marked. */
-export const marksOf = (state: UiState): readonly string[] => state.marks[state.pane] ?? [];
+export const markedRowKeys = (state: UiState): readonly string[] => state.marks[state.pane] ?? [];
 
 export function toggleRowMark(state: UiState, shown: ScreenLayout): UiState {
-  const key = selectedKey(state, shown.keys);
+  const key = selectedRowKey(state, shown.keys);
   if (key === undefined) return state;
-  const before = marksOf(state);
+  const before = markedRowKeys(state);
   return withMarks(state, before.includes(key) ? before.filter((one) => one !== key) : [...before, key]);
 }
 
@@ -26,7 +26,9 @@ const withMarks = (state: UiState, keys: readonly string[]): UiState => ({
 /** Drops the marks of rows that no longer exist (filtered rows still exist). Returns the same state if nothing changed. */
 export function pruneRowMarks(state: UiState, view: StackView): UiState {
   const panes = Object.entries(state.marks) as [PaneId, readonly string[]][];
-  const kept = panes.map(([pane, keys]) => [pane, keys.filter((key) => subjectAt(view, pane, key) !== null)] as const);
+  const kept = panes.map(
+    ([pane, keys]) => [pane, keys.filter((key) => targetOfRow(view, pane, key) !== null)] as const,
+  );
   const same = kept.every(([, keys], index) => keys.length === panes[index]?.[1].length);
   return same ? state : { ...state, marks: Object.fromEntries(kept) };
 }

@@ -1,7 +1,7 @@
 import { hangingIndentSpans, paintLine, type Spans, span } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd } from '../../text/text.ts';
 import type { ActionLayer } from '../actions/action-types.ts';
-import { type Menu, menuOf } from '../frame/menu.ts';
+import { drawMenu, type Menu } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 
 type Layer = Extract<ActionLayer, { kind: 'connections' }>;
@@ -10,26 +10,26 @@ type Layer = Extract<ActionLayer, { kind: 'connections' }>;
 const titleColumns = 30;
 
 /** Renders the connection strings at the bottom of the screen: the list, and the selected one in full, password redacted. */
-export function connectionsMenu(layer: Layer, model: ScreenModel, room: number): Menu {
+export function drawConnectionStringsMenu(layer: Layer, model: ScreenModel, room: number): Menu {
   const { columns, theme } = model;
   const connections = model.connections ?? [];
   const inner = columns - 4;
-  const rows = connections.map(({ title, shown }): readonly [Spans, Spans] => [
+  const rows = connections.map(({ title, redacted }): readonly [Spans, Spans] => [
     [
       span(`${padToWidth(sanitizeText(title), titleColumns)} `),
-      span(sanitizeText(shown.replaceAll('\n', ' ')), 'faint'),
+      span(sanitizeText(redacted.replaceAll('\n', ' ')), 'faint'),
     ],
     [],
   ]);
   const chosen = connections[Math.min(layer.index, connections.length - 1)];
   const details: readonly Spans[] =
-    layer.said !== null
-      ? [[span(layer.said, 'strong')]]
+    layer.message !== null
+      ? [[span(layer.message, 'strong')]]
       : chosen === undefined
         ? []
         : [
             ...hangingIndentSpans([], `Works with ${chosen.clients.join(', ')}:`, inner, 'faint'),
-            ...hardWrap(chosen.shown, inner),
+            ...hardWrap(chosen.redacted, inner),
             ...(chosen.note === null ? [] : hangingIndentSpans([], chosen.note, inner, 'faint')),
           ];
   // Keep three lines for the list. The details may be truncated, because copying always takes the whole string.
@@ -39,8 +39,8 @@ export function connectionsMenu(layer: Layer, model: ScreenModel, room: number):
       ? details
       : [...details.slice(0, maxDetailLines - 1), withEllipsis(details[maxDetailLines - 1] ?? [], inner)];
   const title = [span('Connection strings', 'strong'), span(' ── Enter copies, with the password', 'faint')];
-  const empty = layer.looking ? 'loading …' : 'this stack has no database to connect to';
-  const menu = menuOf(title, rows, layer.index, model, room - below.length - (below.length > 0 ? 1 : 0), empty);
+  const empty = layer.isLoading ? 'loading …' : 'this stack has no database to connect to';
+  const menu = drawMenu(title, rows, layer.index, model, room - below.length - (below.length > 0 ? 1 : 0), empty);
   const rule = `  ${theme.paint.faint('─'.repeat(inner))}  `;
   const lines = below.map((line) => `  ${paintLine(line, inner, theme)}  `);
   return { ...menu, lines: [...menu.lines, ...(lines.length > 0 ? [rule, ...lines] : [])] };

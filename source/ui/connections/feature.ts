@@ -1,55 +1,58 @@
 import { toProblem } from '../../base/errors.ts';
 import type {
   ConnectionString,
-  Connections,
+  ConnectionStringSource,
   ConsoleKind,
   Consoles,
   FoundConsole,
 } from '../../systems/kit/console-types.ts';
-import type { Target } from '../../systems/kit/types.ts';
-import { isOverRows } from '../actions/state-actions.ts';
-import { selectedRowOf, selectedSubject } from '../detail/subject.ts';
+import type { ActionTarget } from '../../systems/kit/types.ts';
+import { canActOnRow } from '../actions/state-actions.ts';
+import { selectedRowOf, selectedTarget } from '../detail/subject.ts';
 import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';
 import { toggleLayer, type UiState } from '../layers.ts';
 import { setClipboard } from '../logs/log-clipboard.ts';
-import { withConnectionsLoaded, withCopyResult, withNote, withoutNote } from './state-connections.ts';
+import { withConnectionsLoaded, withCopyResult, withoutStatusMessage, withStatusMessage } from './state-connections.ts';
 import type { TerminalSession } from './terminal-handover.ts';
 
 /** Opens consoles, which temporarily take over the terminal, and lists connection strings. */
 export const connectionsFeature: Feature = {
   keys: {
     connections: {
-      there: ({ connections }) => connections,
-      reduce: (state) => toggleLayer(state, { kind: 'connections', index: 0, said: null, looking: true }),
+      isAvailable: ({ connections }) => connections,
+      reduce: (state) => toggleLayer(state, { kind: 'connections', index: 0, message: null, isLoading: true }),
     },
-    copy: { there: ({ connections }) => connections, enabled: ({ layers }) => layers.at(-1)?.kind === 'connections' },
-    console: { there: ({ actions }) => actions, enabled: isOverRows },
+    copy: {
+      isAvailable: ({ connections }) => connections,
+      isEnabled: ({ layers }) => layers.at(-1)?.kind === 'connections',
+    },
+    console: { isAvailable: ({ actions }) => actions, isEnabled: canActOnRow },
   },
   scopes: {
     connections: () => ['dialog', 'list', 'global'],
   },
-  hands: consoleEffects,
+  createEffects: consoleEffects,
 };
 
 /** Side effects of the console and connection string keys. */
 function consoleEffects(context: FeatureContext): FeatureEffects {
-  const { means, view, state, change, shown, write, env, lend } = context;
-  const { consoles, connections } = means;
+  const { dependencies, view, state, setState, layout, write, env, handOver } = context;
+  const { consoles, connections } = dependencies;
 
   /** True while a console is opening or open. */
   let busy = false;
 
-  const showNote = (text: string): void => change(withNote(state(), text));
+  const showNote = (text: string): void => setState(withStatusMessage(state(), text));
 
-  const open = async (service: Consoles, kind: ConsoleKind, subject: Target): Promise<void> => {
+  const open = async (service: Consoles, kind: ConsoleKind, subject: ActionTarget): Promise<void> => {
     if (busy) return;
     busy = true;
-    change(withoutNote(state()));
+    setState(withoutStatusMessage(state()));
     const focusAtRequest = focusIdOf(state());
     try {
       const found = await service.find(kind, subject);
       if (focusIdOf(state()) !== focusAtRequest) return; // the user moved on, so keys typed now are not meant for the console
-      await lend(async (terminal) => {
+      await handOver(async (terminal) => {
         const message = await runConsoleInTerminal(found, terminal);
         if (message !== null) showNote(message);
         // The user may request the next console while the screen is still being redrawn.
@@ -62,17 +65,17 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
     }
   };
 
-  const refresh = (service: Connections): void => {
+  const refresh = (service: ConnectionStringSource): void => {
     service.refresh().then(
-      () => change(withConnectionsLoaded(state(), null)),
-      (error: unknown) => change(withConnectionsLoaded(state(), toProblem(error).message)),
+      () => setState(withConnectionsLoaded(state(), null)),
+      (error: unknown) => setState(withConnectionsLoaded(state(), toProblem(error).message)),
     );
   };
 
-  const copy = ({ title, secret, shown }: ConnectionString): void => {
-    void setClipboard(secret, env, write);
-    const passwordNote = secret === shown ? '' : ', including the password,';
-    change(withCopyResult(state(), `copied ${title}${passwordNote} to the clipboard`));
+  const copy = ({ title, withPassword, redacted }: ConnectionString): void => {
+    void setClipboard(withPassword, env, write);
+    const passwordNote = withPassword === redacted ? '' : ', including the password,';
+    setState(withCopyResult(state(), `copied ${title}${passwordNote} to the clipboard`));
   };
 
   return {
@@ -81,10 +84,10 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
       if (intent.ui === 'console') {
         if (consoles === null) return false;
         // A console opens on the selected row only; marked rows are ignored.
-        const subject = selectedSubject(state(), shown(), view());
-        const fromContainers = selectedRowOf(state(), shown())?.pane === 'containers' && top?.kind !== 'log';
+        const subject = selectedTarget(state(), layout(), view());
+        const fromContainers = selectedRowOf(state(), layout())?.pane === 'containers' && top?.kind !== 'log';
         const kind = intent.of === 'client' && fromContainers ? 'cluster' : intent.of;
-        if (subject === null) change(withNote(state(), 'select a member or container to open a console'));
+        if (subject === null) setState(withStatusMessage(state(), 'select a member or container to open a console'));
         else void open(consoles, kind, subject);
         return true;
       }
@@ -106,14 +109,14 @@ const focusIdOf = ({ layers, pane, typing }: UiState): string =>
 
 /** Runs a console in the terminal. Resolves with a message describing how it ended, or null if it ended normally. */
 async function runConsoleInTerminal(
-  { title, leave, run }: FoundConsole,
-  { signal, print, entered }: TerminalSession,
+  { title, exitHint, run }: FoundConsole,
+  { signal, print, waitForEnter }: TerminalSession,
 ): Promise<string | null> {
-  print(`\n${title}${leave === '' ? '' : `; use ${leave} to return to paws-top`}\n`);
-  const { said, unread } = await run(signal);
-  if (unread && !signal.aborted) {
-    print(`\n${said === null ? '' : `${said}. `}Press Enter to return to paws-top `);
-    await entered();
+  print(`\n${title}${exitHint === '' ? '' : `; use ${exitHint} to return to paws-top`}\n`);
+  const { message, hasUnreadOutput } = await run(signal);
+  if (hasUnreadOutput && !signal.aborted) {
+    print(`\n${message === null ? '' : `${message}. `}Press Enter to return to paws-top `);
+    await waitForEnter();
   }
-  return said;
+  return message;
 }

@@ -1,26 +1,29 @@
-import { replaceTop, type UiState } from '../layers.ts';
+import { replaceTopLayer, type UiState } from '../layers.ts';
 
 /** Shows the result of copying a connection string until the next key press. */
-export function withCopyResult(state: UiState, said: string): UiState {
+export function withCopyResult(state: UiState, message: string): UiState {
   const top = state.layers.at(-1);
-  return top?.kind === 'connections' ? replaceTop(state, { ...top, said }) : state;
+  return top?.kind === 'connections' ? replaceTopLayer(state, { ...top, message }) : state;
 }
 
 /** Marks the connection list as loaded and shows the error message, if there is one. */
 export function withConnectionsLoaded(state: UiState, trouble: string | null): UiState {
   const top = state.layers.at(-1);
-  return top?.kind === 'connections' ? replaceTop(state, { ...top, looking: false, said: trouble ?? top.said }) : state;
+  return top?.kind === 'connections'
+    ? replaceTopLayer(state, { ...top, isLoading: false, message: trouble ?? top.message })
+    : state;
 }
 
 /** Shows a message on top of the screen until the next key press. */
-export const withNote = (state: UiState, text: string, trouble = false): UiState => ({
+export const withStatusMessage = (state: UiState, text: string, isError = false): UiState => ({
   ...state,
-  note: { text, trouble },
+  statusMessage: { text, isError },
 });
 
 /** Clears the messages shown since the previous key press. */
-export function withoutNote(state: UiState): UiState {
+export function withoutStatusMessage(state: UiState): UiState {
   const top = state.layers.at(-1);
-  const cleared = top?.kind === 'connections' && top.said !== null ? replaceTop(state, { ...top, said: null }) : state;
-  return cleared.note === null ? cleared : { ...cleared, note: null };
+  const cleared =
+    top?.kind === 'connections' && top.message !== null ? replaceTopLayer(state, { ...top, message: null }) : state;
+  return cleared.statusMessage === null ? cleared : { ...cleared, statusMessage: null };
 }

@@ -10,26 +10,26 @@ export type TerminalSession = {
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
   /** Resolves when the user presses Enter or Ctrl+C. */
-  readonly entered: () => Promise<void>;
+  readonly waitForEnter: () => Promise<void>;
 };
 
 export type TerminalHandover = {
   /** Whether the terminal is currently handed over. */
-  readonly lent: () => boolean;
+  readonly isHandedOver: () => boolean;
   /**
    * Hands the terminal over while `during` runs. `suspend` is Ink's function that releases and reacquires the screen.
    * Afterwards the terminal is reset and the screen is redrawn. Rethrows errors from `during`.
    */
-  lend(suspend: Suspend, during: (session: TerminalSession) => Promise<void>): Promise<void>;
+  handOver(suspend: SuspendTerminal, during: (session: TerminalSession) => Promise<void>): Promise<void>;
   /** Requests the terminal back. Resolves once it is returned, or after 1.5 s. Returns null if it is not handed over. */
   reclaim(): Promise<void> | null;
   /** Resets the terminal synchronously, for a process that exits without waiting. */
-  seize(): void;
+  resetNow(): void;
   /** Handles Ctrl+C: ends a wait for Enter. Otherwise the key is meant for the program that has the terminal. */
-  interrupted(): void;
+  handleInterrupt(): void;
 };
 
-export type Suspend = (during: () => Promise<void>) => Promise<unknown>;
+export type SuspendTerminal = (during: () => Promise<void>) => Promise<unknown>;
 
 /** Saves and restores the terminal's line discipline settings. Tests substitute their own implementation. */
 export type TtySettings = { save(): string | null; restore(saved: string): void };
@@ -38,7 +38,7 @@ type Options = {
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;
   /** Used to wait until the terminal has answered pending queries before it is handed over. */
-  readonly pace?: Pick<FramePacer, 'quiet' | 'resume'>;
+  readonly pacer?: Pick<FramePacer, 'drain' | 'resume'>;
   /** Escape sequences that set the terminal modes the UI needs. */
   readonly modes: string;
   readonly settings?: TtySettings;
@@ -86,12 +86,12 @@ const stty: TtySettings = {
 
 /** Creates an object that hands the terminal over to other programs, one at a time. */
 export function createTerminalHandover(options: Options): TerminalHandover {
-  const { stdin, stdout, pace, modes, settings = stty } = options;
+  const { stdin, stdout, pacer, modes, settings = stty } = options;
   let session: { readonly abort: AbortController; readonly ended: Promise<void>; restore(): void } | null = null;
   let endEnterWait: (() => void) | null = null;
 
   /** Waits for Enter on a second stream, so that Ink's input stream stays untouched. */
-  const entered = (): Promise<void> =>
+  const waitForEnter = (): Promise<void> =>
     new Promise((resolve) => {
       const input = (options.openInput ?? openInput)();
       const done = (): void => {
@@ -106,9 +106,9 @@ export function createTerminalHandover(options: Options): TerminalHandover {
     });
 
   return {
-    lent: () => session !== null,
+    isHandedOver: () => session !== null,
 
-    async lend(suspend, during) {
+    async handOver(suspend, during) {
       // The previous handover has finished, but Ink may still be redrawing.
       while (session !== null) await session.ended;
       const abort = new AbortController();
@@ -125,7 +125,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
       session = { abort, ended, restore };
       try {
         stdout.write(disableMouseAndFocusReports);
-        await pace?.quiet();
+        await pacer?.drain();
         if (abort.signal.aborted) return;
         await suspend(async () => {
           // Ink stopped listening, but a pending read would consume the next key. Pausing cancels it after a tick.
@@ -136,14 +136,14 @@ export function createTerminalHandover(options: Options): TerminalHandover {
           isRestored = false;
           stdout.write(defaultTerminalModes);
           try {
-            await during({ signal: abort.signal, print: (text) => stdout.write(text), entered });
+            await during({ signal: abort.signal, print: (text) => stdout.write(text), waitForEnter });
           } finally {
             restore();
           }
         });
       } finally {
         session = null;
-        pace?.resume();
+        pacer?.resume();
         resolve();
       }
     },
@@ -156,11 +156,11 @@ export function createTerminalHandover(options: Options): TerminalHandover {
       return Promise.race([ended, new Promise<void>((resolve) => setTimeout(resolve, reclaimTimeoutMs))]);
     },
 
-    seize() {
+    resetNow() {
       session?.restore();
     },
 
-    interrupted() {
+    handleInterrupt() {
       endEnterWait?.();
     },
   };

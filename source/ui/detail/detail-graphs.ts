@@ -1,9 +1,9 @@
-import { bytes, count, none, percent, rate } from '../../base/format.ts';
+import { formatBytes, formatCount, formatPercent, formatRate, missingValue } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { metricOwnerOf, metricValuesOf, trackedMetrics } from '../../monitor/tracked-metrics.ts';
 import type { StackView, GraphSpan as TimeSpan } from '../../monitor/types.ts';
 import type { MetricDefinition, MetricUnit } from '../../systems/kit/metrics.ts';
-import type { Filter } from '../../text/filter.ts';
+import type { TextFilter } from '../../text/filter.ts';
 import { type Plot, plot } from '../../text/graph.ts';
 import { type Spans, span, spansWidth } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
@@ -14,17 +14,17 @@ const spanMs: Readonly<Record<TimeSpan, number>> = { '10m': 600_000, '2h': 7_200
 
 /** For each unit, a compact number formatter and the suffix that follows the number. */
 const units: Readonly<Record<MetricUnit, { readonly number: (value: number) => string; readonly after: string }>> = {
-  percent: { number: percent, after: ' %' },
-  bytes: { number: bytes, after: '' },
-  'bytes/s': { number: bytes, after: '/s' },
-  'per-second': { number: rate, after: '/s' },
-  ms: { number: (value) => (value < 9.95 ? value.toFixed(1) : count(value)), after: ' ms' },
-  count: { number: (value) => (Number.isInteger(value) ? count(value) : rate(value)), after: '' },
+  percent: { number: formatPercent, after: ' %' },
+  bytes: { number: formatBytes, after: '' },
+  'bytes/s': { number: formatBytes, after: '/s' },
+  'per-second': { number: formatRate, after: '/s' },
+  ms: { number: (value) => (value < 9.95 ? value.toFixed(1) : formatCount(value)), after: ' ms' },
+  count: { number: (value) => (Number.isInteger(value) ? formatCount(value) : formatRate(value)), after: '' },
 };
 
 /** Formats a metric value for the detail screen: `2.0 %`, `1.2k/s`, `3.4 ms`. */
 export function formatMetricValue(value: number | null, unit: MetricUnit): string {
-  if (value === null) return none;
+  if (value === null) return missingValue;
   const { number, after } = units[unit];
   return `${value === 0 ? '0' : number(value)}${after}`;
 }
@@ -37,7 +37,7 @@ function rangeOf(lowest: number, highest: number, unit: MetricUnit): string {
 }
 
 /** The member or container whose metrics are graphed. */
-export type GraphOwner =
+export type GraphTarget =
   | { readonly system: SystemName; readonly name: string }
   | { readonly system: null; readonly container: { readonly name: string; readonly id: string } };
 
@@ -54,11 +54,11 @@ const gap = 3;
 const axisColumns = 8;
 
 /** Draws a graph for each metric with data in the time span, side by side as width allows, all over the same period. */
-export function graphLines(
+export function drawMetricGraphs(
   view: StackView,
-  owners: readonly GraphOwner[],
+  owners: readonly GraphTarget[],
   timeSpan: TimeSpan,
-  filter: Filter,
+  filter: TextFilter,
   area: GraphArea,
 ): readonly Spans[] {
   const title = `History ── ${spanNames[timeSpan]}`;
@@ -78,8 +78,8 @@ export function graphLines(
         lines: graphHeight,
         spanMs: spanMs[timeSpan],
         braille: area.braille,
-        floor: metric.floor,
-        level: metric.level ?? false,
+        minRange: metric.minScale,
+        startsNearMin: metric.autoBaseline ?? false,
         binary: metric.unit === 'bytes' || metric.unit === 'bytes/s',
       });
       return drawn === null ? [] : [{ metric, drawn, value: latest[index] ?? null, to: graph.to }];

@@ -1,34 +1,34 @@
-import { duration } from '../../base/format.ts';
+import { formatDuration } from '../../base/format.ts';
 import { ageMs, type Reading } from '../../base/reading.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { MetricKind } from '../../monitor/tracked-metrics.ts';
 import type { StackView } from '../../monitor/types.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
-import { memberOf } from '../../systems/kit/pane.ts';
+import { parseMemberRowKey } from '../../systems/kit/pane.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
-import { type Filter, filterFor } from '../../text/filter.ts';
+import { createTextFilter, type TextFilter } from '../../text/filter.ts';
 import { type Spans, span, titleSpans } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, widthOf, wrap } from '../../text/text.ts';
+import { padToWidth, sanitizeText, widthOf, wrapText } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import type { Layer } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';
 import { paneOf } from '../overview/panes.ts';
-import { formatMetricValue, type GraphOwner, graphLines } from './detail-graphs.ts';
-import { blocksFor, type DetailBlock, type DetailEntry, type DetailTable } from './values.ts';
+import { drawMetricGraphs, formatMetricValue, type GraphTarget } from './detail-graphs.ts';
+import { type DetailBlock, type DetailEntry, type DetailTable, toDetailBlocks } from './values.ts';
 
 type Detail = Extract<Layer, { kind: 'detail' }>;
 
 /** Draws the details of one member or container: its readings and their ages, metric history and peer reports. */
-export function detailScreen(layer: Detail, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawDetailScreen(layer: Detail, model: ScreenModel, body: ScreenArea): RenderedScreen {
   const { view, now } = model;
-  const subject = layer.pane === 'containers' ? { system: null, name: layer.key } : memberOf(layer.key);
-  const filter = filterFor(layer.filter);
-  const graphsOf = (owners: readonly GraphOwner[]): readonly Spans[] =>
+  const subject = layer.pane === 'containers' ? { system: null, name: layer.key } : parseMemberRowKey(layer.key);
+  const filter = createTextFilter(layer.filter);
+  const graphsOf = (owners: readonly GraphTarget[]): readonly Spans[] =>
     view === null
       ? []
-      : graphLines(view, owners, model.state.graphSpan, filter, {
+      : drawMetricGraphs(view, owners, model.state.graphSpan, filter, {
           columns: body.columns - 4,
           lines: body.lines,
           braille: model.theme.braille,
@@ -59,7 +59,7 @@ export function detailScreen(layer: Detail, model: ScreenModel, body: ScreenArea
 const minLinesForGroupedGraphs = 28;
 
 /** The graphs and current values of one member or container. */
-type DetailSection = { readonly graphs: readonly GraphOwner[]; readonly blocks: readonly DetailBlock[] };
+type DetailSection = { readonly graphs: readonly GraphTarget[]; readonly blocks: readonly DetailBlock[] };
 const withoutGraphs = ({ blocks }: DetailSection): DetailSection => ({ graphs: [], blocks });
 
 const isEntry = (entry: DetailEntry | DetailTable): entry is DetailEntry => Array.isArray(entry);
@@ -70,7 +70,12 @@ function nameWidth(blocks: readonly DetailBlock[], columns: number): number {
   return Math.min(columns >= 100 ? 30 : 22, Math.max(16, ...names));
 }
 
-function blockLines({ title, note, entries }: DetailBlock, filter: Filter, width: number, columns: number): Spans[] {
+function blockLines(
+  { title, note, entries }: DetailBlock,
+  filter: TextFilter,
+  width: number,
+  columns: number,
+): Spans[] {
   const lines = entries.flatMap((entry) => {
     if (!isEntry(entry)) return tableLines(title, entry, filter, width, columns);
     return filter.matches(`${title} ${entry.join(' ')}`) ? entryLines(entry, width, columns) : [];
@@ -84,7 +89,7 @@ function blockLines({ title, note, entries }: DetailBlock, filter: Filter, width
 }
 
 const entryLines = ([name, value]: DetailEntry, width: number, columns: number): readonly Spans[] =>
-  wrap(sanitizeText(value, maxValueLength), columns - width - 4).map((line, index) => [
+  wrapText(sanitizeText(value, maxValueLength), columns - width - 4).map((line, index) => [
     span(`  ${padToWidth(index === 0 ? sanitizeText(name) : '', width)}  `, 'faint'),
     span(line),
   ]);
@@ -92,7 +97,7 @@ const entryLines = ([name, value]: DetailEntry, width: number, columns: number):
 const maxValueLength = 4_000;
 
 /** Draws a table in aligned columns if it fits. Otherwise each value is preceded by its field name. */
-function tableLines(title: string, table: DetailTable, filter: Filter, width: number, columns: number): Spans[] {
+function tableLines(title: string, table: DetailTable, filter: TextFilter, width: number, columns: number): Spans[] {
   const rows = table.rows.filter((row) => filter.matches(`${title} ${table.name} ${row.join(' ')}`));
   if (rows.length === 0) return [];
   const cells = rows.map((row) => row.map((value) => sanitizeText(value)));
@@ -126,8 +131,8 @@ function memberParts(view: StackView, system: SystemName, name: string, now: num
   const member = snapshot[system]?.find((row) => row.name === name);
   if (member === undefined) return [];
   const postgres = 'postgres' in member ? member.postgres : null;
-  const { hearsay }: System = systems[system];
-  const peerEntries = hearsay?.(snapshot, name) ?? [];
+  const { peerReports }: System = systems[system];
+  const peerEntries = peerReports?.(snapshot, name) ?? [];
   const blocks = [
     { title: 'Member', entries: memberEntries(member) },
     ...(peerEntries.length === 0 ? [] : [{ title: 'Reported by other members', entries: peerEntries }]),
@@ -148,8 +153,14 @@ const memberEntries = (member: ProbedMember<unknown>): readonly DetailEntry[] =>
 function readingBlocks(title: string, reading: Reading<object>, kind: MetricKind, now: number): readonly DetailBlock[] {
   const age = ageMs(reading, now);
   const last =
-    age === null ? 'never answered' : `answered ${duration(age)} ago in ${formatMetricValue(reading.tookMs, 'ms')}`;
-  const [first, ...rest] = blocksFor(title, reading.value ?? {}, { now, kind, note: `${reading.status} · ${last}` });
+    age === null
+      ? 'never answered'
+      : `answered ${formatDuration(age)} ago in ${formatMetricValue(reading.tookMs, 'ms')}`;
+  const [first, ...rest] = toDetailBlocks(title, reading.value ?? {}, {
+    now,
+    kind,
+    note: `${reading.status} · ${last}`,
+  });
   const { problem } = reading;
   const problemEntries: DetailEntry[] =
     problem === null
@@ -165,7 +176,7 @@ function containerParts({ snapshot }: StackView, key: string, now: number): read
   if (container === undefined) return [];
   const { usage, id, ...facts } = container;
   const blocks = [
-    ...blocksFor('Container', { ...facts, id }, { now, kind: 'containers' }),
+    ...toDetailBlocks('Container', { ...facts, id }, { now, kind: 'containers' }),
     ...readingBlocks('Resource usage', usage, 'containers', now),
   ];
   return [{ graphs: [{ system: null, container }], blocks }];

@@ -2,22 +2,26 @@ import type { SystemName } from '../../base/topology.ts';
 import type { StackView } from '../../monitor/types.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { memberOf, type PaneId } from '../../systems/kit/pane.ts';
-import type { RowSubject } from '../actions/action-types.ts';
-import { eventIdOf, type ScreenLayout, selectedKey, type UiState } from '../layers.ts';
+import { type PaneId, parseMemberRowKey } from '../../systems/kit/pane.ts';
+import type { RowTarget } from '../actions/action-types.ts';
+import { eventIdOf, type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';
 
 /** Returns the targets of a key press: the marked rows in marking order, or else the selected row. May be empty. */
-export function subjectsOf(state: UiState, shown: ScreenLayout, view: StackView | null): readonly RowSubject[] {
+export function markedOrSelectedTargets(
+  state: UiState,
+  shown: ScreenLayout,
+  view: StackView | null,
+): readonly RowTarget[] {
   if (view === null) return [];
   const marked = state.layers.length === 0 ? (state.marks[state.pane] ?? []) : [];
   const subjects =
-    marked.length > 0 ? marked.map((key) => subjectAt(view, state.pane, key)) : [selectedSubject(state, shown, view)];
+    marked.length > 0 ? marked.map((key) => targetOfRow(view, state.pane, key)) : [selectedTarget(state, shown, view)];
   return subjects.filter((subject) => subject !== null);
 }
 
 /** Returns the selected subject of a pane, the timeline or an overlay, or the service of a single-service log; or null. */
-export function selectedSubject(state: UiState, shown: ScreenLayout, view: StackView | null): RowSubject | null {
+export function selectedTarget(state: UiState, shown: ScreenLayout, view: StackView | null): RowTarget | null {
   if (view === null) return null;
   const top = state.layers.at(-1);
   if (top?.kind === 'log') {
@@ -25,7 +29,7 @@ export function selectedSubject(state: UiState, shown: ScreenLayout, view: Stack
     return service === undefined || others.length > 0 ? null : subjectNamed(view, service);
   }
   const place = selectedRowOf(state, shown);
-  return place === null ? null : subjectAt(view, place.pane, place.key);
+  return place === null ? null : targetOfRow(view, place.pane, place.key);
 }
 
 /** Returns the pane and row key of the selection, also from a layer opened from a pane. Null if nothing is selected. */
@@ -36,12 +40,12 @@ export function selectedRowOf(
   const top = state.layers.at(-1);
   if (top?.kind === 'detail') return { pane: top.pane, key: top.key };
   const pane = top?.kind === 'events' ? 'timeline' : state.pane;
-  const key = selectedKey({ ...state, pane }, shown.keys);
+  const key = selectedRowKey({ ...state, pane }, shown.keys);
   return key === undefined ? null : { pane, key };
 }
 
 /** Returns the member or container that a row refers to, or null if it has none or no longer exists. */
-export function subjectAt(view: StackView, pane: PaneId, key: string): RowSubject | null {
+export function targetOfRow(view: StackView, pane: PaneId, key: string): RowTarget | null {
   const { snapshot } = view;
   if (pane === 'timeline') {
     const event = view.events.find(({ id }) => String(id) === eventIdOf(key));
@@ -51,17 +55,17 @@ export function subjectAt(view: StackView, pane: PaneId, key: string): RowSubjec
     const row = snapshot.containers.find((container) => containerKeyOf(container) === key);
     return row === undefined ? null : containerSubject(view, row);
   }
-  const { system, name } = memberOf(key);
+  const { system, name } = parseMemberRowKey(key);
   const member = membersOf(view, system).find((one) => one.name === name);
   return member === undefined ? null : memberSubject(system, member);
 }
 
 /** Returns a subject for every container, including the member that runs in it. */
-export const allSubjects = (view: StackView): readonly RowSubject[] =>
+export const allContainerTargets = (view: StackView): readonly RowTarget[] =>
   view.snapshot.containers.map((row) => containerSubject(view, row));
 
 /** Finds a subject by member, service or container name, as used in events and logs. */
-function subjectNamed(view: StackView, name: string): RowSubject | null {
+function subjectNamed(view: StackView, name: string): RowTarget | null {
   for (const system of systemNames) {
     const member = membersOf(view, system).find((one) => one.name === name);
     if (member !== undefined) return memberSubject(system, member);
@@ -75,7 +79,7 @@ function subjectNamed(view: StackView, name: string): RowSubject | null {
 
 type Row = StackView['snapshot']['containers'][number];
 
-function containerSubject(view: StackView, row: Row): RowSubject {
+function containerSubject(view: StackView, row: Row): RowTarget {
   const container = containerKeyOf(row);
   const system = systemNames.find((one) => one === row.role) ?? null;
   const member = system === null ? undefined : membersOf(view, system).find((one) => one.container === row.name);
@@ -85,7 +89,7 @@ function containerSubject(view: StackView, row: Row): RowSubject {
   return { name, system, member: null, container };
 }
 
-const memberSubject = (system: SystemName, { name, container }: ProbedMember<unknown>): RowSubject => ({
+const memberSubject = (system: SystemName, { name, container }: ProbedMember<unknown>): RowTarget => ({
   name,
   system,
   member: name,

@@ -1,4 +1,4 @@
-import { age, count, elapsed, none, roleName } from '../../base/format.ts';
+import { formatAge, formatCount, formatElapsed, missingValue, roleName } from '../../base/format.ts';
 import type { MetricKind } from '../../monitor/tracked-metrics.ts';
 import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 import { formatMetricValue } from './detail-graphs.ts';
@@ -25,7 +25,11 @@ type BlockOptions = { readonly now: number; readonly kind: MetricKind | null; re
  * Converts any object into blocks with readable labels, keeping the field order. A list of flat objects becomes a
  * table. A list of nested objects becomes one block per item.
  */
-export function blocksFor(title: string, value: object, { now, kind, note }: BlockOptions): readonly DetailBlock[] {
+export function toDetailBlocks(
+  title: string,
+  value: object,
+  { now, kind, note }: BlockOptions,
+): readonly DetailBlock[] {
   const entries: (DetailEntry | DetailTable)[] = [];
   const below: DetailBlock[] = [];
   const visit = (path: string, item: unknown): void => {
@@ -38,7 +42,7 @@ export function blocksFor(title: string, value: object, { now, kind, note }: Blo
       entries.push(tableOf(name, item, now));
     } else {
       for (const [index, inner] of item.entries()) {
-        below.push(...blocksFor(`${title} · ${name} · ${nameOf(inner, index)}`, inner, { now, kind: null }));
+        below.push(...toDetailBlocks(`${title} · ${name} · ${nameOf(inner, index)}`, inner, { now, kind: null }));
       }
     }
   };
@@ -69,7 +73,7 @@ function tableOf(name: string, items: readonly object[], now: number): DetailTab
 
 /** Formats a field value: `192M`, `3.9 %`, `yes`. Timestamps are followed by their age. */
 export function formatFieldValue(value: unknown, unit: FieldUnit, now: number): string {
-  if (value === null || value === undefined) return none;
+  if (value === null || value === undefined) return missingValue;
   if (value === '') return '(empty)';
   if (Array.isArray(value))
     return value.length === 0 ? 'none' : value.map((item) => formatFieldValue(item, unit, now)).join(', ');
@@ -78,7 +82,7 @@ export function formatFieldValue(value: unknown, unit: FieldUnit, now: number): 
     return unit === 'role' || (unit === 'flags' && value === 'slave') ? roleName(String(value)) : String(value);
   switch (unit) {
     case 'moment':
-      return value > 1e11 ? `${dateAndTime(value, now)} (${age(now - value)} ago)` : String(value);
+      return value > 1e11 ? `${dateAndTime(value, now)} (${formatAge(now - value)} ago)` : String(value);
     case 'time':
       return timeText(value);
     case 'seconds':
@@ -88,7 +92,7 @@ export function formatFieldValue(value: unknown, unit: FieldUnit, now: number): 
     case 'role':
     case 'flags':
     case null:
-      return Number.isInteger(value) ? count(value) : String(Number(value.toPrecision(3)));
+      return Number.isInteger(value) ? formatCount(value) : String(Number(value.toPrecision(3)));
     default:
       return formatMetricValue(value, unit);
   }
@@ -97,7 +101,7 @@ export function formatFieldValue(value: unknown, unit: FieldUnit, now: number): 
 /** Formats a duration precisely enough to show a configured value: `350 ms`, `2.5 s`, `1m 30s`. */
 function timeText(ms: number): string {
   if (ms > 0 && ms < 1_000) return `${Math.round(ms)} ms`;
-  return ms < 60_000 ? `${Math.round(ms / 100) / 10} s` : elapsed(ms);
+  return ms < 60_000 ? `${Math.round(ms / 100) / 10} s` : formatElapsed(ms);
 }
 
 /** Formats a WAL position as PostgreSQL does: `0/3051A48`. */

@@ -1,8 +1,8 @@
-import { duration, plural } from '../../base/format.ts';
+import { formatDuration, plural } from '../../base/format.ts';
 import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-format.ts';
 import type { Diagnosis } from '../../systems/kit/check.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
-import { applyFilter, filterFor } from '../../text/filter.ts';
+import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
@@ -10,34 +10,36 @@ import { drawScrollable } from '../frame/scroll.ts';
 import type { Layer } from '../layers.ts';
 
 /** Draws the doctor's findings, worst first, with impact and fix. The previous findings stay visible during a rerun. */
-export function doctorScreen(
+export function drawDoctorScreen(
   layer: Extract<Layer, { kind: 'doctor' }>,
   model: ScreenModel,
   body: ScreenArea,
 ): RenderedScreen {
-  const { looking, trouble } = model.doctor?.doing() ?? { looking: false, trouble: null };
+  const { isRunning, error } = model.doctor?.status() ?? { isRunning: false, error: null };
   const diagnosis = model.doctor?.latest.get() ?? null;
   const title: Spans = [
     ...titleSpans('Doctor', ...(diagnosis === null ? [] : [titleOf(diagnosis, model.now)])),
-    ...(looking || trouble !== null ? [span(' ── ', 'faint'), span(looking ? 'checking …' : 'failed', 'strong')] : []),
+    ...(isRunning || error !== null
+      ? [span(' ── ', 'faint'), span(isRunning ? 'checking …' : 'failed', 'strong')]
+      : []),
   ];
   const width = body.columns - 4;
   const waitText = 'Checking the host, the container engine, the containers and all members. This takes a few seconds.';
   const lines: Spans[] = [
-    ...(trouble === null || looking ? [] : [...withLevelMark('bad', trouble, width), []]),
+    ...(error === null || isRunning ? [] : [...withLevelMark('bad', error, width), []]),
     ...(diagnosis === null ? [] : diagnosisLines(diagnosis, layer.filter, width)),
-    ...(diagnosis === null && looking ? hangingIndentSpans([], waitText, width) : []),
+    ...(diagnosis === null && isRunning ? hangingIndentSpans([], waitText, width) : []),
   ];
   return drawScrollable(title, lines, layer.top, model, body);
 }
 
 function titleOf(diagnosis: Diagnosis, now: number): string {
   const age = now - Date.parse(diagnosis.at);
-  return `${formatDiagnosisSummary(diagnosis)}${age < 10_000 ? '' : `, ${duration(age)} ago (^R to rerun)`}`;
+  return `${formatDiagnosisSummary(diagnosis)}${age < 10_000 ? '' : `, ${formatDuration(age)} ago (^R to rerun)`}`;
 }
 
 function diagnosisLines({ findings, unread, checks, stack }: Diagnosis, typed: string, width: number): Spans[] {
-  const filter = filterFor(typed);
+  const filter = createTextFilter(typed);
   const blocks = applyFilter(filter, formatFindings(findings), (block) => block.map(({ text }) => text).join(' '));
   const missing = applyFilter(filter, unread, (text) => text);
   const none =

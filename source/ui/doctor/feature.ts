@@ -16,12 +16,12 @@ const isOpen = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'doctor
 export const doctorFeature: Feature = {
   keys: {
     doctor: {
-      there: ({ doctor }) => doctor,
+      isAvailable: ({ doctor }) => doctor,
       reduce: (state) => toggleLayer(state, { kind: 'doctor', top: 0, filter: '' }),
     },
   },
-  hands: ({ means, monitor: { store }, clock, state, redraw }) => {
-    const { doctor, drills, actions } = means;
+  createEffects: ({ dependencies, monitor: { store }, clock, state, redraw }) => {
+    const { doctor, drills, actions } = dependencies;
     // The result and any error are published through `latest` and `doing`.
     const examine = (): void => {
       doctor?.examine().catch(() => {});
@@ -50,10 +50,10 @@ export const doctorFeature: Feature = {
         if (ui === 'refresh' && isOpen(state())) examine();
         return false;
       },
-      follow(before, after) {
+      afterIntent(before, after) {
         if (isOpen(after) && !isOpen(before)) examine();
       },
-      begin() {
+      start() {
         if (doctor === null) return;
         const unsubscribe = [store.subscribe(autoRunIfDue), doctor.latest.subscribe(redraw)];
         return () => {

@@ -1,13 +1,13 @@
 import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
 import { measuredSystems } from '../../drills/measured.ts';
 import type {
+  DowntimePrediction,
   DrillProgress,
   DrillReport,
   MeasuredSystem,
-  Phases,
-  Prediction,
+  RecoveryPhases,
   WriteCounts,
-  WriteLane,
+  WriteHistogram,
 } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
@@ -17,13 +17,13 @@ import { formatTimer } from './drill-text.ts';
 /** The measurements of one system in a running or finished drill. */
 export type DrillSystemRow = {
   readonly system: MeasuredSystem;
-  readonly phases: Phases;
-  readonly predicted: Prediction | undefined;
+  readonly phases: RecoveryPhases;
+  readonly predicted: DowntimePrediction | undefined;
   readonly targetMs: number;
   /** Time since the fault was injected. Null before the injection and after the drill has ended. */
   readonly elapsedMs: number | null;
-  readonly over: boolean;
-  readonly lane: WriteLane | undefined;
+  readonly isFinished: boolean;
+  readonly lane: WriteHistogram | undefined;
   readonly counts: WriteCounts | undefined;
 };
 
@@ -34,12 +34,12 @@ type Phase = (typeof phaseOrder)[number];
  * A completed phase shows its time. The pending phase and the writable phase (the drill's main result) show a running
  * timer. A skipped phase (for example, no election was needed) shows a dash, and a later phase shows a dot.
  */
-function phaseCell({ phases, elapsedMs, over }: DrillSystemRow, phase: Phase): TextSpan {
+function phaseCell({ phases, elapsedMs, isFinished }: DrillSystemRow, phase: Phase): TextSpan {
   const at = phases[phase];
   if (at !== null) return span(formatDrillDuration(at), phase === 'writableMs' ? 'good' : 'plain');
   const index = phaseOrder.indexOf(phase);
   const pendingIndex = phaseOrder.findLastIndex((earlier) => phases[earlier] !== null) + 1;
-  if (over || index < pendingIndex) return span('–', 'faint');
+  if (isFinished || index < pendingIndex) return span('–', 'faint');
   const ticks = elapsedMs !== null && (index === pendingIndex || phase === 'writableMs');
   return ticks ? span(`${formatTimer(elapsedMs)}…`, 'strong') : span('·', 'faint');
 }
@@ -57,7 +57,7 @@ const phaseTableColumns: readonly Column<DrillSystemRow>[] = [
   rightAlignedColumn('target', 'TARGET', 6, 3, { cell: ({ targetMs }) => formatTimeLimit(targetMs) }),
 ];
 
-const noPhasesReached: Phases = { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null };
+const noPhasesReached: RecoveryPhases = { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null };
 
 /** Returns a row for each system that a running drill measures. */
 export function drillRowsFromProgress(
@@ -67,14 +67,14 @@ export function drillRowsFromProgress(
   return measuredSystems().flatMap((system) => {
     const expected = plan.drill.expects[system];
     if (expected === undefined) return [];
-    const over = stage === 'done';
+    const isFinished = stage === 'done';
     return {
       system,
       phases: phases[system] ?? noPhasesReached,
       predicted: plan.predictions[system],
       targetMs: expected.targetMs,
-      over,
-      elapsedMs: injectedAt === null || over ? null : Math.max(0, now - injectedAt),
+      isFinished,
+      elapsedMs: injectedAt === null || isFinished ? null : Math.max(0, now - injectedAt),
       lane: lanes[system],
       counts: counts[system],
     };
@@ -82,17 +82,17 @@ export function drillRowsFromProgress(
 }
 
 export const drillRowsFromReport = ({ systems }: DrillReport): readonly DrillSystemRow[] =>
-  systems.map((result) => ({ ...result, over: true, elapsedMs: null, counts: result.writes }));
+  systems.map((result) => ({ ...result, isFinished: true, elapsedMs: null, counts: result.writes }));
 
 /** Draws the table of each system's phases, with running timers and the predicted downtime. */
-export function phaseLines(rows: readonly DrillSystemRow[], columns: number): readonly Spans[] {
+export function drawDrillPhaseTable(rows: readonly DrillSystemRow[], columns: number): readonly Spans[] {
   const table = createTableSection({ columns: phaseTableColumns, rows, key: ({ system }) => system });
   const width = Math.min(columns, 92);
   return [table.header(width), ...rows.map((_, index) => table.row(index, width))];
 }
 
 /** Returns a warning for each system whose downtime exceeds the prediction, noting if it also exceeds the target. */
-export function overPredictionLines(rows: readonly DrillSystemRow[]): readonly Spans[] {
+export function slowRecoveryWarnings(rows: readonly DrillSystemRow[]): readonly Spans[] {
   return rows.flatMap(({ system, phases, predicted, targetMs, elapsedMs }): Spans[] => {
     const took = phases.writableMs ?? elapsedMs;
     if (predicted === undefined || predicted.maxMs === 0 || took === null || took <= predicted.maxMs) return [];

@@ -1,23 +1,27 @@
-import { count, plural } from '../../base/format.ts';
-import { appFailures, describeAppResult, formatRemedies, isFailing } from '../../drills/app/judge.ts';
+import { formatCount, plural } from '../../base/format.ts';
+import { appFailures, describeAppResult, formatRemedies, isAppFailing } from '../../drills/app/judge.ts';
 import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
-import type { AppResult, DrillReport, SystemResult } from '../../systems/kit/drills/types.ts';
+import type { AppDrillResult, DrillReport, SystemDrillResult } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { hangingIndentSpans, type Spans, span, type TextSpan } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, wrap } from '../../text/text.ts';
-import { verdictMarks } from '../frame/activity-header.ts';
+import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
+import { drillVerdictSymbols } from '../frame/activity-header.ts';
 
 /** Draws the verdict and its reason, with a warning if a fault is still not healed. */
-export function verdictLines(report: DrillReport, columns: number): readonly Spans[] {
+export function drawDrillVerdict(report: DrillReport, columns: number): readonly Spans[] {
   const { verdict, healed, fault, target, apps = [] } = report;
   // An application that recovered gets its own row, so remove it from the reason.
-  const recoveredApps = apps.filter((app) => !isFailing(app));
+  const recoveredApps = apps.filter((app) => !isAppFailing(app));
   const why = recoveredApps.reduce((text, app) => text.replace(` ${describeAppResult(app)}`, ''), report.why);
   const verdictLabel = verdict === 'not-run' ? 'NOT RUN' : verdict.toUpperCase();
   return [
-    [verdictMarks[verdict], span(` ${verdictLabel}`, 'strong'), span(` · ${sanitizeText(`${fault} of ${target}`)}`)],
-    ...wrap(sanitizeText(why, 2_000), columns - 2).map((line) => [span(`  ${line}`)]),
+    [
+      drillVerdictSymbols[verdict],
+      span(` ${verdictLabel}`, 'strong'),
+      span(` · ${sanitizeText(`${fault} of ${target}`)}`),
+    ],
+    ...wrapText(sanitizeText(why, 2_000), columns - 2).map((line) => [span(`  ${line}`)]),
     ...overloadNotes(report).flatMap((text) => hangingIndentSpans([span('▲', 'warning'), span(' ')], text, columns)),
     ...(healed || verdict === 'not-run'
       ? []
@@ -26,7 +30,7 @@ export function verdictLines(report: DrillReport, columns: number): readonly Spa
 }
 
 /** Describes the measurements of each application and system, followed by the suggested fixes. */
-export const drillResultLines = (report: DrillReport, columns: number): readonly Spans[] => [
+export const drawDrillResults = (report: DrillReport, columns: number): readonly Spans[] => [
   ...factLines('App', (report.apps ?? []).map(appFact), columns),
   ...report.systems.flatMap((result) =>
     factLines(systemTitle(result.system), systemFacts(result, report.why), columns),
@@ -36,8 +40,8 @@ export const drillResultLines = (report: DrillReport, columns: number): readonly
 
 type Fact = { readonly mark: TextSpan; readonly text: string; readonly strong?: boolean };
 const neutralFact = (text: string): Fact => ({ mark: span('·', 'faint'), text });
-const failedFact = (text: string): Fact => ({ mark: verdictMarks.failed, text, strong: true });
-const inconclusiveFact = (text: string): Fact => ({ mark: verdictMarks.inconclusive, text, strong: true });
+const failedFact = (text: string): Fact => ({ mark: drillVerdictSymbols.failed, text, strong: true });
+const inconclusiveFact = (text: string): Fact => ({ mark: drillVerdictSymbols.inconclusive, text, strong: true });
 
 const factLines = (name: string, facts: readonly Fact[], columns: number): readonly Spans[] =>
   facts.flatMap(({ mark, text, strong }, index) => {
@@ -45,18 +49,18 @@ const factLines = (name: string, facts: readonly Fact[], columns: number): reado
     return hangingIndentSpans([label, mark, span(' ')], text, columns, strong ? 'strong' : 'plain');
   });
 
-const appFact = (app: AppResult): Fact => ({
-  mark: verdictMarks[appFailures(app).length > 0 ? 'failed' : isFailing(app) ? 'inconclusive' : 'passed'],
-  text: `${describeAppResult(app)} ${count(app.failed)} of ${count(app.requests)} requests failed; the slowest took ${formatDrillDuration(app.slowestMs)}.`,
-  strong: isFailing(app),
+const appFact = (app: AppDrillResult): Fact => ({
+  mark: drillVerdictSymbols[appFailures(app).length > 0 ? 'failed' : isAppFailing(app) ? 'inconclusive' : 'passed'],
+  text: `${describeAppResult(app)} ${formatCount(app.failed)} of ${formatCount(app.requests)} requests failed; the slowest took ${formatDrillDuration(app.slowestMs)}.`,
+  strong: isAppFailing(app),
 });
 
 /** Lists the results of one system, omitting failures that the verdict's reason already mentions. */
-function systemFacts(result: SystemResult, verdictReason: string): readonly Fact[] {
+function systemFacts(result: SystemDrillResult, verdictReason: string): readonly Fact[] {
   const { leaderBefore, leaderAfter, twoPrimariesMs, failures } = result;
   const { attempted, acked, failed, indeterminate } = result.writes.viaOldPrimary;
   const splitBrain = `split brain: two members accepted writes for ${formatDrillDuration(twoPrimariesMs)}`;
-  const oldPrimary = `writes to the old primary: ${count(attempted)} sent, ${count(acked)} acked, ${count(failed)} failed, ${count(indeterminate)} unknown`;
+  const oldPrimary = `writes to the old primary: ${formatCount(attempted)} sent, ${formatCount(acked)} acked, ${formatCount(failed)} failed, ${formatCount(indeterminate)} unknown`;
   const change = leaderBefore === leaderAfter ? '(unchanged)' : `→ ${leaderAfter ?? 'none'}`;
   return [
     ...failures.filter((text) => !verdictReason.includes(text)).map(failedFact),
@@ -68,20 +72,24 @@ function systemFacts(result: SystemResult, verdictReason: string): readonly Fact
   ];
 }
 
-function downtimeFact({ outageMs, predicted, asPredicted, targetMs, failures }: SystemResult): Fact {
+function downtimeFact({ outageMs, predicted, asPredicted, targetMs, failures }: SystemDrillResult): Fact {
   const expectation = `(expected ${range(predicted)}, target ${formatTimeLimit(targetMs)})`;
   if (outageMs === null) return inconclusiveFact(`downtime (RTO): unknown ${expectation}`);
   const comparison = asPredicted === null ? '' : asPredicted ? ', as predicted' : ', not as predicted';
   // A deliberate outage that lasts until the fault is healed exceeds the target but is not a failure.
   const hasFailed = outageMs > targetMs && failures.length > 0;
-  const mark = hasFailed ? verdictMarks.failed : asPredicted === false ? span('▲', 'warning') : verdictMarks.passed;
+  const mark = hasFailed
+    ? drillVerdictSymbols.failed
+    : asPredicted === false
+      ? span('▲', 'warning')
+      : drillVerdictSymbols.passed;
   return { mark, text: `downtime (RTO): ${formatDrillDuration(outageMs)}${comparison} ${expectation}` };
 }
 
-function dataLossFact({ writes: { acked, lost, unexpected, durability } }: SystemResult): Fact {
-  const writes = `${count(acked)} acknowledged ${acked === 1 ? 'write' : 'writes'}`;
+function dataLossFact({ writes: { acked, lost, unexpected, durability } }: SystemDrillResult): Fact {
+  const writes = `${formatCount(acked)} acknowledged ${acked === 1 ? 'write' : 'writes'}`;
   if (lost === null) return inconclusiveFact(`data loss (RPO): unknown; could not read back ${writes}`);
   const extra = unexpected ? `; found ${plural(unexpected, 'value')} that the drill did not write` : '';
-  const text = `data loss (RPO): ${count(lost)} of ${writes} (${durability})${extra}`;
-  return lost > 0 ? failedFact(text) : { mark: verdictMarks.passed, text };
+  const text = `data loss (RPO): ${formatCount(lost)} of ${writes} (${durability})${extra}`;
+  return lost > 0 ? failedFact(text) : { mark: drillVerdictSymbols.passed, text };
 }

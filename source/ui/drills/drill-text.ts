@@ -1,16 +1,16 @@
-import { list, plural } from '../../base/format.ts';
+import { formatList, plural } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { formatTimeLimit } from '../../drills/format-durations.ts';
 import { findRequestFault } from '../../drills/requests.ts';
-import { holdDownMs } from '../../systems/kit/drills/durations.ts';
-import { faultName, isNetworkFault, makesUnavailable } from '../../systems/kit/drills/fault-kinds.ts';
+import { maxFaultHoldMs } from '../../systems/kit/drills/durations.ts';
+import { faultName, isNetworkDegradation, makesMemberUnavailable } from '../../systems/kit/drills/fault-kinds.ts';
 import type { Drill, DrillPlan, DrillStage, DrillTarget, Fault } from '../../systems/kit/drills/types.ts';
 import { systemByName, systemTitle } from '../../systems/systems.ts';
 
 /** Formats a running timer in tenths of a second: `12.3 s`. */
 export const formatTimer = (ms: number): string => `${(Math.max(0, ms) / 1000).toFixed(1)} s`;
 
-export const stageNames: Readonly<Record<DrillStage, string>> = {
+export const drillStageLabels: Readonly<Record<DrillStage, string>> = {
   preparing: 'preparing',
   writing: 'starting test writes',
   breaking: 'injecting the fault',
@@ -25,8 +25,8 @@ export const describeFaults = ({ breaks }: DrillPlan): readonly string[] =>
   breaks.filter(({ targets }) => targets.length > 0).map(({ fault, targets }) => faultSentence(fault, targets));
 
 function faultSentence(fault: Fault, targets: readonly DrillTarget[]): string {
-  const memberNames = list(targets.map(({ name }) => name));
-  const containers = list(targets.map(({ container }) => container));
+  const memberNames = formatList(targets.map(({ name }) => name));
+  const containers = formatList(targets.map(({ container }) => container));
   const named =
     containers === memberNames
       ? memberNames
@@ -41,7 +41,7 @@ function faultSentence(fault: Fault, targets: readonly DrillTarget[]): string {
     case 'restart':
       return `Restarts ${named}.`;
     case 'partition':
-      return `Partitions ${named} from all ${fault.from === 'all' ? 'other' : list(fault.from.map(systemTitle))} members; connections from this host still work.`;
+      return `Partitions ${named} from all ${fault.from === 'all' ? 'other' : formatList(fault.from.map(systemTitle))} members; connections from this host still work.`;
     case 'isolate':
       return `Disconnects ${named} from all networks.`;
     case 'delay':
@@ -51,7 +51,7 @@ function faultSentence(fault: Fault, targets: readonly DrillTarget[]): string {
     case 'rate':
       return `Limits outgoing traffic of ${named} to ${fault.kbit} kbit/s.`;
     default:
-      return findRequestFault(fault.kind)?.request.does(named) ?? `Applies the fault "${fault.kind}" to ${named}.`;
+      return findRequestFault(fault.kind)?.request.describe(named) ?? `Applies the fault "${fault.kind}" to ${named}.`;
   }
 }
 
@@ -61,7 +61,7 @@ export function describeHealing(drill: Drill, predictions: DrillPlan['prediction
   if (hold === 'none') return 'This drill leaves no fault to heal.';
   const when =
     hold === 'recovered'
-      ? `when writes resume (after ${Math.ceil(holdDownMs({ drill, predictions }) / 1000)} s at most)`
+      ? `when writes resume (after ${Math.ceil(maxFaultHoldMs({ drill, predictions }) / 1000)} s at most)`
       : `after ${formatTimeLimit(hold.ms)}`;
   return `Heals automatically ${when}, even if paws-top is killed.`;
 }
@@ -74,7 +74,7 @@ function toleranceLeft({ breaks, tolerance }: DrillPlan): readonly ToleranceUsag
   for (const { fault, targets } of breaks) {
     for (const { system, name } of targets) {
       const taken = touched.get(system) ?? new Set();
-      touched.set(system, makesUnavailable(fault) || fault.kind === 'crash' ? taken.add(name) : taken);
+      touched.set(system, makesMemberUnavailable(fault) || fault.kind === 'crash' ? taken.add(name) : taken);
     }
   }
   return [...touched].flatMap(([system, { size }]) => {
@@ -84,13 +84,13 @@ function toleranceLeft({ breaks, tolerance }: DrillPlan): readonly ToleranceUsag
 }
 
 /** Formats the tolerance that remains during the drill, for the CAN LOSE column: `etcd 0  pg 1`. */
-export const toleranceText = (plan: DrillPlan): string =>
+export const formatToleranceDuringDrill = (plan: DrillPlan): string =>
   toleranceLeft(plan)
-    .map(({ system, now, taken }) => `${systemByName(system)?.short ?? system} ${taken > now ? '✖' : now - taken}`)
+    .map(({ system, now, taken }) => `${systemByName(system)?.shortTitle ?? system} ${taken > now ? '✖' : now - taken}`)
     .join('  ') || '–';
 
 /** Describes the tolerance that remains during the drill, in one sentence per system. */
-export const toleranceSentences = (plan: DrillPlan): readonly string[] =>
+export const describeToleranceDuringDrill = (plan: DrillPlan): readonly string[] =>
   toleranceLeft(plan).map(({ system, now, taken }) => {
     const before = `${systemTitle(system)} can lose ${plural(now, 'member')}`;
     if (taken === 0) return `${before}; this drill takes none down`;
@@ -112,8 +112,8 @@ export function drillTargetSystem({ breaks, drill }: DrillPlan): SystemName | nu
 export function summarizeFaults({ breaks }: DrillPlan): string {
   const byFault = new Map<string, string[]>();
   for (const { fault, targets } of breaks) {
-    const prefix = `${faultName(fault)} ${isNetworkFault(fault) ? 'on' : 'of'}`;
+    const prefix = `${faultName(fault)} ${isNetworkDegradation(fault) ? 'on' : 'of'}`;
     byFault.set(prefix, [...(byFault.get(prefix) ?? []), ...targets.map(({ name }) => name)]);
   }
-  return [...byFault].map(([prefix, names]) => `${prefix} ${list(names)}`).join('; ');
+  return [...byFault].map(([prefix, names]) => `${prefix} ${formatList(names)}`).join('; ');
 }

@@ -1,22 +1,22 @@
-import { count, plural } from '../../base/format.ts';
+import { formatCount, plural } from '../../base/format.ts';
 import type { DrillProgress, DrillReport, WriteCounts } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { frameInnerSize, frameLines } from '../../text/box.ts';
+import { drawFrame, frameInnerSize } from '../../text/box.ts';
 import { joinSpans, paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, wrap } from '../../text/text.ts';
-import { laneLegend, laneSpans, slicesPerGlyph } from '../frame/lane.ts';
+import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
+import { drawWriteChart, slicesPerGlyph, writeChartLegend } from '../frame/lane.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { emptyLayout, type Layer } from '../layers.ts';
-import { frameFor } from '../overview/layout.ts';
+import { frameStyleFor } from '../overview/layout.ts';
 import {
   type DrillSystemRow,
+  drawDrillPhaseTable,
   drillRowsFromProgress,
   drillRowsFromReport,
-  overPredictionLines,
-  phaseLines,
+  slowRecoveryWarnings,
 } from './drill-phases.ts';
-import { drillResultLines, verdictLines } from './drill-result.ts';
-import { formatTimer, stageNames, summarizeFaults } from './drill-text.ts';
+import { drawDrillResults, drawDrillVerdict } from './drill-result.ts';
+import { drillStageLabels, formatTimer, summarizeFaults } from './drill-text.ts';
 
 type DrillScreenLayer = Extract<Layer, { kind: 'drill' }>;
 
@@ -24,10 +24,10 @@ type DrillScreenLayer = Extract<Layer, { kind: 'drill' }>;
  * Draws a running drill: stage, phases, writes and timeline. A finished or recorded drill shows its verdict and results
  * first. If not everything fits, the newest timeline entries are shown until the user scrolls.
  */
-export function drillScreen(layer: DrillScreenLayer, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawDrillScreen(layer: DrillScreenLayer, model: ScreenModel, body: ScreenArea): RenderedScreen {
   const progress = model.drills?.progress ?? null;
-  const report = progress === null ? (model.measured?.() ?? null) : progress.report;
-  const frame = frameFor(model);
+  const report = progress === null ? (model.recordedDrillReport?.() ?? null) : progress.report;
+  const frame = frameStyleFor(model);
   const inside = frameInnerSize(frame, body.columns, body.lines);
   const parts =
     report !== null
@@ -57,15 +57,18 @@ export function drillScreen(layer: DrillScreenLayer, model: ScreenModel, body: S
   const corner = hidden === 0 ? [] : [span(position, 'faint')];
   const painted = shown.map((line) => paintLine(line, inside.columns, model.theme));
   return {
-    lines: frameLines({ ...body, frame, focused: true, title: titleSpans('Drill', id), corner }, painted, model.theme),
-    shown: { ...emptyLayout, lines: all.length, page: Math.max(1, inside.lines) },
+    lines: drawFrame({ ...body, frame, focused: true, title: titleSpans('Drill', id), corner }, painted, model.theme),
+    layout: { ...emptyLayout, lines: all.length, page: Math.max(1, inside.lines) },
   };
 }
 
 /** Builds the sections of a running drill. The legend is dropped if the screen is too short. */
 function progressParts(progress: DrillProgress, now: number, { columns, lines }: ScreenArea): (readonly Spans[])[] {
   const rows = drillRowsFromProgress(progress, now);
-  const before = [headLines(progress, now, columns), [...phaseLines(rows, columns), ...overPredictionLines(rows)]];
+  const before = [
+    headLines(progress, now, columns),
+    [...drawDrillPhaseTable(rows, columns), ...slowRecoveryWarnings(rows)],
+  ];
   const lanes = laneLines(rows, columns, progress.injectedAt !== null);
   const fits = before.flat().length + lanes.length < lines;
   return [...before, fits ? lanes : lanes.slice(1)].filter((part) => part.length > 0);
@@ -75,9 +78,9 @@ function progressParts(progress: DrillProgress, now: number, { columns, lines }:
 function reportParts(report: DrillReport, columns: number): readonly (readonly Spans[])[] {
   const rows = drillRowsFromReport(report);
   return [
-    verdictLines(report, columns),
-    drillResultLines(report, columns),
-    [...phaseLines(rows, columns), ...overPredictionLines(rows)],
+    drawDrillVerdict(report, columns),
+    drawDrillResults(report, columns),
+    [...drawDrillPhaseTable(rows, columns), ...slowRecoveryWarnings(rows)],
     laneLines(rows, columns, report.injectedAt !== null),
   ].filter((part) => part.length > 0);
 }
@@ -85,13 +88,16 @@ function reportParts(report: DrillReport, columns: number): readonly (readonly S
 function headLines({ plan, stage, injectedAt, waitsFor }: DrillProgress, now: number, columns: number): Spans[] {
   const elapsed = injectedAt === null ? [] : [span(formatTimer(now - injectedAt), 'strong')];
   const line = (since: Spans) =>
-    joinSpans([[span(summarizeFaults(plan), 'strong')], [span(stageNames[stage])], [...elapsed, ...since]], ' · ');
+    joinSpans(
+      [[span(summarizeFaults(plan), 'strong')], [span(drillStageLabels[stage])], [...elapsed, ...since]],
+      ' · ',
+    );
   const full = line(injectedAt === null ? [] : [span(' since the fault')]);
   return [
     spansWidth(full) <= columns ? full : line([]),
     ...(waitsFor === ''
       ? []
-      : wrap(sanitizeText(`waiting for ${waitsFor}`), columns).map((line) => [span(line, 'faint')])),
+      : wrapText(sanitizeText(`waiting for ${waitsFor}`), columns).map((line) => [span(line, 'faint')])),
   ];
 }
 
@@ -101,14 +107,14 @@ function laneLines(rows: readonly DrillSystemRow[], columns: number, injected: b
   if (lanes.length === 0) return [];
   return [
     legend(columns),
-    ...lanes.flatMap(({ system, lane, counts, over: whole }, index): Spans[] => {
+    ...lanes.flatMap(({ system, lane, counts, isFinished: whole }, index): Spans[] => {
       const step = (whole ? slicesPerGlyph(lane, columns) : 1) * lane.sliceMs;
       const scaleLabel = columns >= 76 && index === 0 ? [span(`${step} ms per column`, 'faint')] : [];
       const left = joinSpans([[span(padToWidth(systemTitle(system), 8), 'strong')], ...countSpans(counts)], '  ');
       const gap = columns - spansWidth(left) - spansWidth(scaleLabel);
       return [
         gap < 1 ? left : [...left, span(' '.repeat(gap)), ...scaleLabel],
-        laneSpans(lane, { columns, injected, whole }),
+        drawWriteChart(lane, { columns, injected, whole }),
       ];
     }),
   ];
@@ -117,7 +123,7 @@ function laneLines(rows: readonly DrillSystemRow[], columns: number, injected: b
 function legend(columns: number): Spans {
   const legendItems = (wide: boolean) =>
     joinSpans(
-      laneLegend.map(([glyph, long, short]) => [glyph, span(` ${wide ? long : short}`, 'faint')]),
+      writeChartLegend.map(([glyph, long, short]) => [glyph, span(` ${wide ? long : short}`, 'faint')]),
       '  ',
     );
   const wide: Spans = [span('Writes  ', 'strong'), ...legendItems(true)];
@@ -128,9 +134,9 @@ const countSpans = (counts: WriteCounts | undefined): readonly Spans[] =>
   counts === undefined
     ? []
     : [
-        [span(`${count(counts.acked)} acked`)],
-        [span(`${count(counts.failed)} failed`, counts.failed > 0 ? 'strong' : 'faint')],
-        [span(`${count(counts.indeterminate)} unknown`, counts.indeterminate > 0 ? 'strong' : 'faint')],
+        [span(`${formatCount(counts.acked)} acked`)],
+        [span(`${formatCount(counts.failed)} failed`, counts.failed > 0 ? 'strong' : 'faint')],
+        [span(`${formatCount(counts.indeterminate)} unknown`, counts.indeterminate > 0 ? 'strong' : 'faint')],
       ];
 
 function timelineLines(timeline: DrillReport['timeline'], columns: number): readonly Spans[] {

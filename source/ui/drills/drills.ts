@@ -3,22 +3,28 @@ import { formatTimeLimit, formatPredictedRange as range } from '../../drills/for
 import { measuredSystems } from '../../drills/measured.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { applyFilter, filterFor } from '../../text/filter.ts';
+import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { padToWidth } from '../../text/text.ts';
 import { drawListWithDetails } from '../frame/chooser.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
-import { describeFaults, describeHealing, drillTargetSystem, toleranceSentences, toleranceText } from './drill-text.ts';
-import { selectedPlan, targetNames } from './state-drills.ts';
+import {
+  describeFaults,
+  describeHealing,
+  describeToleranceDuringDrill,
+  drillTargetSystem,
+  formatToleranceDuringDrill,
+} from './drill-text.ts';
+import { formatDrillTargets, selectedPlan } from './state-drills.ts';
 
 type Menu = Extract<Layer, { kind: 'drills' }>;
 
 /** Draws the drill menu: all drills planned against the current stack, and the details of the selected one. */
-export function drillsScreen(layer: Menu, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawDrillMenu(layer: Menu, model: ScreenModel, body: ScreenArea): RenderedScreen {
   const all = model.drills?.plans() ?? null;
-  const plans = applyFilter(filterFor(layer.filter), all ?? [], searchText);
+  const plans = applyFilter(createTextFilter(layer.filter), all ?? [], searchText);
   const picked = selectedPlan(layer.drill, plans);
   const table = createTableSection({
     columns,
@@ -30,15 +36,15 @@ export function drillsScreen(layer: Menu, model: ScreenModel, body: ScreenArea):
     {
       title: titleSpans('Failure drills', ...(all === null ? [] : [plural(all.length, 'drill')])),
       table,
-      picked: picked?.drill.id,
+      selectedKey: picked?.drill.id,
       filter: layer.filter,
       empty: emptyText(model, all),
-      about: picked === undefined ? null : { title: titleOf(picked), lines: (room) => detailLines(picked, room) },
+      details: picked === undefined ? null : { title: titleOf(picked), lines: (room) => detailLines(picked, room) },
     },
     model,
     body,
   );
-  return { ...drawn, shown: { ...drawn.shown, plans } };
+  return { ...drawn, layout: { ...drawn.layout, plans } };
 }
 
 const titleOf = ({ drill }: DrillPlan): Spans => titleSpans(drill.label, drill.id);
@@ -50,7 +56,7 @@ function emptyText({ view }: ScreenModel, all: readonly DrillPlan[] | null): str
 }
 
 const searchText = (plan: DrillPlan): string =>
-  [plan.drill.id, plan.drill.label, plan.drill.does, targetNames(plan), ...plan.missing].join(' ');
+  [plan.drill.id, plan.drill.label, plan.drill.does, formatDrillTargets(plan), ...plan.missing].join(' ');
 
 /** Returns the longest predicted downtime, which determines how long the user waits. */
 function slowestPrediction({ predictions }: DrillPlan): string {
@@ -68,10 +74,10 @@ const columns: readonly Column<DrillPlan>[] = [
   leftAlignedColumn('drill', 'DRILL', 12, 9, { grows: { by: 'content', max: 20 }, cell: ({ drill }) => drill.label }),
   leftAlignedColumn('target', 'TARGET', 12, 8, {
     grows: { by: 'room', max: 30 },
-    cell: (plan) => targetNames(plan) || '–',
+    cell: (plan) => formatDrillTargets(plan) || '–',
   }),
   rightAlignedColumn('predicted', 'PREDICTED', 9, 7, { grows: { by: 'content', max: 14 }, cell: slowestPrediction }),
-  rightAlignedColumn('left', 'CAN LOSE', 8, 3, { grows: { by: 'content', max: 40 }, cell: toleranceText }),
+  rightAlignedColumn('left', 'CAN LOSE', 8, 3, { grows: { by: 'content', max: 40 }, cell: formatToleranceDuringDrill }),
   rightAlignedColumn('ready', 'READY', 5, 6, {
     cell: ({ missing }) => (missing.length === 0 ? span('yes', 'good') : span('✖ no', 'bad')),
   }),
@@ -98,7 +104,7 @@ function detailLines(plan: DrillPlan, { columns, lines: room }: ScreenArea): rea
     ...lines('cannot run', missing, [span('✖ ', 'bad')]),
     ...lines('summary', [drill.does]),
     ...lines('downtime', predicted(withReasons)),
-    ...lines('tolerance', toleranceSentences(plan)),
+    ...lines('tolerance', describeToleranceDuringDrill(plan)),
     ...lines('fault', describeFaults(plan)),
     ...lines('healing', [describeHealing(drill, predictions)]),
   ];

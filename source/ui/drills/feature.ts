@@ -1,17 +1,17 @@
 import { useEffect, useReducer, useRef } from 'react';
 import { toProblem } from '../../base/errors.ts';
-import type { DrillPlan, DrillProgress, Drills } from '../../systems/kit/drills/types.ts';
+import type { DrillController, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
 import { runningActionReason } from '../actions/state-actions.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import type { Clock } from '../frame/use-view.ts';
-import { replaceTop, type ScreenLayout, type UiState } from '../layers.ts';
+import { replaceTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import {
-  breakPressed,
   confirmDrill,
   drillStage,
-  healPressed,
   isDrillRunning,
   openDrillConfirmation,
+  toggleDrillScreen,
+  toggleHealDialog,
   withDrillRefusal,
   withHealStage,
 } from './state-drills.ts';
@@ -19,13 +19,13 @@ import {
 /** Runs failure drills and heals their faults. */
 export const drillsFeature: Feature = {
   keys: {
-    break: { there: ({ drills }) => drills, reduce: (state, _, shown) => breakPressed(state, shown) },
+    break: { isAvailable: ({ drills }) => drills, reduce: (state, _, shown) => toggleDrillScreen(state, shown) },
     choose: {
-      there: ({ drills }) => drills,
-      enabled: ({ layers }) => layers.at(-1)?.kind === 'drills',
+      isAvailable: ({ drills }) => drills,
+      isEnabled: ({ layers }) => layers.at(-1)?.kind === 'drills',
       reduce: (state, _, shown) => openDrillConfirmation(state, shown),
     },
-    heal: { there: ({ drills }) => drills, reduce: healPressed },
+    heal: { isAvailable: ({ drills }) => drills, reduce: toggleHealDialog },
   },
   scopes: {
     drills: (_, { typing }) => (typing ? ['text', 'drill', 'list', 'global'] : ['drill', 'list', 'global']),
@@ -34,13 +34,13 @@ export const drillsFeature: Feature = {
     heal: () => ['dialog', 'global'],
     leave: () => ['dialog', 'global'],
   },
-  hands: (context) => {
-    const { means, clock, state } = context;
-    const { drills } = means;
+  createEffects: (context) => {
+    const { dependencies, clock, state } = context;
+    const { drills } = dependencies;
     const effects = drillEffects(context);
     return {
       perform: ({ ui }) => ui === 'accept' && effects.accept(),
-      follow: (before, after) => effects.follow(before, after, drillStage(drills?.progress.get() ?? null)),
+      afterIntent: (before, after) => effects.follow(before, after, drillStage(drills?.progress.get() ?? null)),
       useFrame() {
         const progress = useProgress(drills, clock, state().layers.at(-1)?.kind === 'drill');
         // Check for leftover faults when a drill ends. Those of earlier runs were checked before the UI opened.
@@ -55,7 +55,13 @@ export const drillsFeature: Feature = {
 };
 
 /** Side effects of the drill keys. The reducer handles their effect on the screen. */
-function drillEffects({ means: { drills, actions }, monitor: { store }, state, change, redraw }: FeatureContext) {
+function drillEffects({
+  dependencies: { drills, actions },
+  monitor: { store },
+  state,
+  setState,
+  redraw,
+}: FeatureContext) {
   const busy = () => runningActionReason(actions);
 
   const refresh = (): void => {
@@ -67,28 +73,28 @@ function drillEffects({ means: { drills, actions }, monitor: { store }, state, c
   };
 
   /** Plans from the latest stack state, not the displayed one, because roles may have changed since the dialog opened. */
-  const currentPlan = (current: Drills, id: string): DrillPlan | undefined => {
+  const currentPlan = (current: DrillController, id: string): DrillPlan | undefined => {
     const latest = store.get();
     return latest === null ? undefined : current.plans(latest)?.find(({ drill }) => drill.id === id);
   };
 
-  const start = (current: Drills, id: string): void => {
+  const start = (current: DrillController, id: string): void => {
     const next = confirmDrill(state(), currentPlan(current, id));
     const blockReason = next.start === null ? null : busy();
     if (blockReason !== null) {
-      change(withDrillRefusal(state(), blockReason));
+      setState(withDrillRefusal(state(), blockReason));
       return;
     }
     try {
       if (next.start !== null) current.start(next.start);
-      change(next.state);
+      setState(next.state);
     } catch (error) {
-      change(withDrillRefusal(state(), toProblem(error).message));
+      setState(withDrillRefusal(state(), toProblem(error).message));
     }
   };
 
-  const heal = (current: Drills): void => {
-    change(withHealStage(state(), 'healing', []));
+  const heal = (current: DrillController): void => {
+    setState(withHealStage(state(), 'healing', []));
     const id = isDrillRunning(current) ? (current.progress.get()?.plan.drill.id ?? null) : null;
     const healing = async () => {
       if (id !== null) await current.stop();
@@ -97,7 +103,7 @@ function drillEffects({ means: { drills, actions }, monitor: { store }, state, c
     };
     healing()
       .catch((error: unknown) => [toProblem(error).message])
-      .then((messages) => change(withHealStage(state(), 'done', messages)))
+      .then((messages) => setState(withHealStage(state(), 'done', messages)))
       .finally(refresh);
   };
 
@@ -111,7 +117,7 @@ function drillEffects({ means: { drills, actions }, monitor: { store }, state, c
       else if (top?.kind === 'heal' && top.stage === 'confirming') {
         const blockReason = busy(); // a running action reverts its own temporary changes
         if (blockReason === null) heal(drills);
-        else change(withHealStage(state(), 'done', [blockReason]));
+        else setState(withHealStage(state(), 'done', [blockReason]));
       } else return false;
       return true;
     },
@@ -121,7 +127,7 @@ function drillEffects({ means: { drills, actions }, monitor: { store }, state, c
       if (drills === null || top?.kind !== 'confirm' || top.plan.missing.length === 0) return;
       const plan = currentPlan(drills, top.plan.drill.id);
       if (plan !== undefined && plan.missing.join() !== top.plan.missing.join())
-        change(replaceTop(state(), { ...top, plan }));
+        setState(replaceTopLayer(state(), { ...top, plan }));
     },
     /** Reacts to a layer change: refreshes the menu or heal dialog when it opens, and dismisses a closed result. */
     follow(before: UiState, after: UiState, drill: ScreenLayout['drill']): void {
@@ -141,7 +147,7 @@ const backgroundRedrawMs = 1000;
  * Returns the running drill's progress and redraws as time passes. The timer runs only during a drill. A new stage is
  * drawn immediately, and other changes on the next tick.
  */
-function useProgress(drills: Drills | null, clock: Clock, isVisible: boolean): DrillProgress | null {
+function useProgress(drills: DrillController | null, clock: Clock, isVisible: boolean): DrillProgress | null {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   const drawnAt = useRef(0);
   drawnAt.current = clock.now();

@@ -1,11 +1,11 @@
-import { list } from '../../base/format.ts';
-import type { DrillPlan, DrillProgress, Drills } from '../../systems/kit/drills/types.ts';
+import { formatList } from '../../base/format.ts';
+import type { DrillController, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
 import {
   type ConfirmError,
-  clamp,
-  closeTop,
+  clampIndex,
+  closeTopLayer,
   type Layer,
-  replaceTop,
+  replaceTopLayer,
   type ScreenLayout,
   toggleLayer,
   type UiState,
@@ -17,17 +17,17 @@ type Confirm = Extract<Layer, { kind: 'confirm' }>;
 export const drillStage = (progress: DrillProgress | null): ScreenLayout['drill'] =>
   progress === null ? null : progress.stage === 'done' ? 'done' : 'running';
 
-export const isDrillRunning = (drills: Pick<Drills, 'progress'> | null): boolean =>
+export const isDrillRunning = (drills: Pick<DrillController, 'progress'> | null): boolean =>
   drillStage(drills?.progress.get() ?? null) === 'running';
 
 /** Returns the message that blocks other changes to the stack while a drill is running, or null. */
-export const drillBusyReason = (drills: Pick<Drills, 'progress'> | null): string | null =>
+export const drillBusyReason = (drills: Pick<DrillController, 'progress'> | null): string | null =>
   isDrillRunning(drills)
     ? `the drill ${drills?.progress.get()?.plan.drill.id} is still running; wait for it to finish, or press H to heal it now`
     : null;
 
 /** Handles `!`: opens the running or just finished drill, or else the drill menu. A second press closes it. */
-export function breakPressed(state: UiState, shown: ScreenLayout): UiState {
+export function toggleDrillScreen(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1)?.kind;
   if (shown.drill === null)
     return toggleLayer(withoutDrillLayers(state, top), { kind: 'drills', drill: null, filter: '' });
@@ -41,12 +41,12 @@ function withoutDrillLayers(state: UiState, top: Layer['kind'] | undefined): UiS
   return { ...state, layers: state.layers.filter(({ kind }) => kind === top || !kinds.includes(kind)) };
 }
 
-export const healPressed = (state: UiState): UiState =>
-  toggleLayer(state, { kind: 'heal', stage: 'confirming', said: [] });
+export const toggleHealDialog = (state: UiState): UiState =>
+  toggleLayer(state, { kind: 'heal', stage: 'confirming', message: [] });
 
 /** Closes the drill screen. If the drill has finished, the drill menu replaces it. */
 export const closeDrill = (state: UiState, shown: ScreenLayout): UiState =>
-  shown.drill === 'done' ? replaceTop(state, { kind: 'drills', drill: null, filter: '' }) : closeTop(state);
+  shown.drill === 'done' ? replaceTopLayer(state, { kind: 'drills', drill: null, filter: '' }) : closeTopLayer(state);
 
 /** Returns the plan selected in the menu, defaulting to the first. */
 export const selectedPlan = (drill: string | null, plans: readonly DrillPlan[]): DrillPlan | undefined =>
@@ -55,7 +55,7 @@ export const selectedPlan = (drill: string | null, plans: readonly DrillPlan[]):
 export function openDrillConfirmation(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   const plan = top?.kind === 'drills' ? selectedPlan(top.drill, shown.plans) : undefined;
-  return plan === undefined ? state : toggleLayer(state, { kind: 'confirm', plan, typed: '', trouble: null });
+  return plan === undefined ? state : toggleLayer(state, { kind: 'confirm', plan, typed: '', error: null });
 }
 
 /** Moves the selection or scrolls in a drill layer. Returns null if the top layer is not a drill layer. */
@@ -64,14 +64,14 @@ export function moveInDrillLayer(state: UiState, by: number, shown: ScreenLayout
   if (top?.kind === 'drills') {
     const picked = selectedPlan(top.drill, shown.plans);
     const at = picked === undefined ? 0 : shown.plans.indexOf(picked);
-    const drill = shown.plans[clamp(at + by, shown.plans.length - 1)]?.drill.id ?? top.drill;
-    return replaceTop(state, { ...top, drill });
+    const drill = shown.plans[clampIndex(at + by, shown.plans.length - 1)]?.drill.id ?? top.drill;
+    return replaceTopLayer(state, { ...top, drill });
   }
   if (top?.kind !== 'drill')
     return top?.kind === 'confirm' || top?.kind === 'heal' || top?.kind === 'leave' ? state : null;
   const last = Math.max(0, shown.lines - shown.page);
-  const to = clamp((top.top ?? 0) + by, last);
-  return replaceTop(state, { ...top, top: to === 0 ? null : to });
+  const to = clampIndex((top.top ?? 0) + by, last);
+  return replaceTopLayer(state, { ...top, top: to === 0 ? null : to });
 }
 
 /**
@@ -90,11 +90,11 @@ export function confirmDrill(
       start: null,
     };
   if (targetIds(currentPlan) !== targetIds(top.plan)) {
-    const error = { kind: 'moved', from: targetNames(top.plan) } as const;
+    const error = { kind: 'moved', from: formatDrillTargets(top.plan) } as const;
     return { state: withConfirmError(state, { ...top, plan: currentPlan, typed: '' }, error), start: null };
   }
   if (currentPlan.missing.length > 0)
-    return { state: replaceTop(state, { ...top, plan: currentPlan, trouble: null }), start: null };
+    return { state: replaceTopLayer(state, { ...top, plan: currentPlan, error: null }), start: null };
   if (top.typed.trim() !== currentPlan.confirm) {
     return { state: withConfirmError(state, { ...top, plan: currentPlan }, { kind: 'wrong' }), start: null };
   }
@@ -107,19 +107,19 @@ export function withDrillRefusal(state: UiState, text: string): UiState {
   return top?.kind === 'confirm' ? withConfirmError(state, top, { kind: 'refused', text }) : state;
 }
 
-const withConfirmError = (state: UiState, layer: Confirm, trouble: ConfirmError): UiState =>
-  replaceTop(state, { ...layer, trouble });
+const withConfirmError = (state: UiState, layer: Confirm, error: ConfirmError): UiState =>
+  replaceTopLayer(state, { ...layer, error });
 
 const targetIds = ({ breaks }: DrillPlan): string =>
   breaks.map(({ targets }) => targets.map(({ name, containerId }) => `${name} ${containerId}`).join()).join(';');
 
 /** Lists the distinct targets of a plan: `patroni2`, `etcd1, patroni2 and redis3`. */
-export const targetNames = ({ breaks }: DrillPlan): string =>
-  list([...new Set(breaks.flatMap(({ targets }) => targets.map(({ name }) => name)))]);
+export const formatDrillTargets = ({ breaks }: DrillPlan): string =>
+  formatList([...new Set(breaks.flatMap(({ targets }) => targets.map(({ name }) => name)))]);
 
 /** Advances the heal dialog to `stage`. Has no effect if the dialog has been closed. */
-export function withHealStage(state: UiState, stage: 'healing' | 'done', said: readonly string[]): UiState {
-  const layers = state.layers.map((layer) => (layer.kind === 'heal' ? { ...layer, stage, said } : layer));
+export function withHealStage(state: UiState, stage: 'healing' | 'done', message: readonly string[]): UiState {
+  const layers = state.layers.map((layer) => (layer.kind === 'heal' ? { ...layer, stage, message } : layer));
   return { ...state, layers };
 }
 

@@ -1,40 +1,40 @@
 import { sortEventsByTime } from '../../base/event-order.ts';
-import { hintFor } from '../../doctor/doctor-hints.ts';
+import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import { formatIncident } from '../../stack/incident-text.ts';
 import type { Reason } from '../../stack/report.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { frameInnerSize } from '../../text/box.ts';
-import { applyFilter, type Filter, filterFor } from '../../text/filter.ts';
+import { applyFilter, createTextFilter, type TextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { verdictReasonsOf } from '../frame/header.ts';
 import { withIncidentLink, withReasonLink } from '../frame/links.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable, type LazyLines, type LineRange } from '../frame/scroll.ts';
-import { incidentKey, type Layer, type ScreenLayout, selectedEvent } from '../layers.ts';
-import { frameFor } from '../overview/layout.ts';
+import { incidentKey, type Layer, type ScreenLayout, selectedEventKey } from '../layers.ts';
+import { frameStyleFor } from '../overview/layout.ts';
 import {
   eventLines,
+  eventSearchText,
   eventSpans,
-  eventText,
   formatTimeOfDay,
   incidentLines,
   incidentSpans,
 } from '../overview/timeline.ts';
 
 /** Draws all events and incidents, newest last and with the selected one expanded, followed by the verdict's reasons. */
-export function eventsScreen(
+export function drawEventsScreen(
   layer: Extract<Layer, { kind: 'help' | 'events' }>,
   model: ScreenModel,
   body: ScreenArea,
 ): RenderedScreen {
   const { view, state } = model;
-  const filter = filterFor(layer.filter);
-  const events = applyFilter(filter, sortEventsByTime(view?.events ?? []), eventText);
+  const filter = createTextFilter(layer.filter);
+  const events = applyFilter(filter, sortEventsByTime(view?.events ?? []), eventSearchText);
   const incidents = applyFilter(filter, view?.incidents ?? [], formatIncident);
   const none = events.length === 0 ? [[span('no events since paws-top started', 'faint')]] : [];
   const heading = incidents.length === 0 ? [] : [[], [span('Incidents', 'strong')]];
   const between: Spans[] = [...none, ...heading];
-  const { columns } = frameInnerSize(frameFor(model), body.columns, body.lines);
+  const { columns } = frameInnerSize(frameStyleFor(model), body.columns, body.lines);
   const after = reasonLines(filter, model, columns);
   const firstIncident = events.length + between.length;
   const firstReason = firstIncident + incidents.length;
@@ -65,19 +65,19 @@ export function eventsScreen(
     const from = index < events.length ? index : index + between.length;
     return { from, to: from + expandedLinesOf(index).length };
   };
-  const picked = keys.indexOf(selectedEvent(state, keys) ?? '');
+  const picked = keys.indexOf(selectedEventKey(state, keys) ?? '');
   const open = picked < 0 ? { from: 0, to: 0 } : linesOf(picked);
   const content = picked < 0 ? lines : withExpandedLine(lines, open.from, expandedLinesOf(picked));
   const drawn = drawScrollable(title, content, layer.top, model, body, open);
-  const spotAt: ScreenLayout['spotAt'] = (row, column) => {
-    const spot = drawn.shown.spotAt(row, column);
+  const mouseTargetAt: ScreenLayout['mouseTargetAt'] = (row, column) => {
+    const spot = drawn.layout.mouseTargetAt(row, column);
     if (spot?.pane !== null || spot.index === null) return spot;
     const line = spot.index;
     const at = line < open.to ? Math.min(line, open.from) : line - Math.max(0, open.to - open.from - 1);
     const index = at < events.length ? at : at < firstIncident ? -1 : at - between.length;
     return { pane: null, index: index >= 0 && index < keys.length ? index : null };
   };
-  return { ...drawn, shown: { ...drawn.shown, keys, linesOf, spotAt } };
+  return { ...drawn, layout: { ...drawn.layout, keys, linesOf, mouseTargetAt } };
 }
 
 /** Replaces the line at index `at` with its multi-line expanded form. */
@@ -94,7 +94,7 @@ function withExpandedLine(lines: LazyLines, at: number, expanded: readonly Spans
 }
 
 /** Lists the reasons for the verdict at the displayed time, with hints for fixing them. */
-function reasonLines(filter: Filter, model: ScreenModel, columns: number): readonly Spans[] {
+function reasonLines(filter: TextFilter, model: ScreenModel, columns: number): readonly Spans[] {
   const { view, now, state } = model;
   const when = state.past === null && !state.replay ? 'Now' : `At ${formatTimeOfDay(now)}`;
   const reasons = applyFilter(filter, view === null ? [] : verdictReasonsOf(view, now), ({ text }) => text);
@@ -113,7 +113,7 @@ function reasonLines(filter: Filter, model: ScreenModel, columns: number): reado
 function hintLines(reason: Reason, { view, state, doctor }: ScreenModel, columns: number): Spans[] {
   if (view === null) return [];
   const findings = doctor?.latest.get()?.findings ?? [];
-  const hint = hintFor(reason, { report: view.report, findings, keys: state.actions });
+  const hint = suggestFixForReason(reason, { report: view.report, findings, allowsActions: state.actions });
   if (hint === null) return [];
   return hangingIndentSpans([span('  → ', 'faint')], hint, columns, 'faint');
 }

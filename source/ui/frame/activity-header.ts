@@ -19,7 +19,7 @@ function drillHeader({ drills, now }: Pick<ScreenModel, 'drills' | 'now'>): read
   const { stage, injectedAt, report, plan } = progress;
   const state: Spans =
     stage === 'done'
-      ? [verdictMarks[report?.verdict ?? 'inconclusive'], span(` ${report?.verdict ?? 'done'}`, 'strong')]
+      ? [drillVerdictSymbols[report?.verdict ?? 'inconclusive'], span(` ${report?.verdict ?? 'done'}`, 'strong')]
       : [span(injectedAt === null ? 'preparing' : `${Math.floor(Math.max(0, now - injectedAt) / 1000)} s`, 'strong')];
   return [
     [span(`drill ${plan.drill.id} `), ...state],
@@ -47,7 +47,7 @@ function actionHeader({ actions, now }: Pick<ScreenModel, 'actions' | 'now'>): r
   ];
 }
 
-export const verdictMarks: Readonly<Record<DrillVerdict, TextSpan>> = {
+export const drillVerdictSymbols: Readonly<Record<DrillVerdict, TextSpan>> = {
   passed: span('●', 'good'),
   failed: span('✖', 'bad'),
   inconclusive: span('?', 'warning'),
@@ -55,7 +55,7 @@ export const verdictMarks: Readonly<Record<DrillVerdict, TextSpan>> = {
 };
 
 /** Describes what paws-top is waiting for before it quits. */
-export const quitWaitText = ({ drills }: Pick<ScreenModel, 'drills'>): string =>
+export const pendingQuitMessage = ({ drills }: Pick<ScreenModel, 'drills'>): string =>
   drillStage(drills?.progress ?? null) === 'running'
     ? 'healing (up to 15 s); Ctrl+C quits now and the watchdog heals'
     : 'stopping the action safely (up to 15 s); Ctrl+C quits now';

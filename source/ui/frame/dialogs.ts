@@ -1,22 +1,22 @@
-import { duration, list, plural } from '../../base/format.ts';
+import { formatDuration, formatList, plural } from '../../base/format.ts';
 import { formatPredictedRange as range } from '../../drills/format-durations.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { sanitizeText, truncateStart } from '../../text/text.ts';
 import { describeFaults, describeHealing } from '../drills/drill-text.ts';
-import { drillStage, targetNames } from '../drills/state-drills.ts';
+import { drillStage, formatDrillTargets } from '../drills/state-drills.ts';
 import type { Layer } from '../layers.ts';
-import { logOf } from '../logs/state-logs.ts';
-import { quitWaitText } from './activity-header.ts';
-import { panelOf } from './panel.ts';
+import { findLogLayer } from '../logs/state-logs.ts';
+import { pendingQuitMessage } from './activity-header.ts';
+import { drawPanel } from './panel.ts';
 import type { ScreenModel } from './screen.ts';
 
 /** Draws a dialog over the bottom of the screen, using at most `room` lines. */
-export function dialogLines(layer: Dialog, model: ScreenModel, room: number): readonly string[] {
+export function drawDialog(layer: Dialog, model: ScreenModel, room: number): readonly string[] {
   const { title, lines } = contentOf(layer, model, model.columns - 4, room - 2);
   // A dialog ends with its prompt, so the end must stay visible at any height.
-  return panelOf({ title, text: [], top: 0, foot: lines.map((spans) => ({ spans })) }, model, room).lines;
+  return drawPanel({ title, text: [], top: 0, footer: lines.map((spans) => ({ spans })) }, model, room).lines;
 }
 type Dialog = Extract<Layer, { kind: 'confirm' | 'heal' | 'leave' | 'log-time' | 'log-save' }>;
 type Content = { readonly title: Spans; readonly lines: readonly Spans[] };
@@ -51,12 +51,12 @@ const missingPrerequisitesDialog = (plan: DrillPlan, columns: number): Content =
 
 /** Builds the drill confirmation: the faults and their targets, predicted downtime, healing, and the text to type. */
 function confirmDrillDialog(
-  { plan, typed, trouble }: Extract<Layer, { kind: 'confirm' }>,
+  { plan, typed, error }: Extract<Layer, { kind: 'confirm' }>,
   { drills }: ScreenModel,
   columns: number,
   room: number,
 ): Content {
-  const apps = drills?.asks?.() ?? [];
+  const apps = drills?.checkedApps?.() ?? [];
   const paragraph = (text: string) => hangingIndentSpans([], text, columns);
   const warning = (text: string) => hangingIndentSpans([span('▲ ', 'warning')], text, columns);
   const predicted = (withReasons: boolean) =>
@@ -67,19 +67,19 @@ function confirmDrillDialog(
       return paragraph(`Predicted ${systemTitle(system)} downtime: ${downtime}.`);
     });
   const before = [
-    ...(trouble?.kind === 'moved'
-      ? warning(`The target changed from ${trouble.from} to ${targetNames(plan)}, so the drill was not started.`)
+    ...(error?.kind === 'moved'
+      ? warning(`The target changed from ${error.from} to ${formatDrillTargets(plan)}, so the drill was not started.`)
       : []),
     ...describeFaults(plan).flatMap(warning),
   ];
   const after = [
     ...(plan.drill.beyondTolerance ? warning('This drill deliberately exceeds the fault tolerance of the stack.') : []),
     ...paragraph(describeHealing(plan.drill, plan.predictions)),
-    ...(apps.length === 0 ? [] : paragraph(`Health-checks ${list(apps)} ten times per second during the drill.`)),
+    ...(apps.length === 0 ? [] : paragraph(`Health-checks ${formatList(apps)} ten times per second during the drill.`)),
   ];
   const prompt: readonly Spans[] = [
     [span('Type '), span(sanitizeText(plan.confirm), 'strong'), span(' and press Enter to start the drill:')],
-    [span('> ', 'strong'), span(sanitizeText(typed)), span('▏'), ...confirmErrorSpans(trouble, plan)],
+    [span('> ', 'strong'), span(sanitizeText(typed)), span('▏'), ...confirmErrorSpans(error, plan)],
   ];
   const gap: readonly Spans[] = [[]];
   const full = [...before, ...predicted(true), ...after, ...gap, ...prompt];
@@ -87,27 +87,27 @@ function confirmDrillDialog(
   return { title: heading(plan), lines };
 }
 
-function confirmErrorSpans(trouble: Extract<Layer, { kind: 'confirm' }>['trouble'], { confirm }: DrillPlan): Spans {
+function confirmErrorSpans(trouble: Extract<Layer, { kind: 'confirm' }>['error'], { confirm }: DrillPlan): Spans {
   if (trouble?.kind === 'wrong')
     return [span(' ✖', 'bad'), span(` does not match "${sanitizeText(confirm)}"`, 'strong')];
   return trouble?.kind === 'refused' ? [span(' ✖', 'bad'), span(` ${sanitizeText(trouble.text)}`, 'strong')] : [];
 }
 
 function healDialog(
-  { stage, said }: Extract<Layer, { kind: 'heal' }>,
+  { stage, message }: Extract<Layer, { kind: 'heal' }>,
   { drills, now }: ScreenModel,
   columns: number,
 ): Content {
   const title = [span('Heal now', 'strong')];
   if (stage === 'healing') return { title, lines: [[span('healing …')]] };
   if (stage === 'done') {
-    const lines = said.length === 0 ? ['No faults to heal.'] : said;
+    const lines = message.length === 0 ? ['No faults to heal.'] : message;
     return { title, lines: lines.flatMap((text) => hangingIndentSpans([span('· ', 'faint')], text, columns)) };
   }
   const progress = drills?.progress ?? null;
   const running = progress !== null && progress.stage !== 'done' ? [`the running drill ${progress.plan.drill.id}`] : [];
   const unhealed = (drills?.journal ?? []).map(
-    ({ what, drill, createdAt }) => `${what} (${drill}, ${duration(now - createdAt)} ago)`,
+    ({ what, drill, createdAt }) => `${what} (${drill}, ${formatDuration(now - createdAt)} ago)`,
   );
   const all = [...running, ...unhealed];
   if (all.length === 0) return { title, lines: [[span('No faults to heal. Press Enter to check again.')]] };
@@ -118,7 +118,7 @@ function healDialog(
 }
 
 function leaveDialog(model: ScreenModel, columns: number): Content {
-  const { drills, actions, leaving } = model;
+  const { drills, actions, isExitPending } = model;
   const drill = drillStage(drills?.progress ?? null) === 'running';
   const activityName = drill ? drills?.progress?.plan.drill.id : actions?.progress?.action.label;
   const prompt = drill
@@ -126,13 +126,13 @@ function leaveDialog(model: ScreenModel, columns: number): Content {
     : 'Press q again to stop the action at its next safe point (up to 15 s) and quit, or Esc to go back.';
   return {
     title: titleSpans(drill ? 'A drill is running' : 'An action is running', activityName ?? ''),
-    lines: hangingIndentSpans([], leaving ? quitWaitText(model) : prompt, columns),
+    lines: hangingIndentSpans([], isExitPending ? pendingQuitMessage(model) : prompt, columns),
   };
 }
 
 /** Builds a single-input prompt. If the typed text is too long, its end stays visible. */
-function promptDialog({ kind, typed, trouble }: Prompt, { state }: ScreenModel, columns: number): Content {
-  const marked = logOf(state)?.marked.length ?? 0;
+function promptDialog({ kind, typed, error }: Prompt, { state }: ScreenModel, columns: number): Content {
+  const marked = findLogLayer(state)?.marked.length ?? 0;
   const name =
     kind === 'log-time'
       ? [span('Go to time', 'strong')]
@@ -143,7 +143,7 @@ function promptDialog({ kind, typed, trouble }: Prompt, { state }: ScreenModel, 
     title,
     lines: [
       [span('> ', 'strong'), span(truncateStart(sanitizeText(typed, 4_000), columns - 4)), span('▏')],
-      ...(trouble === null ? [] : hangingIndentSpans([span('✖ ', 'bad')], trouble, columns)),
+      ...(error === null ? [] : hangingIndentSpans([span('✖ ', 'bad')], error, columns)),
     ],
   };
 }

@@ -1,63 +1,71 @@
-import { count, plural } from '../../base/format.ts';
-import type { Binding } from '../../keys/types.ts';
+import { formatCount, plural } from '../../base/format.ts';
+import type { KeyBinding } from '../../keys/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
-import { filterFor } from '../../text/filter.ts';
+import { createTextFilter } from '../../text/filter.ts';
 import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
-import { sanitizeText, truncateStart, widthOf, wrap } from '../../text/text.ts';
+import { sanitizeText, truncateStart, widthOf, wrapText } from '../../text/text.ts';
 import { actionStage } from '../actions/state-actions.ts';
 import { drillStage } from '../drills/state-drills.ts';
-import { emptyLayout, filterOf, type Layer, type ScreenLayout } from '../layers.ts';
+import { activeFilterText, emptyLayout, type Layer, type ScreenLayout } from '../layers.ts';
 import { minTerminalSize } from '../overview/layout.ts';
 import { drawOverview } from '../overview/overview.ts';
 import { panesOf } from '../overview/panes.ts';
-import { refusalOf } from '../past/state-past.ts';
-import { isIntentEnabled, scopesOf } from '../state-keys.ts';
-import { activityHeader, quitWaitText } from './activity-header.ts';
-import { footerLine } from './footer.ts';
-import { headerLine, reasonLines } from './header.ts';
+import { blockedIntentReason } from '../past/state-past.ts';
+import { activeKeyScopes, isIntentEnabled } from '../state-keys.ts';
+import { activityHeader, pendingQuitMessage } from './activity-header.ts';
+import { drawFooter } from './footer.ts';
+import { drawHeader, drawVerdictReasons } from './header.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
-import type { TimeMarks } from './time-marks.ts';
+import type { HeaderTimeState } from './time-marks.ts';
 
 /** Draws the whole terminal: header, verdict reasons, top layer and footer. Returns exactly one line per row. */
-export function draw(model: ScreenModel): RenderedScreen {
+export function drawScreen(model: ScreenModel): RenderedScreen {
   const { columns, rows, view, state, theme, now } = model;
   const panes = panesOf(view).map(({ id }) => id);
   if (columns < minTerminalSize.columns || rows < minTerminalSize.rows)
-    return { lines: tooSmall(model), shown: { ...emptyLayout, panes } };
+    return { lines: tooSmall(model), layout: { ...emptyLayout, panes } };
 
   const { refreshing, readOnly } = model;
-  const status = { time: timeOf(model), holding: state.holding, refreshing, readOnly, doing: activityHeader(model) };
-  const header = headerLine(view, { columns, ...status }, theme);
-  const reasons = [...noticeLines(model), ...reasonLines(view, columns, rows >= 50 ? 3 : 1, now, theme)];
+  const status = {
+    time: timeOf(model),
+    isPaused: state.isPaused,
+    refreshing,
+    readOnly,
+    activity: activityHeader(model),
+  };
+  const header = drawHeader(view, { columns, ...status }, theme);
+  const reasons = [...noticeLines(model), ...drawVerdictReasons(view, columns, rows >= 50 ? 3 : 1, now, theme)];
   const body: ScreenArea = { columns, lines: rows - 2 - reasons.length };
-  const { lines, shown } = (state.layers.length > 0 ? model.layered?.(model, body) : null) ?? drawOverview(model, body);
+  const { lines, layout } =
+    (state.layers.length > 0 ? model.drawLayers?.(model, body) : null) ?? drawOverview(model, body);
   const all = [header, ...reasons, ...lines.slice(0, body.lines), footerOf(model)];
   const above = 1 + reasons.length;
-  const spotAt: ScreenLayout['spotAt'] = (row, column) =>
-    row < above || row >= above + body.lines ? null : shown.spotAt(row - above, column);
-  return { lines: all.map(theme.encode), shown: { ...shown, panes, spotAt } };
+  const mouseTargetAt: ScreenLayout['mouseTargetAt'] = (row, column) =>
+    row < above || row >= above + body.lines ? null : layout.mouseTargetAt(row - above, column);
+  return { lines: all.map(theme.encode), layout: { ...layout, panes, mouseTargetAt } };
 }
 
-function timeOf({ state, now, clock = now, play = null, recorded = null }: ScreenModel): TimeMarks {
-  return { at: now, clock, past: state.past !== null, play, recorded };
+function timeOf({ state, now, clock = now, play = null, recording = null }: ScreenModel): HeaderTimeState {
+  return { at: now, clock, past: state.past !== null, play, recorded: recording };
 }
 
 /** Notices shown above the verdict reasons: the current note, a pending quit, and unhealed faults. */
 function noticeLines(model: ScreenModel): string[] {
-  const { drills, leaving, columns, theme, state } = model;
+  const { drills, isExitPending, columns, theme, state } = model;
   const { journal, progress } = drills ?? { journal: [], progress: null };
   const idle = drillStage(progress) !== 'running' && actionStage(model.actions?.progress ?? null) !== 'running';
   const unhealedCount = idle && state.past === null ? journal.length : 0;
   // Leftovers of an interrupted action are not faults, but healing undoes them in the same way.
   const isOnlyFromActions = journal.every(({ drill }) => drill === 'action');
-  const note = state.note === null ? [] : wrap(sanitizeText(state.note.text), columns - 4).slice(0, 3);
+  const note =
+    state.statusMessage === null ? [] : wrapText(sanitizeText(state.statusMessage.text), columns - 4).slice(0, 3);
   const unhealed = isOnlyFromActions
     ? `${plural(unhealedCount, 'unfinished change')}: press H to undo, then run the action again`
     : `${plural(unhealedCount, 'unhealed fault')}${progress === null ? ' from an earlier run' : ''}: press H to heal`;
-  const texts = [...(leaving ? [quitWaitText(model)] : []), ...(unhealedCount === 0 ? [] : [unhealed])];
+  const texts = [...(isExitPending ? [pendingQuitMessage(model)] : []), ...(unhealedCount === 0 ? [] : [unhealed])];
   const line = (text: string, mark: TextSpan = levelMark('degraded')): string =>
     ` ${paintLine([mark, span(` ${text}`, 'strong')], columns - 2, theme)} `;
-  const noteMark = state.note?.trouble === true ? levelMark('degraded') : span('›');
+  const noteMark = state.statusMessage?.isError === true ? levelMark('degraded') : span('›');
   return [
     ...note.map((text, index) => line(text, index === 0 ? noteMark : span(' '))),
     ...texts.map((text) => line(text)),
@@ -67,23 +75,23 @@ function noticeLines(model: ScreenModel): string[] {
 /** Draws the footer: the relevant keys and, while a filter is being typed, its text and any error in it. */
 function footerOf(model: ScreenModel): string {
   const { state, columns, theme } = model;
-  const scopes = scopesOf(state);
+  const scopes = activeKeyScopes(state);
   const ended = actionStage(model.actions?.progress ?? null) !== 'running';
   const canChoose = hasChoices(state.layers.at(-1));
-  const enabled = ({ intent, scope }: Binding) =>
+  const enabled = ({ intent, scope }: KeyBinding) =>
     isIntentEnabled(state, intent) &&
     // Hide the time step keys in the live view, and hide any key that would be refused.
     !(intent.ui === 'step' && state.past === null && !state.replay) &&
-    refusalOf(state, intent) === null &&
+    blockedIntentReason(state, intent) === null &&
     !(ended && intent.ui === 'action-stop') &&
     !(!canChoose && scope === 'dialog' && intent.ui === 'move');
-  const offered = (binding: Binding) => {
+  const offered = (binding: KeyBinding) => {
     if (!enabled(binding)) return null;
-    return state.holding && binding.intent.ui === 'hold' ? { ...binding, hint: resumeHint } : binding;
+    return state.isPaused && binding.intent.ui === 'hold' ? { ...binding, hint: resumeHint } : binding;
   };
-  if (!state.typing) return footerLine(scopes, offered, columns, theme);
-  const typed = filterOf(state);
-  const problem = state.layers.at(-1)?.kind === 'log' ? searchNote(model, typed) : filterFor(typed).problem;
+  if (!state.typing) return drawFooter(scopes, offered, columns, theme);
+  const typed = activeFilterText(state);
+  const problem = state.layers.at(-1)?.kind === 'log' ? searchNote(model, typed) : createTextFilter(typed).error;
   // Keep the end of the typed text visible, along with the message about it.
   const room = columns - 5 - (problem === null ? 0 : widthOf(problem) + 1);
   const before: Spans = [
@@ -95,7 +103,7 @@ function footerOf(model: ScreenModel): string {
     span('▏'),
     ...(problem === null ? [] : [span(` ${problem}`, 'strong')]),
   ];
-  return footerLine(scopes, offered, columns, theme, before);
+  return drawFooter(scopes, offered, columns, theme, before);
 }
 
 /** While the display is paused, the key that resumes it has the highest priority in the footer. */
@@ -111,8 +119,8 @@ function hasChoices(top: Layer | undefined): boolean {
 function searchNote({ logs }: ScreenModel, typed: string): string | null {
   const search = logs?.logs.finder.state ?? null;
   if (search === null || search.pattern !== typed) return null;
-  if (search.trouble !== null) return search.trouble;
-  const found = search.hits === 1 ? '1 match' : `${count(search.hits)} matches`;
+  if (search.error !== null) return search.error;
+  const found = search.hits === 1 ? '1 match' : `${formatCount(search.hits)} matches`;
   return search.caughtUp ? found : `${found} so far`;
 }
 

@@ -1,6 +1,6 @@
-import { showChord } from '../../keys/chord.ts';
-import { bindingsIn } from '../../keys/resolve.ts';
-import type { Binding, KeyScope } from '../../keys/types.ts';
+import { formatChord } from '../../keys/chord.ts';
+import { bindingsInScope } from '../../keys/resolve.ts';
+import type { KeyBinding, KeyScope } from '../../keys/types.ts';
 import { joinSpans, paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
 import type { Theme } from '../../text/theme.ts';
 
@@ -8,9 +8,9 @@ import type { Theme } from '../../text/theme.ts';
  * Draws the footer with hints for the active keys, dropping the least important ones when it is too narrow. `offered`
  * returns a binding as it should be displayed now, or null if it is disabled.
  */
-export function footerLine(
+export function drawFooter(
   scopes: readonly KeyScope[],
-  offered: (binding: Binding) => Binding | null,
+  offered: (binding: KeyBinding) => KeyBinding | null,
   columns: number,
   theme: Theme,
   before: Spans = [],
@@ -30,12 +30,15 @@ export function footerLine(
 }
 
 /** Returns the hints of the active scopes, minus keys shadowed by an inner scope. Dialogs and text input show only theirs. */
-function hintsFor(scopes: readonly KeyScope[], offered: (binding: Binding) => Binding | null): readonly Binding[] {
+function hintsFor(
+  scopes: readonly KeyScope[],
+  offered: (binding: KeyBinding) => KeyBinding | null,
+): readonly KeyBinding[] {
   const live = scopes.includes('dialog') ? (['dialog'] as const) : scopes[0] === 'text' ? (['text'] as const) : scopes;
   const taken = new Set<string>();
-  const hints: Binding[] = [];
+  const hints: KeyBinding[] = [];
   for (const scope of live) {
-    for (const binding of bindingsIn(scope)) {
+    for (const binding of bindingsInScope(scope)) {
       const first = binding.chords[0] ?? '';
       const displayed = offered(binding);
       if (taken.has(first) || (scope === 'past' && displayed === null)) continue;
@@ -46,8 +49,8 @@ function hintsFor(scopes: readonly KeyScope[], offered: (binding: Binding) => Bi
   return hints;
 }
 
-function hintSpans(binding: Binding, theme: Theme): Spans {
+function hintSpans(binding: KeyBinding, theme: Theme): Spans {
   const chords = binding.hint?.keys ?? binding.chords.slice(0, 1);
-  const keys = chords.map((chord) => showChord(chord, theme.ascii)).join(theme.ascii ? '/' : '');
+  const keys = chords.map((chord) => formatChord(chord, theme.ascii)).join(theme.ascii ? '/' : '');
   return [span(keys, 'strong'), span(` ${binding.hint?.label ?? binding.label}`, 'faint')];
 }

@@ -1,4 +1,4 @@
-import { bytes, duration, percent } from '../../base/format.ts';
+import { formatBytes, formatDuration, formatPercent } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import type { StackView } from '../../monitor/types.ts';
 import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
@@ -11,34 +11,36 @@ import { joinSpans, paintLeftAndRight, paintLine, type Spans, span, spansWidth }
 import { sanitizeText } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
 import { withReasonLink } from './links.ts';
-import { pastMarks, recordMarks, type TimeMarks, timeOfDay } from './time-marks.ts';
+import { type HeaderTimeState, headerClock, historyIndicators, recordingIndicators } from './time-marks.ts';
 
 export type HeaderOptions = {
   readonly columns: number;
-  readonly time: TimeMarks;
-  readonly holding: boolean;
+  readonly time: HeaderTimeState;
+  readonly isPaused: boolean;
   readonly refreshing: boolean;
   readonly readOnly: boolean;
   /** Status of a running or finished drill or action, as alternative wordings, longest first. Empty if there is none. */
-  readonly doing: readonly Spans[];
+  readonly activity: readonly Spans[];
 };
 
 /** Draws the first line: verdict, stack, remaining tolerance, resource usage and time. */
-export function headerLine(view: StackView | null, options: HeaderOptions, theme: Theme): string {
+export function drawHeader(view: StackView | null, options: HeaderOptions, theme: Theme): string {
   const { columns, time: timeMarks } = options;
-  const time = timeOfDay(timeMarks);
-  const past = pastMarks(timeMarks);
-  const records = recordMarks(timeMarks);
+  const time = headerClock(timeMarks);
+  const past = historyIndicators(timeMarks);
+  const records = recordingIndicators(timeMarks);
   const width = columns - 2;
   const line = (left: Spans, right: Spans) => ` ${paintLeftAndRight(left, right, width, theme)} `;
   if (view === null) return line([span('paws-top', 'strong'), span('  looking for the stack', 'faint')], time);
 
   const { report } = view;
   const marksWith = (pick: (marks: readonly Spans[]) => Spans | undefined): Spans[] => [
-    pick(options.doing) ?? [],
+    pick(options.activity) ?? [],
     pick(records) ?? [],
     pick(past) ?? [],
-    options.holding ? [span(' PAUSED ', 'inverse'), span(` ${duration(timeMarks.clock - view.snapshot.at)}`)] : [],
+    options.isPaused
+      ? [span(' PAUSED ', 'inverse'), span(` ${formatDuration(timeMarks.clock - view.snapshot.at)}`)]
+      : [],
     options.refreshing ? [span('polling', 'strong')] : [],
   ];
   const marks = [...marksWith((wordings) => wordings[0]), options.readOnly ? [span('read-only', 'faint')] : []];
@@ -80,7 +82,7 @@ export function headerLine(view: StackView | null, options: HeaderOptions, theme
  */
 function toleranceWordings(report: Report, include: 'all' | 'unhealthy'): readonly Spans[] {
   const entries = systemNames.flatMap((system) => {
-    const { short: name = system, canLose }: System = systems[system];
+    const { shortTitle: name = system, canLose }: System = systems[system];
     const clusters = clustersIn(report, system).map((cluster) => cluster.report);
     const level = worstLevelOf(clusters.map(({ verdict }) => ({ level: verdict })));
     if (clusters.length === 0 || (include === 'unhealthy' && level === 'ok')) return [];
@@ -103,14 +105,14 @@ function usageSpans({ containers, engine }: Report): Spans {
   const memory = sum(current.map((row) => row.memoryBytes));
   return [
     span('cpu ', 'faint'),
-    span(cpu === null ? '–' : `${percent(cpu)}%`),
+    span(cpu === null ? '–' : `${formatPercent(cpu)}%`),
     span('  mem ', 'faint'),
-    span(bytes(memory)),
+    span(formatBytes(memory)),
   ];
 }
 
 /** Draws up to `maxLines` reasons why the stack is not ok, worst first. The last line shows how many more there are. */
-export function reasonLines(
+export function drawVerdictReasons(
   view: StackView | null,
   columns: number,
   maxLines: number,
@@ -138,7 +140,7 @@ export function verdictReasonsOf(view: StackView, now: number): readonly Reason[
   const text =
     engine.version === null
       ? `retrying: ${engine.error ?? 'the container engine has not answered yet'}`
-      : `lost the engine connection ${duration(lost)} ago, reconnecting${why}`;
+      : `lost the engine connection ${formatDuration(lost)} ago, reconnecting${why}`;
   const code = engine.version === null ? 'engine.unavailable' : 'engine.disconnected';
   return [
     { system: 'engine', code, level: 'unknown', text },

@@ -1,4 +1,4 @@
-import type { WriteLane } from '../../systems/kit/drills/types.ts';
+import type { WriteHistogram } from '../../systems/kit/drills/types.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 
 const acked = span('█', 'good');
@@ -9,7 +9,7 @@ const idle = span('·', 'faint');
 const fault = span('│', 'strong');
 
 /** The glyphs of a lane (a strip of write outcomes over time), with labels for wide and narrow screens. */
-export const laneLegend: readonly (readonly [TextSpan, wide: string, narrow: string])[] = [
+export const writeChartLegend: readonly (readonly [TextSpan, wide: string, narrow: string])[] = [
   [acked, 'acknowledged', 'acked'],
   [partial, 'partly failed', 'partial'],
   [failed, 'failed', 'failed'],
@@ -24,7 +24,10 @@ type Slice = { readonly acked: number; readonly failed: number; readonly indeter
  * Draws write outcomes as a strip with one glyph per time slice, newest last, and a bar at the fault injection. With
  * `whole`, slices are merged until the entire lane fits. Otherwise the newest slices are shown, right-aligned.
  */
-export function laneSpans(lane: WriteLane, options: { columns: number; injected: boolean; whole: boolean }): Spans {
+export function drawWriteChart(
+  lane: WriteHistogram,
+  options: { columns: number; injected: boolean; whole: boolean },
+): Spans {
   const { columns, injected, whole } = options;
   const slices = slicesOf(lane);
   const at = injected ? Math.max(0, Math.min(slices.length, Math.round(-lane.fromMs / lane.sliceMs))) : slices.length;
@@ -40,13 +43,13 @@ export function laneSpans(lane: WriteLane, options: { columns: number; injected:
 }
 
 /** Returns how many slices each glyph must represent for the entire lane to fit in `columns`. */
-export function slicesPerGlyph(lane: WriteLane, columns: number): number {
+export function slicesPerGlyph(lane: WriteHistogram, columns: number): number {
   const amount = slicesOf(lane).length;
   // Reserve one column for the fault bar and one on each side for an incomplete group.
   return Math.max(1, amount + 1 <= columns ? 1 : Math.ceil(amount / Math.max(1, columns - 3)));
 }
 
-function slicesOf(lane: WriteLane): Slice[] {
+function slicesOf(lane: WriteHistogram): Slice[] {
   const amount = Math.max(lane.acked.length, lane.failed.length, lane.indeterminate.length);
   return Array.from({ length: amount }, (_, index) => ({
     acked: lane.acked[index] ?? 0,

@@ -1,26 +1,26 @@
-import { actionDialog, actionInputDialog } from '../actions/action-dialog.ts';
-import { progressPanel } from '../actions/action-progress.ts';
-import { actionsMenu, offersIn } from '../actions/actions.ts';
-import { beneathActions } from '../actions/state-actions.ts';
-import { connectionsMenu } from '../connections/connections.ts';
-import { detailScreen } from '../detail/detail.ts';
-import { doctorScreen } from '../doctor/doctor.ts';
-import { drillScreen } from '../drills/drill.ts';
-import { drillsScreen } from '../drills/drills.ts';
-import { eventsScreen } from '../events/events.ts';
-import { closeTop, type ScreenLayout, type UiState } from '../layers.ts';
+import { drawActionDialog, drawActionInputDialog } from '../actions/action-dialog.ts';
+import { drawActionProgress } from '../actions/action-progress.ts';
+import { drawActionMenu, visibleActionMenuItems } from '../actions/actions.ts';
+import { withoutTopActionLayers } from '../actions/state-actions.ts';
+import { drawConnectionStringsMenu } from '../connections/connections.ts';
+import { drawDetailScreen } from '../detail/detail.ts';
+import { drawDoctorScreen } from '../doctor/doctor.ts';
+import { drawDrillScreen } from '../drills/drill.ts';
+import { drawDrillMenu } from '../drills/drills.ts';
+import { drawEventsScreen } from '../events/events.ts';
+import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import { drawOverview } from '../overview/overview.ts';
-import { helpScreen } from '../palette/help.ts';
-import { paletteMenu, sortMenu } from '../palette/menu.ts';
-import { sessionScreen, sessionsScreen } from '../sessions/sessions.ts';
-import { dialogLines } from './dialogs.ts';
+import { drawHelpScreen } from '../palette/help.ts';
+import { drawCommandPalette, drawSortMenu } from '../palette/menu.ts';
+import { drawSessionDetails, drawSessionsScreen } from '../sessions/sessions.ts';
+import { drawDialog } from './dialogs.ts';
 import type { Menu } from './menu.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
 
 /** Draws the top layer, together with the part of the lower layers that it leaves visible. */
 export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen {
   const top = model.state.layers.at(-1);
-  const below = closeTop(model.state);
+  const below = closeTopLayer(model.state);
   const maxLines = body.lines - 2;
   /** Draws the layer below. Also the fallback for a log whose code is not loaded yet. */
   const beneath = () => drawLayers({ ...model, state: below }, body);
@@ -33,43 +33,57 @@ export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen
   ): RenderedScreen => {
     const under = drawLayers({ ...model, state }, body);
     const first = body.lines - lines.length;
-    const spotAt: ScreenLayout['spotAt'] = (row) => (row < first ? null : { pane: null, index: choiceAt(row - first) });
-    return { lines: [...under.lines.slice(0, first), ...lines], shown: { ...under.shown, ...overrides, spotAt } };
+    const mouseTargetAt: ScreenLayout['mouseTargetAt'] = (row) =>
+      row < first ? null : { pane: null, index: choiceAt(row - first) };
+    return {
+      lines: [...under.lines.slice(0, first), ...lines],
+      layout: { ...under.layout, ...overrides, mouseTargetAt },
+    };
   };
   switch (top?.kind) {
     case undefined:
       return drawOverview(model, body);
     case 'detail':
-      return detailScreen(top, model, body);
+      return drawDetailScreen(top, model, body);
     case 'events':
-      return eventsScreen(top, model, body);
+      return drawEventsScreen(top, model, body);
     case 'help':
-      return helpScreen(top, model, body);
+      return drawHelpScreen(top, model, body);
     case 'drills':
-      return drillsScreen(top, model, body);
+      return drawDrillMenu(top, model, body);
     case 'drill':
-      return drillScreen(top, model, body);
+      return drawDrillScreen(top, model, body);
     case 'doctor':
-      return doctorScreen(top, model, body);
+      return drawDoctorScreen(top, model, body);
     case 'sessions':
-      return sessionsScreen(top, model, body);
+      return drawSessionsScreen(top, model, body);
     case 'session':
-      return sessionScreen(top, model, body);
+      return drawSessionDetails(top, model, body);
     case 'actions': {
-      const offers = offersIn(top, model);
-      const menu = actionsMenu(top, offers, model, Math.min(maxLines, maxMenuLines));
-      return over(beneathActions(model.state), menu.lines, { lines: menu.choices, offers }, menu.choiceAt);
+      const actionMenuItems = visibleActionMenuItems(top, model);
+      const menu = drawActionMenu(top, actionMenuItems, model, Math.min(maxLines, maxMenuLines));
+      return over(
+        withoutTopActionLayers(model.state),
+        menu.lines,
+        { lines: menu.choices, actionMenuItems },
+        menu.choiceAt,
+      );
     }
     case 'action-input':
     case 'action':
     case 'action-progress': {
       const panel =
         top.kind === 'action'
-          ? actionDialog(top, model, body.lines)
+          ? drawActionDialog(top, model, body.lines)
           : top.kind === 'action-input'
-            ? actionInputDialog(top, model, body.lines)
-            : progressPanel(top, model, body.lines);
-      return over(beneathActions(model.state), panel.lines, { lines: panel.all, page: panel.page }, panel.choiceAt);
+            ? drawActionInputDialog(top, model, body.lines)
+            : drawActionProgress(top, model, body.lines);
+      return over(
+        withoutTopActionLayers(model.state),
+        panel.lines,
+        { lines: panel.lineCount, page: panel.page },
+        panel.choiceAt,
+      );
     }
     case 'log':
       // Logs always use the real clock, even when they are opened at a past moment.
@@ -79,9 +93,9 @@ export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen
     case 'leave':
     case 'log-time':
     case 'log-save':
-      return over(below, dialogLines(top, model, body.lines));
+      return over(below, drawDialog(top, model, body.lines));
     case 'palette': {
-      const { lines, choices, choiceAt, commands } = paletteMenu(top, model, maxLines);
+      const { lines, choices, choiceAt, commands } = drawCommandPalette(top, model, maxLines);
       return over(below, lines, { lines: choices, commands }, choiceAt);
     }
     case 'connections':
@@ -90,9 +104,9 @@ export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen
     case 'log-services': {
       const menu =
         top.kind === 'connections'
-          ? connectionsMenu(top, model, maxLines)
+          ? drawConnectionStringsMenu(top, model, maxLines)
           : top.kind === 'sort'
-            ? sortMenu(top, beneath().shown.sortable, model, maxLines)
+            ? drawSortMenu(top, beneath().layout.sortable, model, maxLines)
             : model.logs?.menu(top, model, maxLines);
       return menu === undefined ? beneath() : over(below, menu.lines, { lines: menu.choices }, menu.choiceAt);
     }

@@ -1,7 +1,7 @@
 import type { StackComponent } from '../../base/events.ts';
 import type { StackView } from '../../monitor/types.ts';
 import type { Incident } from '../../stack/incidents.ts';
-import { isWriteTarget, servedBy } from '../../stack/parts.ts';
+import { isWriteTarget, systemSupportedBy } from '../../stack/parts.ts';
 import type { Reason } from '../../stack/report.ts';
 import type { Spans } from '../../text/spans.ts';
 
@@ -45,7 +45,7 @@ const minuteOf = (at: number): number => at - (at % minuteMs);
 function dashboardOf(part: StackComponent): string {
   if (part === 'engine') return 'overview';
   if (part === 'containers') return 'application';
-  return isWriteTarget(part) ? part : (servedBy(part) ?? 'proxies');
+  return isWriteTarget(part) ? part : (systemSupportedBy(part) ?? 'proxies');
 }
 
 /** Builds a Prometheus graph path. Debian's Prometheus only has the classic UI, which takes times in UTC. */

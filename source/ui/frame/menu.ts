@@ -10,7 +10,7 @@ export type Menu = {
   readonly choiceAt: (line: number) => number | null;
 };
 
-export function menuOf(
+export function drawMenu(
   title: Spans,
   rows: readonly (readonly [Spans, Spans])[],
   index: number,

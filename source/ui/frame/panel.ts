@@ -12,13 +12,13 @@ import type { ScreenModel } from './screen.ts';
 /** A panel at the bottom of the screen: its lines, and the sizes that the reducer needs for scrolling. */
 export type Panel = {
   readonly lines: readonly string[];
-  readonly all: number;
+  readonly lineCount: number;
   readonly page: number;
   readonly choiceAt: (line: number) => number | null;
 };
 
 /** `choice` is the index of the choice on this line, if the line is selectable. */
-export type PanelLine = { readonly spans: Spans; readonly picked?: boolean; readonly choice?: number };
+export type PanelLine = { readonly spans: Spans; readonly isSelected?: boolean; readonly choice?: number };
 
 type Content = {
   readonly title: Spans;
@@ -27,36 +27,40 @@ type Content = {
   /** Index of the first body line to show, or null to show the end. */
   readonly top: number | null;
   /** Lines that stay visible below the body at any height, such as a prompt or a result. */
-  readonly foot: readonly PanelLine[];
+  readonly footer: readonly PanelLine[];
 };
 
 /** Draws the title, body and footer in at most `maxLines` lines. A body that does not fit is shown from `top`. */
-export function panelOf({ title, text, top, foot }: Content, { columns, theme }: ScreenModel, maxLines: number): Panel {
+export function drawPanel(
+  { title, text, top, footer }: Content,
+  { columns, theme }: ScreenModel,
+  maxLines: number,
+): Panel {
   const inner = columns - 4;
-  const page = Math.max(1, maxLines - 2 - foot.length);
+  const page = Math.max(1, maxLines - 2 - footer.length);
   const last = Math.max(0, text.length - page);
   const from = Math.min(top ?? last, last);
   const hidden = text.length - page;
   // Separate the footer from the body with a blank line if there is room.
-  const gap: readonly PanelLine[] = foot.length > 0 && text.length > 0 && hidden < 0 ? [{ spans: [] }] : [];
-  const shown = [...text.slice(from, from + page), ...gap, ...foot].slice(-Math.max(1, maxLines - 2));
+  const gap: readonly PanelLine[] = footer.length > 0 && text.length > 0 && hidden < 0 ? [{ spans: [] }] : [];
+  const shown = [...text.slice(from, from + page), ...gap, ...footer].slice(-Math.max(1, maxLines - 2));
   const corner =
     hidden > 0
       ? [span(last === from ? `${plural(from, 'line')} above` : `${plural(last - from, 'more line')}: PgDn`, 'faint')]
       : [];
-  const paint = ({ spans, picked }: PanelLine) => (picked ? paintSelectedLine : paintLine)(spans, inner, theme);
+  const paint = ({ spans, isSelected }: PanelLine) => (isSelected ? paintSelectedLine : paintLine)(spans, inner, theme);
   return {
     lines: [
       theme.paint.faint('─'.repeat(columns)),
       `  ${paintLeftAndRight(title, corner, inner, theme)}  `,
       ...shown.map((line) => `  ${paint(line)}  `),
     ],
-    all: text.length,
+    lineCount: text.length,
     page,
     choiceAt: (line) => shown[line - 2]?.choice ?? null,
   };
 }
 
 /** Wraps text into panel lines, with a leading mark and a hanging indent. */
-export const markedPanelLines = (mark: Spans, text: string, columns: number): readonly PanelLine[] =>
+export const bulletedPanelLines = (mark: Spans, text: string, columns: number): readonly PanelLine[] =>
   hangingIndentSpans([...mark, span(' ')], text, columns).map((spans) => ({ spans }));

@@ -3,13 +3,13 @@ import type { TableSection } from '../../text/table.ts';
 
 /** Counts the lines of the tables, including headings but not the gaps between tables. */
 export const countTableLines = (sections: readonly TableSection[]): number =>
-  sections.reduce((sum, part) => sum + part.keys.length + (part.headed ? 1 : 0), 0);
+  sections.reduce((sum, part) => sum + part.keys.length + (part.hasHeader ? 1 : 0), 0);
 
 type Row = { readonly key: string | null; readonly spans: Spans };
 
 /** The lines of all tables in a pane, in order. Each line is built on demand. */
 type Rows = {
-  readonly amount: number;
+  readonly lineCount: number;
   at(line: number): Row;
   /** Returns the line index of a row key, or -1 if there is none. */
   lineOf(key: string | undefined): number;
@@ -20,16 +20,16 @@ type Rows = {
 export function tableRowsOf(sections: readonly TableSection[], columns: number, lines: number): Rows {
   // Tables are separated by a gap if there is room. If even the rows do not fit, later tables lose their headings.
   const spare = lines - countTableLines(sections);
-  let amount = 0;
+  let lineCount = 0;
   const parts = sections.map((section, index) => {
     const gap = index > 0 && spare >= sections.length - 1 ? 1 : 0;
-    const heading = amount + gap;
-    const first = heading + (section.headed && (index === 0 || spare >= 0) ? 1 : 0);
-    amount = first + section.keys.length;
-    return { section, heading, first, end: amount };
+    const heading = lineCount + gap;
+    const first = heading + (section.hasHeader && (index === 0 || spare >= 0) ? 1 : 0);
+    lineCount = first + section.keys.length;
+    return { section, heading, first, end: lineCount };
   });
   return {
-    amount,
+    lineCount,
     at(line) {
       const part = parts.find(({ end }) => line < end);
       if (part === undefined || line < part.heading) return { key: null, spans: [] };
@@ -54,11 +54,11 @@ export function tableRowsOf(sections: readonly TableSection[], columns: number, 
 export function visibleRowsOf(rows: Rows, selected: string | undefined, lines: number, newest: boolean) {
   const range = (from: number, to: number) =>
     Array.from({ length: Math.max(0, to - from) }, (_, index) => rows.at(from + index));
-  if (rows.amount <= lines) return { rows: range(0, rows.amount), hidden: 0, from: 1, to: rows.amount };
+  if (rows.lineCount <= lines) return { rows: range(0, rows.lineCount), hidden: 0, from: 1, to: rows.lineCount };
   const pinned = rows.before(1) === 0 ? 1 : 0;
   const room = Math.max(1, lines - pinned);
   const at = rows.lineOf(selected);
-  const last = rows.amount - room;
+  const last = rows.lineCount - room;
   const around = at < pinned + room ? pinned : Math.min(last, at - Math.floor(room / 2));
   const top = at < 0 && newest ? last : around;
   return {

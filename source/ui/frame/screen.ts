@@ -11,7 +11,7 @@ import type { LogsModel } from '../logs/log-types.ts';
 /** Code that is loaded lazily, after the first frame. Each field is null until it is loaded. */
 export type LazyUiParts = {
   /** Draws the layers above the overview. */
-  readonly layered: ((model: ScreenModel, body: ScreenArea) => RenderedScreen) | null;
+  readonly drawLayers: ((model: ScreenModel, body: ScreenArea) => RenderedScreen) | null;
   readonly logs: LogsModel | null;
 };
 
@@ -27,32 +27,32 @@ export type ScreenModel = LazyUiParts & {
   /** The real time (epoch ms). Defaults to `now`. */
   readonly clock?: number;
   /** Playback state, or null if no recording is being replayed. */
-  readonly play?: PlayModel | null;
+  readonly play?: PlaybackState | null;
   /** Returns the drill report of the recording being replayed, or null if there is none. */
-  readonly measured?: () => DrillReport | null;
+  readonly recordedDrillReport?: () => DrillReport | null;
   /** The recording in progress, or null if there is none. */
-  readonly recorded?: { readonly since: number; readonly bytes: number } | null;
+  readonly recording?: { readonly since: number; readonly bytes: number } | null;
   readonly refreshing: boolean;
   readonly readOnly: boolean;
   readonly theme: Theme;
   /** True while quitting waits for a drill to be healed or for an action to reach a safe point. */
-  readonly leaving: boolean;
+  readonly isExitPending: boolean;
   /** This and the following fields are null if the feature is unavailable. */
   readonly drills: DrillsModel | null;
   readonly actions: ActionsModel | null;
   readonly connections: readonly ConnectionString[] | null;
-  readonly doctor: Pick<Doctor, 'latest' | 'doing'> | null;
+  readonly doctor: Pick<Doctor, 'latest' | 'status'> | null;
   readonly sessions?: SessionsState | null;
 };
 
-export type PlayModel = Pick<PlaybackControls, 'name' | 'speed'> & TimePosition;
+export type PlaybackState = Pick<PlaybackControls, 'name' | 'speed'> & TimePosition;
 
 export type DrillsModel = {
   /** Plans every drill against the current view; called only when displayed. Null while prerequisites are being checked. */
   readonly plans: () => readonly DrillPlan[] | null;
   readonly progress: DrillProgress | null;
   /** Returns the applications that are health-checked during a drill. Defaults to none. */
-  readonly asks?: () => readonly string[];
+  readonly checkedApps?: () => readonly string[];
   /** Unhealed faults left by an earlier run. */
   readonly journal: readonly JournalEntry[];
 };
@@ -65,7 +65,7 @@ export type ActionsModel = {
 };
 
 /** Rendered lines, each as wide as the terminal, and the layout information that the reducer needs. */
-export type RenderedScreen = { readonly lines: readonly string[]; readonly shown: ScreenLayout };
+export type RenderedScreen = { readonly lines: readonly string[]; readonly layout: ScreenLayout };
 
 /** The size of the area between header and footer. */
 export type ScreenArea = { readonly columns: number; readonly lines: number };

@@ -1,8 +1,8 @@
-import { frameInnerSize, frameLines } from '../../text/box.ts';
+import { drawFrame, frameInnerSize } from '../../text/box.ts';
 import { paintLine, paintSelectedLine, type Spans, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { emptyLayout, filterOf } from '../layers.ts';
-import { frameFor } from '../overview/layout.ts';
+import { activeFilterText, emptyLayout } from '../layers.ts';
+import { frameStyleFor } from '../overview/layout.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
 
 /** An array of lines, or an object that builds only the requested lines on demand. */
@@ -20,12 +20,12 @@ export function drawScrollable(
   body: ScreenArea,
   picked: LineRange = { from: 0, to: 0 },
 ): RenderedScreen {
-  const frame = frameFor(model);
+  const frame = frameStyleFor(model);
   const inside = frameInnerSize(frame, body.columns, body.lines);
   const last = Math.max(0, lines.length - inside.lines);
   const from = Math.max(0, Math.min(top, last));
   const shown = lines.slice(from, from + inside.lines);
-  const filter = filterOf(model.state);
+  const filter = activeFilterText(model.state);
   const corner: Spans = [
     ...(filter === '' ? [] : [span('filter ', 'faint'), span(`${sanitizeText(filter)} `, 'strong')]),
     ...(last > 0 ? [span(`${from + 1}–${from + shown.length} of ${lines.length}`, 'faint')] : []),
@@ -35,13 +35,13 @@ export function drawScrollable(
     return (isSelected ? paintSelectedLine : paintLine)(line, inside.columns, model.theme);
   });
   return {
-    lines: frameLines({ ...body, frame, focused: true, title, corner }, painted, model.theme),
-    shown: {
+    lines: drawFrame({ ...body, frame, focused: true, title, corner }, painted, model.theme),
+    layout: {
       ...emptyLayout,
       lines: lines.length,
       page: Math.max(1, inside.lines),
       // Maps a row below the title to a line index. The layer decides which lines are selectable.
-      spotAt: (row) => ({ pane: null, index: row > 0 && row <= shown.length ? from + row - 1 : null }),
+      mouseTargetAt: (row) => ({ pane: null, index: row > 0 && row <= shown.length ? from + row - 1 : null }),
     },
   };
 }

@@ -8,42 +8,42 @@ import { drillStage } from '../drills/state-drills.ts';
 import type { FeatureContext, FeatureEffects, ScreenEnvironment } from '../feature.ts';
 import { features } from '../features.ts';
 import { initialState, type ScreenLayout, type UiState } from '../layers.ts';
-import { pastTimeOf, playbackOf } from '../past/feature.ts';
+import { displayedHistoryTime, playbackStateOf } from '../past/feature.ts';
 import { withDisplayedTime } from '../past/state-past.ts';
 import type { ExitPendingStore } from '../terminal/terminal.ts';
-import { draw } from './draw.ts';
+import { drawScreen } from './draw.ts';
 import type { LazyUiParts, RenderedScreen, ScreenModel } from './screen.ts';
-import { useTick, useView } from './use-view.ts';
+import { useClockRedraw, useStackView } from './use-view.ts';
 
 export type ScreenProps = ScreenEnvironment & {
   readonly readOnly: boolean;
   readonly theme: Theme;
-  readonly leaving: ExitPendingStore;
-  readonly lend: TerminalHandover['lend'];
+  readonly exitPending: ExitPendingStore;
+  readonly handOver: TerminalHandover['handOver'];
 };
 
 /** Holds the UI state, draws the frame from it, and creates the context and effects of the features. */
 export function useScreen(props: ScreenProps): {
-  ground: FeatureContext;
-  hands: readonly FeatureEffects[];
+  context: FeatureContext;
+  effects: readonly FeatureEffects[];
   drawn: RenderedScreen;
 } {
-  const { monitor, means, readOnly, theme, clock, pace, lend } = props;
-  const { drills, actions, connections, doctor, sessions, travel, reportAt, recording } = means;
-  const [storedState, setState] = useState<UiState>(() => ({ ...initialState, ...availableKeysFor(means) }));
+  const { monitor, dependencies, readOnly, theme, clock, pacer, handOver } = props;
+  const { drills, actions, connections, doctor, sessions, timeTravel, reportAt, recording } = dependencies;
+  const [storedState, setState] = useState<UiState>(() => ({ ...initialState, ...availableKeysFor(dependencies) }));
   const latest = useRef(storedState);
-  const loaded = useRef<LazyUiParts>({ layered: null, logs: null });
+  const loaded = useRef<LazyUiParts>({ drawLayers: null, logs: null });
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   const { columns, rows } = useWindowSize();
   const { suspendTerminal } = useApp();
-  const store = travel?.store ?? monitor.store;
+  const store = timeTravel?.store ?? monitor.store;
   // The store reports a step in time before the UI state is updated, so apply the position here.
-  const state = withDisplayedTime(storedState, pastTimeOf(travel));
-  const view = useView(store, state.holding);
-  useTick(clock, store);
-  const leaving = useSyncExternalStore(props.leaving.subscribe, props.leaving.get);
+  const state = withDisplayedTime(storedState, displayedHistoryTime(timeTravel));
+  const view = useStackView(store, state.isPaused);
+  useClockRedraw(clock, store);
+  const isExitPending = useSyncExternalStore(props.exitPending.subscribe, props.exitPending.get);
 
-  const at = travel?.position().at ?? clock.now();
+  const at = timeTravel?.position().at ?? clock.now();
   const modelOf = (of: UiState): ScreenModel => ({
     ...loaded.current,
     view,
@@ -52,34 +52,34 @@ export function useScreen(props: ScreenProps): {
     rows,
     now: at,
     clock: clock.now(),
-    play: playbackOf(travel),
-    measured: () => reportAt?.(at) ?? null,
-    recorded: recording?.state() ?? null,
+    play: playbackStateOf(timeTravel),
+    recordedDrillReport: () => reportAt?.(at) ?? null,
+    recording: recording?.state() ?? null,
     refreshing: of.refreshing,
     readOnly,
     theme,
     drills: drills && {
       plans: () => (view === null ? [] : drills.plans(view)),
       progress: drills.progress.get(),
-      asks: () => drills.asks?.() ?? [],
+      checkedApps: () => drills.appNames?.() ?? [],
       journal: drills.journal(),
     },
-    leaving,
+    isExitPending,
     actions: actions && { list: actions.list, progress: actions.progress.get() },
     connections: connections?.list() ?? null,
     doctor,
     sessions: sessions?.latest.get() ?? null,
   });
-  const drawn = draw(modelOf(state));
+  const drawn = drawScreen(modelOf(state));
   // The frame that keys act on. In a burst of keys, each sees the result of the previous one, even if not yet drawn.
-  const frame = useRef({ state: storedState, shown: drawn.shown, view, modelOf });
-  frame.current = { state: storedState, shown: drawn.shown, view, modelOf };
+  const frame = useRef({ state: storedState, shown: drawn.layout, view, modelOf });
+  frame.current = { state: storedState, shown: drawn.layout, view, modelOf };
 
   const [made] = useState(() => {
-    const shown = (): ScreenLayout => {
+    const layout = (): ScreenLayout => {
       if (frame.current.state !== latest.current) {
         const { modelOf: model } = frame.current;
-        frame.current = { ...frame.current, state: latest.current, shown: draw(model(latest.current)).shown };
+        frame.current = { ...frame.current, state: latest.current, shown: drawScreen(model(latest.current)).layout };
       }
       // A drill or an action may have started or ended since the frame was drawn.
       return {
@@ -88,36 +88,36 @@ export function useScreen(props: ScreenProps): {
         action: actionStage(actions?.progress.get() ?? null),
       };
     };
-    const ground: FeatureContext = {
+    const context: FeatureContext = {
       ...props,
-      lend: (during) => lend(suspendTerminal, during),
+      handOver: (during) => handOver(suspendTerminal, during),
       state: () => latest.current,
-      change(wanted) {
+      setState(wanted) {
         const before = latest.current;
         latest.current = hands.reduce((after, effects) => effects.adjust?.(before, after) ?? after, wanted);
-        pace.key(() => setState(latest.current));
+        pacer.scheduleKeyFrame(() => setState(latest.current));
       },
       view: () => frame.current.view,
       model: () => frame.current.modelOf(latest.current),
-      shown,
+      layout,
       redraw,
       loaded,
     };
     const hands: readonly FeatureEffects[] = [
-      layerLoaderEffects(ground),
-      ...features.map(({ hands: make }) => make(ground)),
+      layerLoaderEffects(context),
+      ...features.map(({ createEffects: make }) => make(context)),
     ];
-    return { ground, hands };
+    return { context, effects: hands };
   });
-  const { hands } = made;
+  const { effects: hands } = made;
   useEffect(() => {
-    const cleanups = hands.map((effects) => effects.begin?.());
+    const cleanups = hands.map((effects) => effects.start?.());
     return () => {
       for (const cleanup of cleanups) cleanup?.();
     };
   }, [hands]);
   // biome-ignore lint/correctness/useHookAtTopLevel: the effects and their order never change
-  for (const effects of hands) effects.useFrame?.({ state: storedState, shown: drawn.shown });
+  for (const effects of hands) effects.useFrame?.({ state: storedState, shown: drawn.layout });
   return { ...made, drawn };
 }
 
@@ -130,18 +130,18 @@ function layerLoaderEffects({ loaded }: FeatureContext): FeatureEffects {
   const load = async (): Promise<void> => {
     try {
       const { drawLayers } = await import('./layered.ts');
-      loaded.current = { ...loaded.current, layered: drawLayers };
+      loaded.current = { ...loaded.current, drawLayers: drawLayers };
     } finally {
       loading = null;
     }
   };
   return {
     load({ ui }) {
-      if (loaded.current.layered !== null || ui === 'quit' || ui === 'quit-now') return null;
+      if (loaded.current.drawLayers !== null || ui === 'quit' || ui === 'quit-now') return null;
       loading ??= load();
       return loading;
     },
-    begin() {
+    start() {
       loading = load();
       loading.catch(() => {}); // the first key press retries and reports the error
       return undefined;

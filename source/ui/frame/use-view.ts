@@ -2,7 +2,7 @@ import { useEffect, useReducer, useRef, useSyncExternalStore } from 'react';
 import type { MonitorStore, StackView } from '../../monitor/types.ts';
 
 /** Returns the latest view or, while the display is paused, the view from when the pause began. */
-export function useView(store: MonitorStore, holding: boolean): StackView | null {
+export function useStackView(store: MonitorStore, holding: boolean): StackView | null {
   const latest = useSyncExternalStore(store.subscribe, store.get);
   const held = useRef<StackView | null>(null);
   held.current = holding ? (held.current ?? (latest && freezeView(latest))) : null;
@@ -27,7 +27,7 @@ export const systemClock: Clock = {
  * Redraws on every full second once the store has been silent for over a second, so that ages and the clock keep
  * running. While the store updates every second this never fires, so there is one frame per second, not two.
  */
-export function useTick(clock: Clock, store: MonitorStore): void {
+export function useClockRedraw(clock: Clock, store: MonitorStore): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   useEffect(() => {
     let cancel = () => {};

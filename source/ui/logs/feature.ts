@@ -2,10 +2,14 @@ import { useEffect } from 'react';
 import type { Feature, KeyHandler } from '../feature.ts';
 import type { LogEffects } from './log-effects.ts';
 import type { LogIntent } from './log-types.ts';
-import { isLogEnabled, logOf, reduceLog } from './state-logs.ts';
+import { findLogLayer, isLogIntentEnabled, reduceLog } from './state-logs.ts';
 import { useLogFrames, useRedrawOnSearchResult } from './use-log-frames.ts';
 
-const logKeyHandler: KeyHandler<LogIntent> = { there: ({ logs }) => logs, enabled: isLogEnabled, reduce: reduceLog };
+const logKeyHandler: KeyHandler<LogIntent> = {
+  isAvailable: ({ logs }) => logs,
+  isEnabled: isLogIntentEnabled,
+  reduce: reduceLog,
+};
 
 /** The log intents that take no argument. */
 // biome-ignore format: one name per line adds nothing
@@ -25,31 +29,33 @@ export const logsFeature: Feature = {
     'log-time': () => ['text', 'dialog', 'global'],
     'log-save': () => ['text', 'dialog', 'global'],
   },
-  hands: (context) => {
-    const { means, clock, pace, redraw, state, shown, loaded } = context;
+  createEffects: (context) => {
+    const { dependencies, clock, pacer, redraw, state, layout, loaded } = context;
     let effects: LogEffects | null = null;
     // The lines for the requested time load gradually, so the jump is retried.
     const scrollToRequestedTime = (): void => {
-      if (state().logGoal !== null) effects?.reach(shown());
+      if (state().pendingLogTime !== null) effects?.scrollToPendingTime(layout());
     };
-    const load = async (open: NonNullable<typeof means.logs>): Promise<void> => {
-      const [loadedLogs, { logEffects }] = await Promise.all([open(), import('./log-effects.ts')]);
-      effects = logEffects({ ...context, logs: loadedLogs, now: clock.now });
+    const load = async (open: NonNullable<typeof dependencies.logs>): Promise<void> => {
+      const [loadedLogs, { createLogEffects }] = await Promise.all([open(), import('./log-effects.ts')]);
+      effects = createLogEffects({ ...context, logs: loadedLogs, now: clock.now });
       loaded.current = { ...loaded.current, logs: effects.model };
     };
     return {
       load: ({ ui }) =>
-        effects === null && means.logs !== null && (ui === 'logs' || ui === 'log-jump') ? load(means.logs) : null,
+        effects === null && dependencies.logs !== null && (ui === 'logs' || ui === 'log-jump')
+          ? load(dependencies.logs)
+          : null,
       perform(intent) {
         scrollToRequestedTime();
-        return effects?.perform(intent, shown()) ?? false;
+        return effects?.perform(intent, layout()) ?? false;
       },
       adjust: (before, after) => effects?.follow(before, after) ?? after,
       useFrame({ shown: drawn }) {
         const loadedLogs = loaded.current.logs?.logs ?? null;
         useEffect(scrollToRequestedTime);
-        useLogFrames(loadedLogs, drawn.log !== null, clock, pace);
-        useRedrawOnSearchResult(loadedLogs, logOf(state())?.filter ?? '', () => pace.key(redraw));
+        useLogFrames(loadedLogs, drawn.log !== null, clock, pacer);
+        useRedrawOnSearchResult(loadedLogs, findLogLayer(state())?.filter ?? '', () => pacer.scheduleKeyFrame(redraw));
       },
     };
   },

@@ -9,7 +9,7 @@ const maxBase64Length = 74_000;
 export function fitToClipboard(lines: readonly string[]): {
   readonly text: string;
   readonly lines: number;
-  readonly cut: boolean;
+  readonly isTruncated: boolean;
 } {
   const maxBytes = Math.floor(maxBase64Length / 4) * 3;
   const kept: string[] = [];
@@ -22,13 +22,13 @@ export function fitToClipboard(lines: readonly string[]): {
   }
   const [first = ''] = lines;
   if (kept.length > 0 || lines.length === 0)
-    return { text: kept.join('\n'), lines: kept.length, cut: kept.length < lines.length };
+    return { text: kept.join('\n'), lines: kept.length, isTruncated: kept.length < lines.length };
   // Drop a multi-byte character that the truncation split.
   const text = Buffer.from(first)
     .subarray(0, maxBytes)
     .toString()
     .replace(/\ufffd$/, '');
-  return { text, lines: 1, cut: true };
+  return { text, lines: 1, isTruncated: true };
 }
 
 /** Builds the sequence that sets the user's terminal clipboard, even over SSH (OSC 52; see xterm's ctlseqs). */

@@ -1,31 +1,31 @@
 import { homedir, tmpdir } from 'node:os';
-import { bytes, count, plural } from '../../base/format.ts';
-import type { Intent } from '../../keys/types.ts';
-import { isSelected } from '../../logs/source-names.ts';
+import { formatBytes, formatCount, plural } from '../../base/format.ts';
+import type { KeyIntent } from '../../keys/types.ts';
+import { isLogSourceSelected } from '../../logs/source-names.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
 import type { LogLineId, LogPipeline } from '../../logs/types.ts';
 import type { FeatureContext } from '../feature.ts';
-import { closeTop, type ScreenLayout, type UiState } from '../layers.ts';
+import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
-import { logsModel } from './log.ts';
+import { createLogsModel } from './log.ts';
 import { fitToClipboard, setClipboard } from './log-clipboard.ts';
-import { copyLines, describeSaveError, proposedPath, resolveTypedPath, saveLines } from './log-save.ts';
+import { defaultLogFilePath, describeSaveError, resolveTypedPath, saveLogLines, snapshotLogLines } from './log-save.ts';
 import type { LogLayout } from './log-types.ts';
-import { logSubject, selectedMoment, selectNearestEvent } from './state-log-subject.ts';
+import { selectedEventTime, selectedLogTarget, selectNearestEvent } from './state-log-subject.ts';
 import {
-  logOf,
+  findLogLayer,
+  isSameLogLine,
   moveToLogLine,
   openLogLayer,
   openSavePrompt,
   reduceLog,
-  sameLine,
-  withLog,
+  updateLogLayer,
   withLogMessage,
   withoutLogMessage,
   withPromptError,
 } from './state-logs.ts';
 
-type LogEffectsContext = Pick<FeatureContext, 'view' | 'state' | 'change' | 'write' | 'env'> & {
+type LogEffectsContext = Pick<FeatureContext, 'view' | 'state' | 'setState' | 'write' | 'env'> & {
   readonly logs: LogPipeline;
   /** Epoch ms. */
   readonly now: () => number;
@@ -42,15 +42,24 @@ function currentFolder(): string {
   }
 }
 
-export type LogEffects = ReturnType<typeof logEffects>;
+export type LogEffects = ReturnType<typeof createLogEffects>;
 
 /** Side effects of the log keys. The reducer handles their effect on the screen. */
-export function logEffects({ logs, view, state, change, now, write, env, folder = currentFolder }: LogEffectsContext) {
-  const showMessage = (text: string): void => change(withLogMessage(state(), text));
+export function createLogEffects({
+  logs,
+  view,
+  state,
+  setState,
+  now,
+  write,
+  env,
+  folder = currentFolder,
+}: LogEffectsContext) {
+  const showMessage = (text: string): void => setState(withLogMessage(state(), text));
 
   /** Returns the marked lines that are still in the buffer, in log order. Null if no line is marked. */
   const markedLines = (): readonly LogLineId[] | null => {
-    const marked = logOf(state())?.marked ?? [];
+    const marked = findLogLayer(state())?.marked ?? [];
     if (marked.length === 0) return null;
     return marked
       .map((id) => ({ id, position: logs.buffer.positionOf(id) }))
@@ -60,10 +69,12 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
   };
 
   const noLinesMessage = (verb: string): string =>
-    (logOf(state())?.marked.length ?? 0) > 0 ? 'the marked lines are no longer in the buffer' : `no lines to ${verb}`;
+    (findLogLayer(state())?.marked.length ?? 0) > 0
+      ? 'the marked lines are no longer in the buffer'
+      : `no lines to ${verb}`;
 
   const copy = (shown: ScreenLayout): void => {
-    const cursor = shown.log?.step(logOf(state())?.cursor ?? null, 0) ?? null;
+    const cursor = shown.log?.step(findLogLayer(state())?.cursor ?? null, 0) ?? null;
     const chosen = markedLines() ?? (cursor === null ? [] : [cursor]);
     if (chosen.length === 0) {
       showMessage(noLinesMessage('copy'));
@@ -71,11 +82,11 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
     }
     const texts = chosen.map(({ slot }) => logs.buffer.text(slot));
     const clipping = fitToClipboard(texts);
-    const size = bytes(Buffer.byteLength(clipping.text));
+    const size = formatBytes(Buffer.byteLength(clipping.text));
     showMessage(
-      clipping.cut
-        ? `clipboard limit reached: copied ${count(clipping.lines)} of ${plural(chosen.length, 'line')} (${size})`
-        : `copied ${chosen.length === 1 ? '1 line' : `${count(chosen.length)} lines`} (${size}) to the clipboard`,
+      clipping.isTruncated
+        ? `clipboard limit reached: copied ${formatCount(clipping.lines)} of ${plural(chosen.length, 'line')} (${size})`
+        : `copied ${chosen.length === 1 ? '1 line' : `${formatCount(chosen.length)} lines`} (${size}) to the clipboard`,
     );
     void setClipboard(clipping.text, env, write);
   };
@@ -84,13 +95,13 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
     const path = resolveTypedPath(typed, folder(), env.HOME ?? homedir());
     const slots = markedLines()?.map(({ slot }) => slot) ?? shown.log?.slots() ?? [];
     if (slots.length === 0) {
-      change(withLogMessage(closeTop(state()), noLinesMessage('save')));
+      setState(withLogMessage(closeTopLayer(state()), noLinesMessage('save')));
       return;
     }
-    change(withLogMessage(closeTop(state()), `saving to ${path} …`));
-    const sources = logs.following.sources.map(({ source }) => source);
-    saveLines(path, copyLines(slots, logs.buffer, path), sources)
-      .then((saved) => `saved ${count(slots.length)} line${slots.length === 1 ? '' : 's'} to ${saved}`)
+    setState(withLogMessage(closeTopLayer(state()), `saving to ${path} …`));
+    const sources = logs.follower.sources.map(({ source }) => source);
+    saveLogLines(path, snapshotLogLines(slots, logs.buffer, path), sources)
+      .then((saved) => `saved ${formatCount(slots.length)} line${slots.length === 1 ? '' : 's'} to ${saved}`)
       .catch((error: unknown) => describeSaveError(error, path))
       .then(showMessage);
   };
@@ -100,17 +111,20 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
     const moment = parseTimeInput(typed, now());
     if (top?.kind !== 'log-time') return;
     if (moment === null || shown.log === null) {
-      change(withPromptError(state(), top, 'invalid time; use 21:04, 21:04:11, 10m, 1h30m or 2026-11-23T21:04:11'));
+      setState(withPromptError(state(), top, 'invalid time; use 21:04, 21:04:11, 10m, 1h30m or 2026-11-23T21:04:11'));
       return;
     }
-    change(scrollToTime(closeTop(state()), moment.ms, shown.log));
+    setState(scrollToTime(closeTopLayer(state()), moment.ms, shown.log));
   };
 
   /** Scrolls the log to a time, or as close to it as the buffered lines allow. */
   const scrollToTime = (before: UiState, ms: number, shown: LogLayout): UiState => {
     const line = shown.at(ms);
     if (line === null) return withLogMessage(before, `no log lines at or after ${formatTimeOfDay(ms)}`);
-    return withLog({ ...moveToLogLine(before, line, shown), logGoal: null }, { said: startsLaterMessage(shown, ms) });
+    return updateLogLayer(
+      { ...moveToLogLine(before, line, shown), pendingLogTime: null },
+      { message: startsLaterMessage(shown, ms) },
+    );
   };
 
   /** Returns a message if the buffer starts after the requested time, otherwise null. */
@@ -123,29 +137,29 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
   const jump = (shown: ScreenLayout): void => {
     const log = state().layers.at(-1);
     if (log?.kind !== 'log') {
-      change(openLogLayer(state(), null, selectedMoment(state(), shown, view())));
+      setState(openLogLayer(state(), null, selectedEventTime(state(), shown, view())));
       return;
     }
     const line = shown.log?.step(log.cursor, 0) ?? null;
     const ms = (line === null ? null : shown.log?.ms(line)) ?? now();
     const next = selectNearestEvent(state(), view()?.events ?? [], ms);
     if (next === null) showMessage('the timeline has no events yet');
-    else change(next);
+    else setState(next);
   };
 
   return {
-    model: logsModel(logs),
+    model: createLogsModel(logs),
 
     /** Handles a key that has side effects. Returns false to leave the key to the reducer. */
-    perform(intent: Intent, shown: ScreenLayout): boolean {
+    perform(intent: KeyIntent, shown: ScreenLayout): boolean {
       const top = state().layers.at(-1);
       switch (intent.ui) {
         case 'logs': {
           if (top?.kind === 'log') {
-            change(closeTop(state()));
+            setState(closeTopLayer(state()));
           } else {
-            const { services, at } = logSubject(state(), shown, view());
-            change(openLogLayer(state(), services, at));
+            const { services, at } = selectedLogTarget(state(), shown, view());
+            setState(openLogLayer(state(), services, at));
           }
           return true;
         }
@@ -156,8 +170,8 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
           const search = logs.finder.state;
           if (search === null || search.caughtUp) return false;
           const next = reduceLog(withoutLogMessage(state()), intent, shown);
-          const message = logOf(next)?.said ?? null;
-          change(message === null ? next : withLogMessage(next, `${message} (still searching)`));
+          const message = findLogLayer(next)?.message ?? null;
+          setState(message === null ? next : withLogMessage(next, `${message} (still searching)`));
           return true;
         }
         case 'log-levels':
@@ -169,13 +183,18 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
           return true;
         case 'log-clear':
           logs.buffer.clear();
-          change(withLog({ ...state(), logGoal: null }, { cursor: null, top: null, marked: [], said: 'log cleared' }));
+          setState(
+            updateLogLayer(
+              { ...state(), pendingLogTime: null },
+              { cursor: null, top: null, marked: [], message: 'log cleared' },
+            ),
+          );
           return true;
         case 'log-copy':
           copy(shown);
           return true;
         case 'log-save':
-          change(openSavePrompt(state(), proposedPath(now(), folder(), tmpdir())));
+          setState(openSavePrompt(state(), defaultLogFilePath(now(), folder(), tmpdir())));
           return true;
         case 'accept':
           if (top?.kind === 'log-save') save(shown, top.typed);
@@ -192,44 +211,44 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
      * in sync with the typed text. Returns the state to store.
      */
     follow(before: UiState, after: UiState): UiState {
-      const [previousLog, currentLog] = [logOf(before), logOf(after)];
+      const [previousLog, currentLog] = [findLogLayer(before), findLogLayer(after)];
       if (previousLog === currentLog) return after;
       if (currentLog === null) {
-        logs.following.choose([]);
+        logs.follower.select([]);
         logs.finder.search(null);
-        return { ...after, logGoal: null };
+        return { ...after, pendingLogTime: null };
       }
       if (previousLog === null || String(previousLog.services) !== String(currentLog.services))
-        logs.following.choose(currentLog.services);
+        logs.follower.select(currentLog.services);
       if ((previousLog?.filter ?? '') !== currentLog.filter)
         logs.finder.search(currentLog.filter === '' ? null : currentLog.filter);
       const stopped = currentLog.cursor !== null && (previousLog === null || previousLog.cursor === null);
-      return stopped ? withLog(after, { pausedAt: logs.buffer.counts.added }) : after;
+      return stopped ? updateLogLayer(after, { pausedAt: logs.buffer.counts.added }) : after;
     },
 
-    /** Scrolls the log to the time in `logGoal` once its lines have loaded. Call it for as long as `logGoal` is set. */
-    reach(shown: ScreenLayout): void {
-      const [goal, log] = [state().logGoal, logOf(state())];
+    /** Scrolls the log to the time in `pendingLogTime` once its lines have loaded. Call it for as long as `pendingLogTime` is set. */
+    scrollToPendingTime(shown: ScreenLayout): void {
+      const [goal, log] = [state().pendingLogTime, findLogLayer(state())];
       if (goal === null || log === null || shown.log === null) return;
       const line = shown.log.at(goal);
       const { services } = log;
-      const states = logs.following.sources
-        .filter(({ source }) => isSelected(source, services))
+      const states = logs.follower.sources
+        .filter(({ source }) => isLogSourceSelected(source, services))
         .map((source) => source.state);
       // Until the backlog has been read, older lines may still arrive.
       const done = states.includes('following') && !states.includes('reading');
       if (line === null) {
-        if (done) change({ ...state(), logGoal: null });
+        if (done) setState({ ...state(), pendingLogTime: null });
         return;
       }
-      const moved = log.cursor === null || !sameLine(log.cursor, line);
+      const moved = log.cursor === null || !isSameLogLine(log.cursor, line);
       if (!moved && !done) return;
       // The lines read so far do not count as new.
-      const next = withLog(moved ? moveToLogLine(state(), line, shown.log) : state(), {
+      const next = updateLogLayer(moved ? moveToLogLine(state(), line, shown.log) : state(), {
         pausedAt: logs.buffer.counts.added,
-        said: done ? startsLaterMessage(shown.log, goal) : null,
+        message: done ? startsLaterMessage(shown.log, goal) : null,
       });
-      change(done ? { ...next, logGoal: null } : next);
+      setState(done ? { ...next, pendingLogTime: null } : next);
     },
   };
 }

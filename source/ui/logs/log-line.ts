@@ -1,8 +1,8 @@
 import { sanitizeForTerminal } from '../../logs/sanitize.ts';
-import { sourceName } from '../../logs/source-names.ts';
+import { logSourceName } from '../../logs/source-names.ts';
 import type { LogBuffer, LogLevel, LogSource } from '../../logs/types.ts';
 import { displayWidthOf, fitToColumns } from '../../text/cells.ts';
-import { hueOf } from '../../text/service-hues.ts';
+import { serviceColourOf } from '../../text/service-hues.ts';
 import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, widthOf } from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
@@ -10,37 +10,41 @@ import type { LogPainter } from './log-painter.ts';
 import type { TimestampFormatter } from './log-stamp.ts';
 
 /** The columns before a line's text: mark, time, service and level, including the spaces between them. */
-export type Gutter = {
+export type LogGutter = {
   readonly columns: number;
-  readonly stamps: TimestampFormatter;
+  readonly timestamps: TimestampFormatter;
   /** Width of the service column; 0 if it is hidden. */
   readonly service: number;
   readonly nameOf: (source: number) => string;
   /** Returns a service's colour. A single service gets none, which saves a tenth of the output bytes under heavy logging. */
-  readonly hueOf: (name: string) => Style;
+  readonly colourOf: (name: string) => Style;
 };
 
 /** Truncates a long replica name but keeps its trailing number, the only part that distinguishes it. */
 function gutterName(source: LogSource, columns: number): string {
-  const name = sanitizeText(sourceName(source));
+  const name = sanitizeText(logSourceName(source));
   const number = source.replica === undefined ? undefined : /[-_.]\d+$/.exec(name)?.[0];
   return number === undefined ? name : truncateEnd(name.slice(0, -number.length), columns - number.length) + number;
 }
 
 /** Builds the gutter for these sources. The service column fits their names, up to a limit. */
-export function gutterFor(sources: readonly LogSource[], stamps: TimestampFormatter, columns: number): Gutter {
+export function createLogGutter(
+  sources: readonly LogSource[],
+  timestamps: TimestampFormatter,
+  columns: number,
+): LogGutter {
   const maxColumns = columns >= 100 ? 16 : columns >= 76 ? 11 : 9;
   const names = new Map(sources.map((source) => [source.index, gutterName(source, maxColumns)]));
   const isSingleService = new Set(names.values()).size <= 1;
   const widest = Math.max(0, ...[...names.values()].map(widthOf));
   const service = isSingleService && columns < 100 ? 0 : Math.min(maxColumns, widest);
-  const blanks = (stamps.columns > 0 ? 1 : 0) + (service > 0 ? 1 : 0);
+  const blanks = (timestamps.columns > 0 ? 1 : 0) + (service > 0 ? 1 : 0);
   return {
-    columns: 1 + stamps.columns + service + blanks + 2,
-    stamps,
+    columns: 1 + timestamps.columns + service + blanks + 2,
+    timestamps,
     service,
     nameOf: (source) => names.get(source) ?? '?',
-    hueOf: isSingleService ? () => 'plain' : hueOf,
+    colourOf: isSingleService ? () => 'plain' : serviceColourOf,
   };
 }
 
@@ -51,7 +55,7 @@ const levelLetters: Readonly<Partial<Record<LogLevel, TextSpan>>> = {
   fatal: span('F', 'bad'),
 };
 
-export type LineFlags = {
+export type LogLineFlags = {
   readonly marked: boolean;
   /** The line matches the search. */
   readonly hit: boolean;
@@ -61,17 +65,17 @@ export type LineFlags = {
 };
 
 /** Renders a log line as rows, each exactly as wide as the gutter plus the painter's columns. */
-export function lineRows(
+export function drawLogLine(
   slot: number,
-  flags: LineFlags,
-  { buffer, gutter, painter, theme, columns }: LineParts,
+  flags: LogLineFlags,
+  { buffer, gutter, painter, theme, columns }: LogLineContext,
 ): readonly string[] {
   if (buffer.kind(slot) === 'note') return [noteRow(slot, flags, { buffer, gutter, painter, theme, columns })];
   const before = gutterSpans(slot, flags, buffer, gutter);
   const blank: Spans = [span(' '.repeat(gutter.columns))];
   const level = buffer.level(slot);
   const base: Style = flags.context || level === 'debug' ? 'faint' : 'plain';
-  const texts = flags.cursor ? painter.picked(slot) : painter.rows(slot, base);
+  const texts = flags.cursor ? painter.selectedRows(slot) : painter.rows(slot, base);
   return texts.map((text, index) => {
     const spans = index === 0 ? before : blank;
     if (!flags.cursor) return paintLine(spans, gutter.columns, theme) + text;
@@ -80,37 +84,37 @@ export function lineRows(
   });
 }
 
-export type LineParts = {
+export type LogLineContext = {
   readonly buffer: LogBuffer;
-  readonly gutter: Gutter;
+  readonly gutter: LogGutter;
   readonly painter: LogPainter;
   readonly theme: Theme;
   /** Width of the whole row. */
   readonly columns: number;
 };
 
-const markSpan = ({ marked, hit }: LineFlags): TextSpan =>
+const markSpan = ({ marked, hit }: LogLineFlags): TextSpan =>
   marked ? span('*', 'strong') : hit ? span('›', 'strong') : span(' ');
 
-function gutterSpans(slot: number, flags: LineFlags, buffer: LogBuffer, gutter: Gutter): Spans {
-  const { stamps, service, nameOf } = gutter;
+function gutterSpans(slot: number, flags: LogLineFlags, buffer: LogBuffer, gutter: LogGutter): Spans {
+  const { timestamps, service, nameOf } = gutter;
   const name = nameOf(buffer.source(slot));
   const continues = buffer.continues(slot);
   const letter = continues ? undefined : levelLetters[buffer.level(slot) ?? 'info'];
   return [
     markSpan(flags),
-    ...(stamps.columns > 0 ? [span(`${stamps.of(slot)} `, 'faint')] : []),
+    ...(timestamps.columns > 0 ? [span(`${timestamps.of(slot)} `, 'faint')] : []),
     // In a multi-line entry, only the first line gets the service's colour.
-    ...(service > 0 ? [span(padToWidth(name, service), continues ? 'faint' : gutter.hueOf(name)), span(' ')] : []),
+    ...(service > 0 ? [span(padToWidth(name, service), continues ? 'faint' : gutter.colourOf(name)), span(' ')] : []),
     letter ?? span(' '),
     span(' '),
   ];
 }
 
 /** Draws a note added by paws-top as a horizontal rule: `redis1 ── restarted ────`. User markers have no service. */
-function noteRow(slot: number, flags: LineFlags, { buffer, gutter, theme, columns }: LineParts): string {
-  const { stamps, service, nameOf } = gutter;
-  const stamp = stamps.columns > 0 ? `${stamps.of(slot)} ` : '';
+function noteRow(slot: number, flags: LogLineFlags, { buffer, gutter, theme, columns }: LogLineContext): string {
+  const { timestamps, service, nameOf } = gutter;
+  const stamp = timestamps.columns > 0 ? `${timestamps.of(slot)} ` : '';
   const source = buffer.source(slot);
   const name = source >= 0 && service > 0 ? nameOf(source) : '';
   const before = name === '' ? 0 : service + 1;
@@ -121,7 +125,7 @@ function noteRow(slot: number, flags: LineFlags, { buffer, gutter, theme, column
   const spans: Spans = [
     markSpan(flags),
     span(stamp, 'faint'),
-    ...(name === '' ? [] : [span(padToWidth(name, service), gutter.hueOf(name)), span(' ')]),
+    ...(name === '' ? [] : [span(padToWidth(name, service), gutter.colourOf(name)), span(' ')]),
     span('── ', 'faint'),
     span(text, 'strong'),
     span(` ${rule}`, 'faint'),

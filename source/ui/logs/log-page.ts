@@ -1,6 +1,6 @@
 import type { LogBuffer } from '../../logs/types.ts';
 import type { LogLayer } from './log-types.ts';
-import type { LogWindow, PositionIterator } from './log-window.ts';
+import type { FilteredLogView, PositionIterator } from './log-window.ts';
 
 /** The visible buffer slots, oldest first, and how many rows of the first line are scrolled off the top. */
 export type LogPage = { readonly slots: readonly number[]; readonly above: number; readonly cursor: number | null };
@@ -15,7 +15,7 @@ const empty: LogPage = { slots: [], above: 0, cursor: null };
 export function logPageOf(
   layer: Pick<LogLayer, 'cursor' | 'top'>,
   buffer: LogBuffer,
-  window: LogWindow,
+  window: FilteredLogView,
   rows: number,
   heightOf: (slot: number) => number,
 ): LogPage {
@@ -42,7 +42,7 @@ export function logPageOf(
       : { slots: slotsOf(positions), above: Math.max(0, used - rows), cursor: null };
   }
 
-  const cursor = window.standsFor(layer.cursor);
+  const cursor = window.nearestPosition(layer.cursor);
   if (cursor < 0) return empty;
   const cursorSlot = buffer.slotAt(cursor);
 
@@ -71,7 +71,7 @@ export function logPageOf(
   };
 
   if (layer.top === null) return centered();
-  const top = window.standsFor(layer.top);
+  const top = window.nearestPosition(layer.top);
   const forward = cursor >= top;
   const next = window.walk(forward ? top - 1 : cursor - 1, 1);
   const goal = forward ? cursor : top;

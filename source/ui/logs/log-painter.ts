@@ -1,11 +1,11 @@
 import type { LogBuffer, LogFinder } from '../../logs/types.ts';
 import type { Style, Theme } from '../../text/theme.ts';
-import { type LogDisplayText, type LogTextRow, paintRow, shiftedRow, wrappedRows } from './log-rows.ts';
+import { type LogDisplayText, type LogTextRow, layOutScrolledRow, layOutWrappedRows, paintRow } from './log-rows.ts';
 import { logDisplayTextOf } from './log-text.ts';
 import type { LogDisplayOptions } from './log-types.ts';
 
-export type PainterOptions = {
-  readonly look: LogDisplayOptions;
+export type LogPainterOptions = {
+  readonly display: LogDisplayOptions;
   readonly theme: Theme;
   /** Columns available for text. `rows` is the maximum number of rows per log line. */
   readonly columns: number;
@@ -19,9 +19,9 @@ export type LogPainter = {
   /** `base` is the style for text that has no style of its own. */
   rows(slot: number, base: Style): readonly string[];
   /** Renders the highlighted rows of the line under the cursor. */
-  picked(slot: number): readonly string[];
+  selectedRows(slot: number): readonly string[];
   /** Returns where a matching line's match is hidden. Null if it is visible or not known yet. */
-  hidden(slot: number): 'left' | 'right' | 'raw' | null;
+  hiddenMatchPosition(slot: number): 'left' | 'right' | 'raw' | null;
 };
 
 type CachedLine = {
@@ -36,10 +36,10 @@ const maxCachedLines = 400;
 type Cache = { readonly theme: Theme; readonly signature: string; readonly lines: Map<number, CachedLine> };
 const caches = new WeakMap<LogBuffer, Cache>();
 
-export function painterFor(buffer: LogBuffer, finder: LogFinder, options: PainterOptions): LogPainter {
-  const { look, theme, columns, rows: maxRows, shift } = options;
-  const pattern = finder.state?.trouble === null ? finder.state.pattern : null;
-  const signature = JSON.stringify([look.wrap, look.raw, look.ansi, columns, maxRows, shift, pattern]);
+export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: LogPainterOptions): LogPainter {
+  const { display, theme, columns, rows: maxRows, shift } = options;
+  const pattern = finder.state?.error === null ? finder.state.pattern : null;
+  const signature = JSON.stringify([display.wrap, display.raw, display.ansi, columns, maxRows, shift, pattern]);
   let cache = caches.get(buffer);
   if (cache === undefined || cache.theme !== theme || cache.signature !== signature) {
     cache = { theme, signature, lines: new Map() };
@@ -51,8 +51,8 @@ export function painterFor(buffer: LogBuffer, finder: LogFinder, options: Painte
     const { seq } = buffer.idOf(slot);
     const cached = lines.get(slot);
     if (cached?.seq === seq) return cached;
-    const shown = logDisplayTextOf(buffer, slot, look, look.wrap ? columns * maxRows : columns + shift);
-    const rows = look.wrap ? wrappedRows(shown, columns, maxRows) : [shiftedRow(shown, columns, shift)];
+    const shown = logDisplayTextOf(buffer, slot, display, display.wrap ? columns * maxRows : columns + shift);
+    const rows = display.wrap ? layOutWrappedRows(shown, columns, maxRows) : [layOutScrolledRow(shown, columns, shift)];
     const made: CachedLine = { seq, shown, rows, painted: null };
     lines.delete(slot);
     lines.set(slot, made);
@@ -62,7 +62,7 @@ export function painterFor(buffer: LogBuffer, finder: LogFinder, options: Painte
     }
     return made;
   };
-  const marksOf = ({ text }: LogDisplayText) => (pattern === null ? [] : finder.marks(text));
+  const marksOf = ({ text }: LogDisplayText) => (pattern === null ? [] : finder.matchRanges(text));
 
   return {
     height: (slot) => lineOf(slot).rows.length,
@@ -71,13 +71,13 @@ export function painterFor(buffer: LogBuffer, finder: LogFinder, options: Painte
       if (line.painted?.base === base) return line.painted.rows;
       const marks = marksOf(line.shown);
       const rows = line.rows.map((row) =>
-        paintRow(line.shown, row, { theme, base, marks: marks ?? [], picked: false }),
+        paintRow(line.shown, row, { theme, base, marks: marks ?? [], isSelected: false }),
       );
       // Do not cache the rows while the match positions are unknown, so that the next frame retries.
       line.painted = marks === null ? null : { base, rows };
       return rows;
     },
-    hidden(slot) {
+    hiddenMatchPosition(slot) {
       const { shown, rows } = lineOf(slot);
       const marks = marksOf(shown);
       if (marks === null || rows.some(({ from, to }) => marks.some((mark) => mark[0] < to && mark[1] > from)))
@@ -85,12 +85,12 @@ export function painterFor(buffer: LogBuffer, finder: LogFinder, options: Painte
       const end = rows.at(-1)?.to ?? 0;
       if (marks.some(([from]) => from >= end)) return 'right';
       if (marks.length > 0) return 'left';
-      return shown.text.length > end || shown.beyond > 0 ? 'right' : look.raw ? null : 'raw';
+      return shown.text.length > end || shown.omittedBytes > 0 ? 'right' : display.raw ? null : 'raw';
     },
-    picked(slot) {
+    selectedRows(slot) {
       const { shown, rows } = lineOf(slot);
       const marks = marksOf(shown) ?? [];
-      return rows.map((row) => paintRow(shown, row, { theme, base: 'plain', marks, picked: true }));
+      return rows.map((row) => paintRow(shown, row, { theme, base: 'plain', marks, isSelected: true }));
     },
   };
 }

@@ -1,4 +1,4 @@
-import { count } from '../../base/format.ts';
+import { formatCount } from '../../base/format.ts';
 import { displayWidthOf, fitToColumns } from '../../text/cells.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 
@@ -14,14 +14,14 @@ export type LogDisplayText = {
   readonly text: string;
   readonly runs: readonly StyledRun[];
   /** Number of bytes of the line that are not included in `text`. */
-  readonly beyond: number;
+  readonly omittedBytes: number;
 };
 
-/** One screen row of a log line: a range of its text, with a prefix (`lead`) and a suffix (`hint`). */
+/** One screen row of a log line: a range of its text, with a prefix (`prefix`) and a suffix (`hint`). */
 export type LogTextRow = {
   readonly from: number;
   readonly to: number;
-  readonly lead: string;
+  readonly prefix: string;
   readonly hint: string;
   /** Number of blank columns before the hint. */
   readonly blank: number;
@@ -35,14 +35,14 @@ const minBytesForSizeHint = 4096;
 /** Formats how much of a line is hidden: `… 960 KB more`. */
 const moreText = (bytes: number): string =>
   bytes < 1024
-    ? `… ${count(bytes)} B more`
+    ? `… ${formatCount(bytes)} B more`
     : bytes < 1000 * 1024
-      ? `… ${count(bytes / 1024)} KB more`
+      ? `… ${formatCount(bytes / 1024)} KB more`
       : `… ${(bytes / 1024 / 1024).toFixed(1)} MB more`;
 
 /** Lays out a line as one row, scrolled right by `shift` columns. ‹ and › indicate hidden text on that side. */
-export function shiftedRow(shown: LogDisplayText, columns: number, shift: number): LogTextRow {
-  const { text, beyond } = shown;
+export function layOutScrolledRow(shown: LogDisplayText, columns: number, shift: number): LogTextRow {
+  const { text, omittedBytes } = shown;
   const lead = shift > 0 ? '‹' : '';
   const skipped = shift > 0 ? fitToColumns(text, 0, shift + 1) : { to: 0, used: 0 };
   const from = skipped.to;
@@ -50,41 +50,41 @@ export function shiftedRow(shown: LogDisplayText, columns: number, shift: number
   const gap = shift > 0 && from < text.length ? ' '.repeat(shift + 1 - skipped.used) : '';
   const width = columns - lead.length - gap.length;
   const whole = fitToColumns(text, from, width);
-  if (whole.to >= text.length && beyond === 0)
-    return { from, to: whole.to, lead: lead + gap, hint: '', blank: width - whole.used };
-  const hidden = text.length - whole.to + beyond;
+  if (whole.to >= text.length && omittedBytes === 0)
+    return { from, to: whole.to, prefix: lead + gap, hint: '', blank: width - whole.used };
+  const hidden = text.length - whole.to + omittedBytes;
   const ends = whole.to >= text.length && whole.used + displayWidthOf(moreText(hidden)) < width;
   const showsSize = (hidden >= minBytesForSizeHint || ends) && columns >= 40;
   const hint = showsSize ? ` ${moreText(hidden)}` : '›';
   const part = fitToColumns(text, from, width - hint.length);
   // Reserve space at the end of the row for the hint about the hidden text.
   const blank = width - part.used - hint.length;
-  return { from, to: part.to, lead: lead + gap, hint, blank };
+  return { from, to: part.to, prefix: lead + gap, hint, blank };
 }
 
 /** Wraps a line into at most `maxRows` rows, breaking between words where possible. */
-export function wrappedRows(shown: LogDisplayText, columns: number, maxRows: number): readonly LogTextRow[] {
-  const { text, beyond } = shown;
+export function layOutWrappedRows(shown: LogDisplayText, columns: number, maxRows: number): readonly LogTextRow[] {
+  const { text, omittedBytes } = shown;
   const rows: LogTextRow[] = [];
   let from = 0;
   do {
-    const lead = rows.length === 0 ? '' : indent;
-    const width = columns - lead.length;
+    const prefix = rows.length === 0 ? '' : indent;
+    const width = columns - prefix.length;
     const whole = fitToColumns(text, from, width);
     const isEnd = whole.to >= text.length;
-    if ((isEnd && beyond === 0) || (!isEnd && rows.length + 1 < maxRows && whole.to > from)) {
+    if ((isEnd && omittedBytes === 0) || (!isEnd && rows.length + 1 < maxRows && whole.to > from)) {
       const to = isEnd ? whole.to : breakAt(text, from, whole.to);
       const used = to === whole.to ? whole.used : displayWidthOf(text.slice(from, to));
-      rows.push({ from, to, lead, hint: '', blank: width - used });
+      rows.push({ from, to, prefix, hint: '', blank: width - used });
       if (isEnd) return rows;
       from = to;
       // Skip the spaces at the break, which would look like extra indentation.
       if (text[to - 1] === ' ' || text[to] === ' ') while (text[from] === ' ' && from + 1 < text.length) from += 1;
       continue;
     }
-    const hint = ` ${moreText(text.length - whole.to + beyond)}`;
+    const hint = ` ${moreText(text.length - whole.to + omittedBytes)}`;
     const part = fitToColumns(text, from, width - hint.length);
-    rows.push({ from, to: part.to, lead, hint, blank: width - part.used - hint.length });
+    rows.push({ from, to: part.to, prefix, hint, blank: width - part.used - hint.length });
     return rows;
   } while (rows.length < maxRows);
   return rows;
@@ -96,26 +96,26 @@ function breakAt(text: string, from: number, to: number): number {
   return space > from + (to - from) * 0.7 ? Math.min(to, space + 1) : to;
 }
 
-export type RowPaint = {
+export type RowPaintOptions = {
   readonly theme: Theme;
   /** The style for text that has no style of its own. */
   readonly base: Style;
   /** The `[from, to)` ranges of the search matches, in order. */
   readonly marks: readonly (readonly [number, number])[];
   /** The cursor row is inverted and has no other styles. Search matches in it are not inverted. */
-  readonly picked: boolean;
+  readonly isSelected: boolean;
 };
 
 /** Renders a row at exactly the width it was laid out for. */
 export function paintRow(
   { text, runs }: LogDisplayText,
   row: LogTextRow,
-  { theme, base, marks, picked }: RowPaint,
+  { theme, base, marks, isSelected }: RowPaintOptions,
 ): string {
   const { paint } = theme;
-  const faint = picked ? paint.inverse : paint.faint;
-  const rest = picked ? paint.inverse : (blank: string) => blank;
-  let line = row.lead === '' ? '' : faint(row.lead);
+  const faint = isSelected ? paint.inverse : paint.faint;
+  const rest = isSelected ? paint.inverse : (blank: string) => blank;
+  let line = row.prefix === '' ? '' : faint(row.prefix);
   let run = 0;
   let mark = 0;
   for (let at = row.from; at < row.to; ) {
@@ -132,7 +132,7 @@ export function paintRow(
     );
     const part = text.slice(at, end);
     at = end;
-    if (picked) {
+    if (isSelected) {
       line += isFound ? paint.strong(part) : paint.inverse(part);
       continue;
     }

@@ -2,7 +2,7 @@ import { accessSync, constants } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { dirname, extname, isAbsolute, join } from 'node:path';
 import { formatIsoTimestamp, toJsonLogLine } from '../../logs/json-line.ts';
-import { sourceName } from '../../logs/source-names.ts';
+import { logSourceName } from '../../logs/source-names.ts';
 import type { LineKind, LogBuffer, LogLevel, LogSource, LogTimestamp } from '../../logs/types.ts';
 import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 
@@ -12,7 +12,7 @@ const chunkBytes = 256 * 1024;
 const maxNameAttempts = 100;
 
 /** A copy of lines from the buffer, which under heavy logging could evict them while they are being saved. */
-export type LinesCopy = { readonly lines: readonly LineCopy[]; readonly text: Buffer };
+export type LogLinesSnapshot = { readonly lines: readonly LineCopy[]; readonly text: Buffer };
 type LineCopy = {
   readonly at: LogTimestamp;
   readonly kind: LineKind;
@@ -26,7 +26,7 @@ type LineCopy = {
 };
 
 /** Suggests `paws-logs-20261123-210411.log` in `folder`, or in the temporary directory if `folder` is not writable. */
-export function proposedPath(now: number, folder: string, temporary: string): string {
+export function defaultLogFilePath(now: number, folder: string, temporary: string): string {
   const timestamp = `${formatDate(now).replaceAll('-', '')}-${formatTimeOfDay(now).replaceAll(':', '')}`;
   return join(isWritable(folder) ? folder : temporary, `paws-logs-${timestamp}.log`);
 }
@@ -48,7 +48,11 @@ export function resolveTypedPath(typed: string, folder: string, home: string): s
 }
 
 /** Copies these slots for saving to `path`. It is synchronous so that no line is evicted (100,000 lines take about 30 ms). */
-export function copyLines(slots: Int32Array | readonly number[], buffer: LogBuffer, path: string): LinesCopy {
+export function snapshotLogLines(
+  slots: Int32Array | readonly number[],
+  buffer: LogBuffer,
+  path: string,
+): LogLinesSnapshot {
   const levels = isJson(path);
   let length = 0;
   for (const slot of slots) length += buffer.shared.length[slot] ?? 0;
@@ -78,9 +82,9 @@ const isJson = (path: string): boolean => /\.(json|jsonl|ndjson)$/.test(path);
  * JSON object per line. An existing file is never overwritten; a number is added to the name instead. Resolves with the
  * path used. Throws file system errors.
  */
-export async function saveLines(
+export async function saveLogLines(
   path: string,
-  { lines, text }: LinesCopy,
+  { lines, text }: LogLinesSnapshot,
   sources: readonly LogSource[],
 ): Promise<string> {
   const { file, path: opened } = await create(path);
@@ -124,7 +128,7 @@ const newline = Buffer.from('\n');
 
 /** Formats a line as `2026-11-23T21:04:11.123456789Z etcd1 | text`, with its original text. */
 function plainOf({ at, cut }: LineCopy, text: Buffer, source: LogSource | null): Buffer {
-  const before = `${formatIsoTimestamp(at)} ${source === null ? '-' : sourceName(source)} | `;
+  const before = `${formatIsoTimestamp(at)} ${source === null ? '-' : logSourceName(source)} | `;
   const after = cut > 0 ? Buffer.from(` … ${cut} bytes truncated\n`) : newline;
   return Buffer.concat([Buffer.from(before), text, after]);
 }

@@ -1,4 +1,4 @@
-import { duration } from '../../base/format.ts';
+import { formatDuration } from '../../base/format.ts';
 import type { LogBuffer } from '../../logs/types.ts';
 import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 import type { TimestampStyle } from './log-types.ts';
@@ -67,7 +67,7 @@ function sinceText(ms: number, exact: boolean): string {
   const size = Math.abs(ms);
   // A timestamp slightly in the future is only clock skew, so it gets no plus sign.
   const sign = ms > 0 && (exact || size > 1000) ? '+' : '-';
-  if (size >= 600_000) return `${sign}${duration(size)}`;
+  if (size >= 600_000) return `${sign}${formatDuration(size)}`;
   if (size >= 100_000) return `${sign}${(size / 1000).toFixed(exact ? 1 : 0)} s`;
   return `${sign}${(size / 1000).toFixed(exact ? 3 : 1)} s`;
 }

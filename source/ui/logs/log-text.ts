@@ -1,6 +1,6 @@
 import { type AnsiSpan, parseAnsiSpans } from '../../logs/ansi.ts';
 import { parseLogLine } from '../../logs/parse-line.ts';
-import { sanitizeForTerminal, toSanitizedPieces } from '../../logs/sanitize.ts';
+import { sanitizeForTerminal, toSanitizedSpans } from '../../logs/sanitize.ts';
 import type { LogBuffer } from '../../logs/types.ts';
 import type { LogDisplayText, StyledRun } from './log-rows.ts';
 import type { LogDisplayOptions } from './log-types.ts';
@@ -30,15 +30,15 @@ export function logDisplayTextOf(
   let end = asObject || bytes.length <= maxBytes ? bytes.length : maxBytes;
   // Never cut inside a UTF-8 character.
   while (end < bytes.length && ((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
-  const beyond = bytes.length - end + buffer.cut(slot);
+  const omittedBytes = bytes.length - end + buffer.cut(slot);
   const line = bytes.toString('utf8', 0, end);
 
   const maxLength = columns * 2 + 64;
-  if (look.raw) return { ...joined(piecesFor(line, look.ansi, maxLength)), beyond };
+  if (look.raw) return { ...joined(piecesFor(line, look.ansi, maxLength)), omittedBytes };
   const { message, format, fields: all } = parseLogLine(line);
   const fields = format === 'json' ? all : all.filter(([name]) => !boilerplateFields.has(name));
   const shown = joined(piecesFor(message, look.ansi, maxLength));
-  if (fields.length === 0) return { ...shown, beyond };
+  if (fields.length === 0) return { ...shown, omittedBytes };
   let { text } = shown;
   const from = text.length;
   for (const [name, value] of fields) {
@@ -46,7 +46,7 @@ export function logDisplayTextOf(
     const before = text === '' ? '' : text.length === from ? '  ' : ' ';
     text += `${before}${sanitizeForTerminal(name)}=${fieldText(value, maxLength)}`;
   }
-  return { text, runs: [...shown.runs, { from, to: text.length, style: 'faint' }], beyond };
+  return { text, runs: [...shown.runs, { from, to: text.length, style: 'faint' }], omittedBytes };
 }
 
 function fieldText(value: string, maxLength: number): string {
@@ -57,7 +57,7 @@ function fieldText(value: string, maxLength: number): string {
 
 /** Splits a line into sanitized, styled pieces. Columns are counted only if there is a tab to expand. */
 function piecesFor(line: string, keepColours: boolean, maxLength: number): readonly AnsiSpan[] {
-  if (line.includes('\t')) return toSanitizedPieces(line, keepColours, maxLength);
+  if (line.includes('\t')) return toSanitizedSpans(line, keepColours, maxLength);
   const text = line.endsWith('\r') ? line.slice(0, -1) : line;
   return parseAnsiSpans(text, keepColours, maxLength).map((piece) => ({
     text: sanitizeForTerminal(piece.text),
@@ -65,7 +65,7 @@ function piecesFor(line: string, keepColours: boolean, maxLength: number): reado
   }));
 }
 
-function joined(pieces: readonly AnsiSpan[]): Omit<LogDisplayText, 'beyond'> {
+function joined(pieces: readonly AnsiSpan[]): Omit<LogDisplayText, 'omittedBytes'> {
   const first = pieces[0];
   if (pieces.length === 1 && first?.sgr === '') return { text: first.text, runs: [] };
   const runs: StyledRun[] = [];

@@ -1,5 +1,5 @@
-import { count, list, plural } from '../../base/format.ts';
-import { isSelected, sourceName } from '../../logs/source-names.ts';
+import { formatCount, formatList, plural } from '../../base/format.ts';
+import { isLogSourceSelected, logSourceName } from '../../logs/source-names.ts';
 import { type LogLevel, type LogPipeline, type LogSourceState, logLevels } from '../../logs/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
@@ -10,11 +10,11 @@ import type { LogDisplayOptions, LogLayer } from './log-types.ts';
 export type LogPageRange = { readonly first: number; readonly last: number; readonly of: number };
 
 const servicesOf = (sources: readonly LogSourceState[]): readonly string[] => [
-  ...new Set(sources.map(({ source }) => sourceName(source))),
+  ...new Set(sources.map(({ source }) => logSourceName(source))),
 ];
 
 /** Builds the title (services and follow state) and the corner text (position) to fit in `columns` together. */
-export function titleAndCorner(
+export function logTitleAndPosition(
   layer: LogLayer,
   logs: LogPipeline,
   range: LogPageRange | null,
@@ -25,20 +25,22 @@ export function titleAndCorner(
   const state: Spans =
     layer.cursor === null
       ? [span('following')]
-      : [span('paused', 'strong'), ...(fresh > 0 ? [span(` · ${count(fresh)} new`, 'strong')] : [])];
-  const serviceWordings = describeServices(layer.services, servicesOf(logs.following.sources));
+      : [span('paused', 'strong'), ...(fresh > 0 ? [span(` · ${formatCount(fresh)} new`, 'strong')] : [])];
+  const serviceWordings = describeServices(layer.services, servicesOf(logs.follower.sources));
   const titles = serviceWordings.map(
     (text): Spans => [span('Logs', 'strong'), span(' ── ', 'faint'), span(text), span(' · '), ...state],
   );
   const evicted = counts.lost;
-  const lost = evicted === 0 ? [''] : [` · ${count(evicted)} evicted`];
+  const lost = evicted === 0 ? [''] : [` · ${formatCount(evicted)} evicted`];
   const corners =
     range === null
       ? lost.map((text) => text.slice(3))
       : [
-          ...lost.map((text) => `${count(range.first)}–${count(range.last)} of ${count(range.of)}${text}`),
-          ...lost.map((text) => `${count(range.last)} of ${count(range.of)}${text}`),
-          ...(evicted === 0 ? [] : [`${count(range.last)} of ${count(range.of)}`]),
+          ...lost.map(
+            (text) => `${formatCount(range.first)}–${formatCount(range.last)} of ${formatCount(range.of)}${text}`,
+          ),
+          ...lost.map((text) => `${formatCount(range.last)} of ${formatCount(range.of)}${text}`),
+          ...(evicted === 0 ? [] : [`${formatCount(range.last)} of ${formatCount(range.of)}`]),
         ];
   // Shorten the service list first, then the counts. Drop the counts before truncating the shortest service list.
   for (const corner of [...corners, ''])
@@ -57,7 +59,9 @@ function describeServices(chosen: readonly string[] | null, known: readonly stri
   const hidden = known.filter((name) => !chosen.includes(name));
   const few = hidden.length > 0 && hidden.length < 3 && hidden.length < names.length;
   return [
-    ...(few ? [`all but ${list(hidden.map((name) => sanitizeText(name)))}`] : [names.join(', '), list(names)]),
+    ...(few
+      ? [`all but ${formatList(hidden.map((name) => sanitizeText(name)))}`]
+      : [names.join(', '), formatList(names)]),
     plural(names.length, 'service'),
   ];
 }
@@ -69,24 +73,24 @@ function levelsText(shown: readonly LogLevel[]): string {
   if (shown.length === 0) return 'no levels';
   if (shown.length === 1) return `only ${shown[0]}`;
   if (hidden.length === first) return `${logLevels[first]} and above`;
-  if (hidden.length <= 2) return `all levels but ${list(hidden)}`;
-  return `only ${list(logLevels.filter((level) => shown.includes(level)))}`;
+  if (hidden.length <= 2) return `all levels but ${formatList(hidden)}`;
+  return `only ${formatList(logLevels.filter((level) => shown.includes(level)))}`;
 }
 
 /** Builds the status line of messages, errors and active filters, most important first. Empty if there are none. */
-export function statusSpans(
+export function logStatusLine(
   layer: LogLayer,
   look: LogDisplayOptions,
   logs: LogPipeline,
   hidden: 'left' | 'right' | 'raw' | null,
 ): Spans {
-  const message: Spans = layer.said === null ? [] : [span(sanitizeText(layer.said), 'strong')];
-  const { following } = logs;
+  const message: Spans = layer.message === null ? [] : [span(sanitizeText(layer.message), 'strong')];
+  const { follower } = logs;
   const streamError: Spans =
-    following.trouble === null ? [] : [levelMark('degraded'), span(` ${sanitizeText(following.trouble)}`, 'strong')];
+    follower.error === null ? [] : [levelMark('degraded'), span(` ${sanitizeText(follower.error)}`, 'strong')];
   const filters: Spans[] = [
     ...(layer.levels === null ? [] : [[span(levelsText(layer.levels))]]),
-    ...(layer.marked.length === 0 ? [] : [[span(`${count(layer.marked.length)} marked`)]]),
+    ...(layer.marked.length === 0 ? [] : [[span(`${formatCount(layer.marked.length)} marked`)]]),
   ];
   return joinSpans(
     [
@@ -109,10 +113,10 @@ function searchSpans(layer: LogLayer, look: LogDisplayOptions, { finder }: LogPi
   const search = finder.state;
   const pattern = span(`/${truncateEnd(sanitizeText(layer.filter), maxPatternColumns)}`, 'strong');
   if (search === null || search.pattern !== layer.filter) return [[pattern]];
-  if (search.trouble !== null)
-    return [[pattern, span(' '), levelMark('degraded'), span(` ${sanitizeText(search.trouble)}`, 'strong')]];
-  const hits = ` ${count(search.hits)} ${search.hits === 1 ? 'match' : 'matches'}`;
-  const only = layer.only ? [[span(look.context === 0 ? 'only matches' : `only matches ±${look.context}`)]] : [];
+  if (search.error !== null)
+    return [[pattern, span(' '), levelMark('degraded'), span(` ${sanitizeText(search.error)}`, 'strong')]];
+  const hits = ` ${formatCount(search.hits)} ${search.hits === 1 ? 'match' : 'matches'}`;
+  const only = layer.onlyMatches ? [[span(look.context === 0 ? 'only matches' : `only matches ±${look.context}`)]] : [];
   return [[pattern, span(search.caughtUp ? hits : `${hits} so far`)], ...only];
 }
 
@@ -124,8 +128,8 @@ function hiddenSpans(hidden: 'left' | 'right' | 'raw' | null, { wrap }: LogDispl
   return [span(`the match is further right${wrap ? '' : ' (press → or w)'}`)];
 }
 
-function streamSpans(services: readonly string[] | null, { following }: LogPipeline): Spans {
-  const chosen = chosenOf(services, following.sources);
+function streamSpans(services: readonly string[] | null, { follower }: LogPipeline): Spans {
+  const chosen = chosenOf(services, follower.sources);
   const named = (state: LogSourceState['state']) =>
     servicesOf(chosen.filter((entry) => entry.state === state)).map((name) => sanitizeText(name));
   const [lost, reading] = [named('lost'), named('reading')];
@@ -133,54 +137,56 @@ function streamSpans(services: readonly string[] | null, { following }: LogPipel
   const waiting = chosen.every(({ state }) => state === 'waiting') ? named('waiting') : [];
   return joinSpans(
     [
-      lost.length === 0 ? [] : [levelMark('degraded'), span(` lost the log stream of ${list(lost)}`, 'strong')],
-      waiting.length === 0 ? [] : [span(`waiting for ${list(waiting)}`, 'faint')],
+      lost.length === 0 ? [] : [levelMark('degraded'), span(` lost the log stream of ${formatList(lost)}`, 'strong')],
+      waiting.length === 0 ? [] : [span(`waiting for ${formatList(waiting)}`, 'faint')],
       reading.length === 0
         ? []
-        : [span(`loading ${reading.length > 3 ? `${reading.length} logs` : list(reading)}`, 'faint')],
+        : [span(`loading ${reading.length > 3 ? `${reading.length} logs` : formatList(reading)}`, 'faint')],
     ],
     ' · ',
   );
 }
 
 const chosenOf = (services: readonly string[] | null, sources: readonly LogSourceState[]): readonly LogSourceState[] =>
-  sources.filter(({ source }) => isSelected(source, services));
+  sources.filter(({ source }) => isLogSourceSelected(source, services));
 
 /** Explains why the selected services have no lines although others do. */
 function noLinesReason(names: readonly string[], hasEvicted: boolean): string {
   if (names.length === 0) return 'no service is selected';
-  return `no lines from ${sanitizeText(list(names))}${hasEvicted ? ' remain in the buffer' : ''}`;
+  return `no lines from ${sanitizeText(formatList(names))}${hasEvicted ? ' remain in the buffer' : ''}`;
 }
 
 /** Returns the error if the streams of all selected services are lost. Null if lines may still arrive. */
-export function lostText(layer: LogLayer, { following }: LogPipeline): string | null {
-  const chosen = chosenOf(layer.services, following.sources);
-  return chosen.length > 0 && chosen.every(({ state }) => state === 'lost') ? following.trouble : null;
+export function logStreamError(layer: LogLayer, { follower }: LogPipeline): string | null {
+  const chosen = chosenOf(layer.services, follower.sources);
+  return chosen.length > 0 && chosen.every(({ state }) => state === 'lost') ? follower.error : null;
 }
 
 /** Returns the messages for an empty page: why no line is shown and how to see some. */
-export function emptyTexts(layer: LogLayer, logs: LogPipeline): readonly string[] {
-  const { buffer, following, finder } = logs;
-  const chosen = chosenOf(layer.services, following.sources);
+export function emptyLogMessages(layer: LogLayer, logs: LogPipeline): readonly string[] {
+  const { buffer, follower, finder } = logs;
+  const chosen = chosenOf(layer.services, follower.sources);
   if (buffer.size > 0) {
     const search = finder.state;
-    const searching = layer.only && search !== null && search.trouble === null && !search.caughtUp;
+    const searching = layer.onlyMatches && search !== null && search.error === null && !search.caughtUp;
     if (searching) return ['searching …'];
-    const { services, levels, only } = layer;
+    const { services, levels, onlyMatches } = layer;
     const serviceFilter = (names: readonly string[]) =>
-      only || levels !== null ? `showing ${sanitizeText(list(names))}` : noLinesReason(names, buffer.counts.lost > 0);
+      onlyMatches || levels !== null
+        ? `showing ${sanitizeText(formatList(names))}`
+        : noLinesReason(names, buffer.counts.lost > 0);
     return [
-      buffer.size === 1 ? 'the filters hide the only line' : `the filters hide all ${count(buffer.size)} lines`,
-      ...(only ? [`showing only matches of /${sanitizeText(layer.filter)}; press F to show all`] : []),
+      buffer.size === 1 ? 'the filters hide the only line' : `the filters hide all ${formatCount(buffer.size)} lines`,
+      ...(onlyMatches ? [`showing only matches of /${sanitizeText(layer.filter)}; press F to show all`] : []),
       ...(levels === null ? [] : [`showing ${levelsText(levels)}; press L to choose levels`]),
       ...(services === null ? [] : [`${serviceFilter(services)}; press s to choose services`]),
     ];
   }
-  if (following.trouble !== null) return ['cannot read the logs'];
+  if (follower.error !== null) return ['cannot read the logs'];
   if (chosen.length === 0) return ['no containers to read logs from'];
   if (chosen.every(({ state }) => state === 'waiting')) {
     const names = servicesOf(chosen).map((name) => sanitizeText(name));
-    return [`${list(names)} ${names.length === 1 ? 'is' : 'are'} not running`, 'waiting for new log lines'];
+    return [`${formatList(names)} ${names.length === 1 ? 'is' : 'are'} not running`, 'waiting for new log lines'];
   }
   return [chosen.some(({ state }) => state === 'reading') ? 'loading …' : 'no log lines yet'];
 }

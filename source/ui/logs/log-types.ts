@@ -8,7 +8,7 @@ export type TimestampStyle = 'none' | 'time' | 'full' | 'relative';
 
 /** Log display options. They persist when the log is closed and reopened. */
 export type LogDisplayOptions = {
-  readonly stamps: TimestampStyle;
+  readonly timestamps: TimestampStyle;
   readonly wrap: boolean;
   /** Show the original lines instead of parsing them into a message and fields. */
   readonly raw: boolean;
@@ -19,7 +19,7 @@ export type LogDisplayOptions = {
 };
 
 /** A checkbox menu above a log. */
-export type TogglesLayer = Extract<LogDialogLayer, { readonly index: number }>;
+export type LogFilterMenuLayer = Extract<LogDialogLayer, { readonly index: number }>;
 
 export type LogLayer = {
   readonly kind: 'log';
@@ -32,17 +32,17 @@ export type LogLayer = {
   /** The value of `counts.added` when following was paused, used to count new lines. */
   readonly pausedAt: number;
   /** Columns scrolled to the right. */
-  readonly shift: number;
+  readonly scrollX: number;
   /** The search pattern as typed, or '' for no search. */
   readonly filter: string;
   /** Show only matching lines and their context. */
-  readonly only: boolean;
+  readonly onlyMatches: boolean;
   /** The levels that are shown, or null for all. Lines without a level count as info. */
   readonly levels: readonly LogLevel[] | null;
   /** Lines marked with Space, to be saved or copied. */
   readonly marked: readonly LogLineId[];
   /** The result of the last key press, for the status line: `saved 1 204 lines to /tmp/…`. The next key clears it. */
-  readonly said: string | null;
+  readonly message: string | null;
 };
 
 /** The log's layout in the last frame, for key handling. All its functions skip lines that are filtered out. */
@@ -56,7 +56,7 @@ export type LogLayout = {
   slots(): Int32Array;
   last(): LogLineId | null;
   /** Returns the next search match in a direction, or null if there is none. */
-  hit(from: LogLineId | null, direction: 1 | -1): LogLineId | null;
+  nextMatch(from: LogLineId | null, direction: 1 | -1): LogLineId | null;
   /** Returns the first line at or after a time (epoch ms). */
   at(ms: number): LogLineId | null;
   /** Returns the timestamp of a line (epoch ms). */
@@ -67,7 +67,7 @@ export type LogLayout = {
 export type LogsModel = {
   readonly logs: LogPipeline;
   readonly screen: (layer: LogLayer, model: ScreenModel, body: ScreenArea) => RenderedScreen;
-  readonly menu: (layer: TogglesLayer, model: ScreenModel, room: number) => Menu;
+  readonly menu: (layer: LogFilterMenuLayer, model: ScreenModel, room: number) => Menu;
 };
 
 export type LogIntent =

@@ -17,17 +17,17 @@ export type LogFilter = {
 export type PositionIterator = () => number;
 
 /** A filtered view of a buffer. It stores no results; each query scans the buffer from the given position. */
-export type LogWindow = {
+export type FilteredLogView = {
   /** Whether a line passes the service and level filters, ignoring the search. Notes pass any level, markers any service. */
   readonly passes: (slot: number) => boolean;
   /** Iterates over the shown positions after `from`. Pass -1 to start at the oldest, or `size` to go back from the newest. */
   readonly walk: (from: number, direction: 1 | -1) => PositionIterator;
   /** Returns a line's position or, if it is filtered out, the next or else previous shown one. -1 if none is shown. */
-  readonly standsFor: (line: LogLineId) => number;
-  readonly shown: Omit<LogLayout, 'ids'>;
+  readonly nearestPosition: (line: LogLineId) => number;
+  readonly layout: Omit<LogLayout, 'ids'>;
 };
 
-export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
+export function createFilteredLogView(buffer: LogBuffer, filter: LogFilter): FilteredLogView {
   const { sources, matches } = filter;
   const context = matches === null ? null : filter.context;
 
@@ -114,7 +114,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
   const walk = (from: number, direction: 1 | -1): PositionIterator =>
     context === null ? plainWalk(from, direction) : contextWalk(from, direction, context);
 
-  const standsFor = (line: LogLineId): number => {
+  const nearestPosition = (line: LogLineId): number => {
     // An evicted line is older than every buffered line.
     const position = buffer.positionOf(line) ?? 0;
     const next = walk(position - 1, 1)();
@@ -128,12 +128,12 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
   return {
     passes,
     walk,
-    standsFor,
-    shown: {
+    nearestPosition,
+    layout: {
       step(from, by) {
         if (by === Infinity) return idAt(newest());
         if (by === -Infinity) return idAt(oldest());
-        let at = from === null ? newest() : standsFor(from);
+        let at = from === null ? newest() : nearestPosition(from);
         if (at < 0) return null;
         const next = walk(at, by < 0 ? -1 : 1);
         for (let left = Math.abs(by); left > 0; left -= 1) {
@@ -152,7 +152,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
         return found.subarray(0, length);
       },
       last: () => idAt(newest()),
-      hit(from, direction) {
+      nextMatch(from, direction) {
         if (from === null) return direction > 0 ? null : idAt(hitWalk(buffer.size, -1)());
         const position = buffer.positionOf(from);
         // For an evicted line, search forward from the oldest buffered line.
@@ -160,7 +160,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
         return idAt(hitWalk(position, direction)());
       },
       at: (ms) => idAt(walk(buffer.positionAt(ms) - 1, 1)()),
-      ms: (line) => (buffer.holds(line) ? buffer.ms(line.slot) : null),
+      ms: (line) => (buffer.contains(line) ? buffer.ms(line.slot) : null),
     },
   };
 }

@@ -1,58 +1,66 @@
-import { isSelected } from '../../logs/source-names.ts';
+import { isLogSourceSelected } from '../../logs/source-names.ts';
 import type { LogBuffer, LogLineId, LogPipeline } from '../../logs/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
-import { frameInnerSize, frameLines } from '../../text/box.ts';
+import { drawFrame, frameInnerSize } from '../../text/box.ts';
 import { paintLine, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { emptyLayout } from '../layers.ts';
-import { frameFor } from '../overview/layout.ts';
-import { gutterFor, lineRows } from './log-line.ts';
-import { servicesOf, togglesMenu } from './log-menus.ts';
+import { frameStyleFor } from '../overview/layout.ts';
+import { createLogGutter, drawLogLine } from './log-line.ts';
+import { drawLogFilterMenu, logServiceNames } from './log-menus.ts';
 import { type LogPage, logPageOf } from './log-page.ts';
-import { painterFor } from './log-painter.ts';
+import { createLogPainter } from './log-painter.ts';
 import { timestampFormatterFor } from './log-stamp.ts';
-import { emptyTexts, lostText, statusSpans, titleAndCorner } from './log-title.ts';
+import { emptyLogMessages, logStatusLine, logStreamError, logTitleAndPosition } from './log-title.ts';
 import type { LogLayer, LogsModel } from './log-types.ts';
-import { type LogWindow, logWindow } from './log-window.ts';
+import { createFilteredLogView, type FilteredLogView } from './log-window.ts';
 
 /** Bundles the logs with the functions that draw them. */
-export const logsModel = (logs: LogPipeline): LogsModel => ({
+export const createLogsModel = (logs: LogPipeline): LogsModel => ({
   logs,
   screen: (layer, model, body) => logScreen(layer, logs, model, body),
-  menu: (layer, model, maxLines) => togglesMenu(layer, logs, model, maxLines),
+  menu: (layer, model, maxLines) => drawLogFilterMenu(layer, logs, model, maxLines),
 });
 
 /** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
 function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body: ScreenArea): RenderedScreen {
   const { theme } = model;
-  const look = model.state.logLook;
-  const frame = frameFor(model);
+  const display = model.state.logDisplay;
+  const frame = frameStyleFor(model);
   const inside = frameInnerSize(frame, body.columns, body.lines);
-  const framed = (content: readonly string[], { title, corner }: ReturnType<typeof titleAndCorner>) =>
-    frameLines({ frame, columns: body.columns, lines: body.lines, focused: true, title, corner }, content, theme);
-  const { buffer, finder, following } = logs;
-  const window = logWindowOf(layer, look.context, logs);
+  const framed = (content: readonly string[], { title, corner }: ReturnType<typeof logTitleAndPosition>) =>
+    drawFrame({ frame, columns: body.columns, lines: body.lines, focused: true, title, corner }, content, theme);
+  const { buffer, finder, follower } = logs;
+  const window = logWindowOf(layer, display.context, logs);
   // A search always has a status line, so the page content cannot make that line appear or disappear.
-  const hasStatus = statusSpans(layer, look, logs, null).length > 0;
+  const hasStatus = logStatusLine(layer, display, logs, null).length > 0;
   const rows = Math.max(1, inside.lines - (hasStatus ? 1 : 0));
 
-  const cursorMs = layer.cursor !== null && buffer.holds(layer.cursor) ? buffer.ms(layer.cursor.slot) : null;
-  const stamps = timestampFormatterFor(look.stamps, buffer, {
+  const cursorMs = layer.cursor !== null && buffer.contains(layer.cursor) ? buffer.ms(layer.cursor.slot) : null;
+  const stamps = timestampFormatterFor(display.timestamps, buffer, {
     narrow: body.columns < 76,
     from: cursorMs ?? model.now,
     exact: cursorMs !== null,
   });
-  const chosen = following.sources.flatMap(({ source }) => (isSelected(source, layer.services) ? [source] : []));
-  const gutter = gutterFor(chosen, stamps, body.columns);
+  const chosen = follower.sources.flatMap(({ source }) =>
+    isLogSourceSelected(source, layer.services) ? [source] : [],
+  );
+  const gutter = createLogGutter(chosen, stamps, body.columns);
   const columns = Math.max(1, inside.columns - gutter.columns);
-  const painter = painterFor(buffer, finder, { look, theme, columns, rows, shift: look.wrap ? 0 : layer.shift });
+  const painter = createLogPainter(buffer, finder, {
+    display,
+    theme,
+    columns,
+    rows,
+    shift: display.wrap ? 0 : layer.scrollX,
+  });
   const page = logPageOf(layer, buffer, window, rows, (slot) =>
     buffer.kind(slot) === 'note' ? 1 : painter.height(slot),
   );
 
-  const marked = new Set(layer.marked.flatMap((line) => (buffer.holds(line) ? [line.slot] : [])));
-  const searching = finder.state !== null && finder.state.trouble === null;
+  const marked = new Set(layer.marked.flatMap((line) => (buffer.contains(line) ? [line.slot] : [])));
+  const searching = finder.state !== null && finder.state.error === null;
   /** For each row, the index of the log line that it belongs to. */
   const owners: number[] = [];
   const painted = page.slots.flatMap((slot, index) => {
@@ -61,49 +69,56 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
       marked: marked.has(slot),
       hit,
       cursor: slot === page.cursor,
-      context: searching && layer.only && !hit,
+      context: searching && layer.onlyMatches && !hit,
     };
-    const drawn = lineRows(slot, flags, { buffer, gutter, painter, theme, columns: inside.columns });
+    const drawn = drawLogLine(slot, flags, { buffer, gutter, painter, theme, columns: inside.columns });
     for (const _ of drawn) owners.push(index);
     return drawn;
   });
   const content = painted.slice(page.above, page.above + rows);
-  const lost = page.slots.length === 0 ? lostText(layer, logs) : null;
+  const lost = page.slots.length === 0 ? logStreamError(layer, logs) : null;
   if (lost !== null) {
     content.push(paintLine([levelMark('degraded'), span(` ${sanitizeText(lost)}`)], inside.columns, theme));
   } else if (page.slots.length === 0) {
-    content.push(...emptyTexts(layer, logs).map((text) => paintLine([span(text, 'faint')], inside.columns, theme)));
+    content.push(
+      ...emptyLogMessages(layer, logs).map((text) => paintLine([span(text, 'faint')], inside.columns, theme)),
+    );
   }
-  if (hasStatus && (lost === null || layer.said !== null)) {
+  if (hasStatus && (lost === null || layer.message !== null)) {
     const atMatch = page.cursor !== null && searching && finder.matches(page.cursor);
-    const status = statusSpans(layer, look, logs, atMatch ? painter.hidden(page.cursor) : null);
+    const status = logStatusLine(layer, display, logs, atMatch ? painter.hiddenMatchPosition(page.cursor) : null);
     const blank = ' '.repeat(inside.columns);
     while (content.length < rows) content.push(blank);
     content.splice(rows, Infinity, paintLine(status, inside.columns, theme));
   }
   return {
-    lines: framed(content, titleAndCorner(layer, logs, rangeOf(page, buffer), body.columns - 2)),
-    shown: {
+    lines: framed(content, logTitleAndPosition(layer, logs, rangeOf(page, buffer), body.columns - 2)),
+    layout: {
       ...emptyLayout,
       lines: buffer.size,
       page: Math.max(1, page.slots.length - 1),
-      log: { ids: idsOf(page, buffer), ...window.shown },
-      services: servicesOf(logs),
-      spotAt: (row) => ({ pane: null, index: row > 0 && row <= rows ? (owners[page.above + row - 1] ?? null) : null }),
+      log: { ids: idsOf(page, buffer), ...window.layout },
+      services: logServiceNames(logs),
+      mouseTargetAt: (row) => ({
+        pane: null,
+        index: row > 0 && row <= rows ? (owners[page.above + row - 1] ?? null) : null,
+      }),
     },
   };
 }
 
 /** Filters the buffer by the layer's services and levels, and by the search if it is valid and matches-only mode is on. */
-function logWindowOf(layer: LogLayer, context: number, { buffer, finder, following }: LogPipeline): LogWindow {
-  const { services, levels, only } = layer;
+function logWindowOf(layer: LogLayer, context: number, { buffer, finder, follower }: LogPipeline): FilteredLogView {
+  const { services, levels, onlyMatches } = layer;
   const sources =
     services === null
       ? null
-      : new Set(following.sources.flatMap(({ source }) => (isSelected(source, services) ? [source.index] : [])));
+      : new Set(
+          follower.sources.flatMap(({ source }) => (isLogSourceSelected(source, services) ? [source.index] : [])),
+        );
   const search = finder.state;
-  const matches = search !== null && search.trouble === null ? (slot: number) => finder.matches(slot) : null;
-  return logWindow(buffer, { sources, levels, matches, context: only ? context : null });
+  const matches = search !== null && search.error === null ? (slot: number) => finder.matches(slot) : null;
+  return createFilteredLogView(buffer, { sources, levels, matches, context: onlyMatches ? context : null });
 }
 
 const idsOf = ({ slots }: LogPage, buffer: LogBuffer): readonly LogLineId[] => slots.map((slot) => buffer.idOf(slot));

@@ -1,14 +1,14 @@
 import type { StackEvent } from '../../base/events.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { StackView } from '../../monitor/types.ts';
-import { filterFor } from '../../text/filter.ts';
-import { selectedRowOf, subjectAt } from '../detail/subject.ts';
-import { eventIdOf, type ScreenLayout, selectedEvent, type UiState } from '../layers.ts';
+import { createTextFilter } from '../../text/filter.ts';
+import { selectedRowOf, targetOfRow } from '../detail/subject.ts';
+import { eventIdOf, type ScreenLayout, selectedEventKey, type UiState } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';
-import { eventText } from '../overview/timeline.ts';
+import { eventSearchText } from '../overview/timeline.ts';
 
 /** The services and the time to open a log for. */
-export type LogSubject = {
+export type LogTarget = {
   /** Null means all services. */
   readonly services: readonly string[] | null;
   /** Epoch ms, or null for now. */
@@ -16,18 +16,18 @@ export type LogSubject = {
 };
 
 /** Returns the selected row's service (all if it has none), at the selected event's time or else the displayed time. */
-export function logSubject(state: UiState, shown: ScreenLayout, view: StackView | null): LogSubject {
+export function selectedLogTarget(state: UiState, shown: ScreenLayout, view: StackView | null): LogTarget {
   const selectedRow = selectedRowOf(state, shown);
   if (view === null || selectedRow === null) return { services: null, at: state.past };
-  const at = selectedRow.pane === 'timeline' ? selectedMoment(state, shown, view) : state.past;
-  const name = subjectAt(view, selectedRow.pane, selectedRow.key)?.container;
+  const at = selectedRow.pane === 'timeline' ? selectedEventTime(state, shown, view) : state.past;
+  const name = targetOfRow(view, selectedRow.pane, selectedRow.key)?.container;
   const container = view.snapshot.containers.find((row) => containerKeyOf(row) === name);
   return { services: container === undefined ? null : [displayName(container)], at };
 }
 
 /** Returns the time of the selected event, or null if there is none. */
-export function selectedMoment(state: UiState, shown: ScreenLayout, view: StackView | null): number | null {
-  const key = selectedEvent(state, shown.keys);
+export function selectedEventTime(state: UiState, shown: ScreenLayout, view: StackView | null): number | null {
+  const key = selectedEventKey(state, shown.keys);
   return view?.events.find(({ id }) => key !== undefined && String(id) === eventIdOf(key))?.at ?? null;
 }
 
@@ -46,6 +46,6 @@ export function selectNearestEvent(state: UiState, events: readonly StackEvent[]
     pane: 'timeline',
     selected: { ...state.selected, timeline: String(nearest.id) },
     // Clear the timeline filter if it would hide the event.
-    filters: filterFor(timeline).matches(eventText(nearest)) ? state.filters : filters,
+    filters: createTextFilter(timeline).matches(eventSearchText(nearest)) ? state.filters : filters,
   };
 }

@@ -1,15 +1,15 @@
-import type { Intent } from '../../keys/types.ts';
+import type { KeyIntent } from '../../keys/types.ts';
 import { type LogLineId, logLevels } from '../../logs/types.ts';
 import {
-  clamp,
-  closeTop,
+  clampIndex,
+  closeTopLayer,
   type LogDialogLayer,
-  replaceTop,
+  replaceTopLayer,
   type ScreenLayout,
   toggleLayer,
   type UiState,
 } from '../layers.ts';
-import type { LogDisplayOptions, LogIntent, LogLayer, LogLayout, TogglesLayer } from './log-types.ts';
+import type { LogDisplayOptions, LogFilterMenuLayer, LogIntent, LogLayer, LogLayout } from './log-types.ts';
 
 type Prompt = Extract<LogDialogLayer, { typed: string }>;
 
@@ -23,45 +23,46 @@ const newLog = (services: readonly string[] | null): LogLayer => ({
   cursor: null,
   top: null,
   pausedAt: 0,
-  shift: 0,
+  scrollX: 0,
   filter: '',
-  only: false,
+  onlyMatches: false,
   levels: null,
   marked: [],
-  said: null,
+  message: null,
 });
 
 /** Returns the open log layer, even if another layer covers it. */
-export const logOf = (state: UiState): LogLayer | null => state.layers.find((layer) => layer.kind === 'log') ?? null;
+export const findLogLayer = (state: UiState): LogLayer | null =>
+  state.layers.find((layer) => layer.kind === 'log') ?? null;
 
 const onTop = (state: UiState): LogLayer | null => {
   const top = state.layers.at(-1);
   return top?.kind === 'log' ? top : null;
 };
 
-export const sameLine = (a: LogLineId, b: LogLineId): boolean => a.slot === b.slot && a.seq === b.seq;
+export const isSameLogLine = (a: LogLineId, b: LogLineId): boolean => a.slot === b.slot && a.seq === b.seq;
 
 /** Updates the open log layer, wherever it is in the layer stack. */
-export const withLog = (state: UiState, change: Partial<LogLayer>): UiState => ({
+export const updateLogLayer = (state: UiState, change: Partial<LogLayer>): UiState => ({
   ...state,
   layers: state.layers.map((layer) => (layer.kind === 'log' ? { ...layer, ...change } : layer)),
 });
 
 /** Shows a message in the log's status line until the next key press. */
-export const withLogMessage = (state: UiState, said: string): UiState => withLog(state, { said });
+export const withLogMessage = (state: UiState, message: string): UiState => updateLogLayer(state, { message });
 
 export const withoutLogMessage = (state: UiState): UiState => {
-  const said = logOf(state)?.said ?? null;
-  return said === null ? state : withLog(state, { said: null });
+  const said = findLogLayer(state)?.message ?? null;
+  return said === null ? state : updateLogLayer(state, { message: null });
 };
 
 /** Opens a log for `services` (null for all) at time `at` (null to follow the newest line). */
 export const openLogLayer = (state: UiState, services: readonly string[] | null, at: number | null): UiState => ({
   ...toggleLayer(state, newLog(services)),
-  logGoal: at,
+  pendingLogTime: at,
 });
 
-export function isLogEnabled(state: UiState, intent: LogIntent): boolean {
+export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
   const top = state.layers.at(-1);
   if (intent.ui === 'toggle' || intent.ui === 'all') return top?.kind === 'log-levels' || top?.kind === 'log-services';
   const log = onTop(state);
@@ -75,9 +76,9 @@ export function isLogEnabled(state: UiState, intent: LogIntent): boolean {
     case 'log-only':
       return log.filter !== '';
     case 'log-context':
-      return log.only;
+      return log.onlyMatches;
     case 'log-shift':
-      return !state.logLook.wrap;
+      return !state.logDisplay.wrap;
     case 'log-clear':
       return !state.typing;
     default:
@@ -93,31 +94,31 @@ export function reduceLog(state: UiState, intent: LogIntent, shown: ScreenLayout
   if (log === null) return state;
   const withOptions = (change: Partial<LogDisplayOptions>): UiState => ({
     ...state,
-    logLook: { ...state.logLook, ...change },
+    logDisplay: { ...state.logDisplay, ...change },
   });
   switch (intent.ui) {
     case 'log-follow':
       return log.cursor === null ? pauseLog(state, shown.log) : resumeFollowing(state);
     case 'log-stamps':
-      return withOptions({ stamps: nextStamps[state.logLook.stamps] });
+      return withOptions({ timestamps: nextStamps[state.logDisplay.timestamps] });
     case 'log-wrap':
-      return replaceTop(withOptions({ wrap: !state.logLook.wrap }), { ...log, shift: 0 });
+      return replaceTopLayer(withOptions({ wrap: !state.logDisplay.wrap }), { ...log, scrollX: 0 });
     case 'log-raw':
       return withLogMessage(
-        withOptions({ raw: !state.logLook.raw }),
-        state.logLook.raw ? 'showing parsed lines' : 'showing raw lines',
+        withOptions({ raw: !state.logDisplay.raw }),
+        state.logDisplay.raw ? 'showing parsed lines' : 'showing raw lines',
       );
     case 'log-ansi':
       return withLogMessage(
-        withOptions({ ansi: !state.logLook.ansi }),
-        state.logLook.ansi ? 'ANSI colours off' : 'ANSI colours on',
+        withOptions({ ansi: !state.logDisplay.ansi }),
+        state.logDisplay.ansi ? 'ANSI colours off' : 'ANSI colours on',
       );
     case 'log-context':
-      return withOptions({ context: clamp(state.logLook.context + intent.by, maxContextLines) });
+      return withOptions({ context: clampIndex(state.logDisplay.context + intent.by, maxContextLines) });
     case 'log-shift':
-      return replaceTop(state, { ...log, shift: Math.max(0, log.shift + intent.by * shiftBy) });
+      return replaceTopLayer(state, { ...log, scrollX: Math.max(0, log.scrollX + intent.by * shiftBy) });
     case 'log-only':
-      return replaceTop(state, { ...log, only: !log.only });
+      return replaceTopLayer(state, { ...log, onlyMatches: !log.onlyMatches });
     case 'log-hit':
       return toHit(state, log, intent.by, shown.log);
     case 'log-mark':
@@ -126,7 +127,7 @@ export function reduceLog(state: UiState, intent: LogIntent, shown: ScreenLayout
     case 'log-services':
       return toggleLayer(state, { kind: intent.ui, index: initialMenuIndex(intent.ui, log, shown), changed: false });
     case 'log-time':
-      return toggleLayer(state, { kind: 'log-time', typed: '', trouble: null });
+      return toggleLayer(state, { kind: 'log-time', typed: '', error: null });
     default:
       return state;
   }
@@ -136,26 +137,29 @@ const nextStamps = { none: 'time', time: 'full', full: 'relative', relative: 'no
 
 /** Switches to follow mode, which keeps the newest line visible. */
 const resumeFollowing = (state: UiState): UiState => ({
-  ...withLog(state, { cursor: null, top: null }),
-  logGoal: null,
+  ...updateLogLayer(state, { cursor: null, top: null }),
+  pendingLogTime: null,
 });
 
 /** Pauses following at the lines currently on screen. */
 export function pauseLog(state: UiState, shown: LogLayout | null): UiState {
-  const log = logOf(state);
+  const log = findLogLayer(state);
   const cursor = shown?.last() ?? null;
   if (log === null || log.cursor !== null || shown === null || cursor === null) return state;
-  return { ...withLog(state, { cursor: shown.ids.at(-1) ?? cursor, top: shown.ids[0] ?? cursor }), logGoal: null };
+  return {
+    ...updateLogLayer(state, { cursor: shown.ids.at(-1) ?? cursor, top: shown.ids[0] ?? cursor }),
+    pendingLogTime: null,
+  };
 }
 
 /** Moves the cursor to a line, scrolling only if the line is not already visible. */
 export function moveToLogLine(state: UiState, line: LogLineId, shown: LogLayout): UiState {
-  const visible = shown.ids.some((id) => sameLine(id, line));
+  const visible = shown.ids.some((id) => isSameLogLine(id, line));
   const top = visible ? shown.ids[0] : shown.step(line, -Math.floor(shown.ids.length / 3));
-  return withLog(state, { cursor: line, top: top ?? line });
+  return updateLogLayer(state, { cursor: line, top: top ?? line });
 }
 
-type Move = Extract<Intent, { ui: 'move' | 'page' | 'jump' }>;
+type Move = Extract<KeyIntent, { ui: 'move' | 'page' | 'jump' }>;
 
 /**
  * Moves the cursor in a log. Moving up pauses following, and moving down past the newest line resumes it. Paging
@@ -166,7 +170,7 @@ export function moveInLog(state: UiState, log: LogLayer, intent: Move, shown: Lo
   if (intent.ui === 'jump') {
     const first = shown.first();
     if (intent.to === 'last' || first === null) return resumeFollowing(state);
-    return { ...withLog(state, { cursor: first, top: first }), logGoal: null };
+    return { ...updateLogLayer(state, { cursor: first, top: first }), pendingLogTime: null };
   }
   if (intent.ui === 'move') return stepInLog(state, log, intent.by, false, shown);
   const lines = Math.max(1, shown.ids.length - 1);
@@ -181,45 +185,45 @@ function stepInLog(state: UiState, log: LogLayer, by: number, scrolls: boolean, 
   if (log.cursor === null && by > 0) return state;
   const [here, to] = [shown.step(log.cursor, 0), shown.step(log.cursor, by)];
   if (here === null || to === null) return state;
-  if (by > 0 && sameLine(here, to)) return resumeFollowing(state);
+  if (by > 0 && isSameLogLine(here, to)) return resumeFollowing(state);
   const first = shown.ids[0] ?? to;
   const top = scrolls ? (shown.step(first, by) ?? first) : first;
-  return { ...withLog(state, { cursor: to, top }), logGoal: null };
+  return { ...updateLogLayer(state, { cursor: to, top }), pendingLogTime: null };
 }
 
 function toHit(state: UiState, log: LogLayer, by: 1 | -1, shown: LogLayout | null): UiState {
   if (shown === null) return state;
   // In follow mode, search backwards from the newest line.
-  const line = log.cursor === null ? shown.hit(null, -1) : shown.hit(log.cursor, by);
+  const line = log.cursor === null ? shown.nextMatch(null, -1) : shown.nextMatch(log.cursor, by);
   if (line === null) {
-    const elsewhere = log.cursor !== null && shown.hit(log.cursor, by === 1 ? -1 : 1) !== null;
+    const elsewhere = log.cursor !== null && shown.nextMatch(log.cursor, by === 1 ? -1 : 1) !== null;
     if (!elsewhere) return withLogMessage(state, 'no match');
     return withLogMessage(state, by > 0 ? 'no newer match; press N for older' : 'no older match; press n for newer');
   }
-  return { ...moveToLogLine(state, line, shown), logGoal: null };
+  return { ...moveToLogLine(state, line, shown), pendingLogTime: null };
 }
 
 /** Applies a typed search. Follow mode continues; otherwise the cursor moves to a visible match, or else to the next one. */
 export function applyLogSearch(state: UiState, { cursor, filter }: LogLayer, shown: LogLayout | null): UiState {
   if (shown === null || cursor === null || filter === '') return state;
-  const [older, newer] = [shown.hit(cursor, -1), shown.hit(cursor, 1)];
-  const isVisible = (line: LogLineId | null) => line !== null && shown.ids.some((id) => sameLine(id, line));
+  const [older, newer] = [shown.nextMatch(cursor, -1), shown.nextMatch(cursor, 1)];
+  const isVisible = (line: LogLineId | null) => line !== null && shown.ids.some((id) => isSameLogLine(id, line));
   const line = [older, newer].find(isVisible) ?? newer ?? older;
-  return line === null ? state : { ...moveToLogLine(state, line, shown), logGoal: null };
+  return line === null ? state : { ...moveToLogLine(state, line, shown), pendingLogTime: null };
 }
 
 /** Toggles the mark on the cursor's line and advances, so that consecutive lines are easy to mark. */
 function toggleLineMark(state: UiState, log: LogLayer, shown: LogLayout | null): UiState {
   const line = shown?.step(log.cursor, 0) ?? null;
   if (shown === null || line === null) return state;
-  const rest = log.marked.filter((id) => !sameLine(id, line));
+  const rest = log.marked.filter((id) => !isSameLogLine(id, line));
   const marked = rest.length < log.marked.length ? rest : [...log.marked, line];
   const next = log.cursor === null ? line : (shown.step(line, 1) ?? line);
-  return { ...withLog(state, { marked, cursor: next, top: shown.ids[0] ?? next }), logGoal: null };
+  return { ...updateLogLayer(state, { marked, cursor: next, top: shown.ids[0] ?? next }), pendingLogTime: null };
 }
 
 /** Returns the menu's initial index: the first enabled item, so that pressing Enter at once does what the user expects. */
-function initialMenuIndex(menu: TogglesLayer['kind'], log: LogLayer, shown: ScreenLayout): number {
+function initialMenuIndex(menu: LogFilterMenuLayer['kind'], log: LogLayer, shown: ScreenLayout): number {
   const all: readonly string[] = menu === 'log-levels' ? logLevels : shown.services;
   const enabled: readonly string[] = (menu === 'log-levels' ? log.levels : log.services) ?? all;
   const first = all.findIndex((name) => enabled.includes(name));
@@ -229,16 +233,16 @@ function initialMenuIndex(menu: TogglesLayer['kind'], log: LogLayer, shown: Scre
 /** Returns a menu's items and the enabled ones (null means all). */
 function togglesOf(
   state: UiState,
-  menu: TogglesLayer,
+  menu: LogFilterMenuLayer,
   shown: ScreenLayout,
 ): { all: readonly string[]; on: readonly string[] | null } {
-  const log = logOf(state);
+  const log = findLogLayer(state);
   if (menu.kind === 'log-levels') return { all: logLevels, on: log?.levels ?? null };
   return { all: shown.services, on: log?.services ?? null };
 }
 
-function applyToggle(state: UiState, menu: TogglesLayer, intent: LogIntent, shown: ScreenLayout): UiState {
-  if (intent.ui === 'all') return replaceTop(withSelection(state, menu, null), { ...menu, changed: true });
+function applyToggle(state: UiState, menu: LogFilterMenuLayer, intent: LogIntent, shown: ScreenLayout): UiState {
+  if (intent.ui === 'all') return replaceTopLayer(withSelection(state, menu, null), { ...menu, changed: true });
   const { all, on } = togglesOf(state, menu, shown);
   const name = all[menu.index];
   if (intent.ui !== 'toggle' || name === undefined) return state;
@@ -246,25 +250,28 @@ function applyToggle(state: UiState, menu: TogglesLayer, intent: LogIntent, show
   const next = now.includes(name) ? now.filter((other) => other !== name) : [...now, name];
   // Use a canonical order so that equal selections compare equal. Selected items that are not listed stay selected.
   const kept = [...all.filter((other) => next.includes(other)), ...next.filter((other) => !all.includes(other))];
-  return replaceTop(withSelection(state, menu, kept.length === all.length ? null : kept), { ...menu, changed: true });
+  return replaceTopLayer(withSelection(state, menu, kept.length === all.length ? null : kept), {
+    ...menu,
+    changed: true,
+  });
 }
 
 /** Handles Enter in a checkbox menu. If nothing was toggled, selects only this service, or this level and above. */
-export function acceptToggles(state: UiState, menu: TogglesLayer, shown: ScreenLayout): UiState {
+export function acceptLogFilterMenu(state: UiState, menu: LogFilterMenuLayer, shown: ScreenLayout): UiState {
   const { all } = togglesOf(state, menu, shown);
   const name = all[menu.index];
-  if (menu.changed || name === undefined) return closeTop(state);
-  return closeTop(withSelection(state, menu, menu.kind === 'log-levels' ? all.slice(menu.index) : [name]));
+  if (menu.changed || name === undefined) return closeTopLayer(state);
+  return closeTopLayer(withSelection(state, menu, menu.kind === 'log-levels' ? all.slice(menu.index) : [name]));
 }
 
-function withSelection(state: UiState, menu: TogglesLayer, names: readonly string[] | null): UiState {
-  if (menu.kind === 'log-services') return withLog(state, { services: names });
+function withSelection(state: UiState, menu: LogFilterMenuLayer, names: readonly string[] | null): UiState {
+  if (menu.kind === 'log-services') return updateLogLayer(state, { services: names });
   const kept = logLevels.filter((level) => names === null || names.includes(level));
-  return withLog(state, { levels: kept.length === logLevels.length ? null : kept });
+  return updateLogLayer(state, { levels: kept.length === logLevels.length ? null : kept });
 }
 
 export const openSavePrompt = (state: UiState, path: string): UiState =>
-  toggleLayer(state, { kind: 'log-save', typed: path, trouble: null });
+  toggleLayer(state, { kind: 'log-save', typed: path, error: null });
 
-export const withPromptError = (state: UiState, prompt: Prompt, trouble: string): UiState =>
-  replaceTop(state, { ...prompt, trouble });
+export const withPromptError = (state: UiState, prompt: Prompt, error: string): UiState =>
+  replaceTopLayer(state, { ...prompt, error });

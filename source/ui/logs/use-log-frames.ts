@@ -23,7 +23,7 @@ export function useLogFrames(logs: LogPipeline | null, active: boolean, clock: C
     const scheduleFrame = (): void => {
       if (isScheduled) return;
       isScheduled = true;
-      cancel = active ? pace.next(frame) : clock.after(hiddenFlushMs, frame);
+      cancel = active ? pace.scheduleFrame(frame) : clock.after(hiddenFlushMs, frame);
     };
     const close = active ? pace.open() : () => {};
     const unsubscribe = logs.subscribe(scheduleFrame);

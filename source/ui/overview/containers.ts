@@ -1,5 +1,5 @@
-import { age, bytes, duration, percent } from '../../base/format.ts';
-import { serviceAt } from '../../base/topology.ts';
+import { formatAge, formatBytes, formatDuration, formatPercent } from '../../base/format.ts';
+import { serviceWithHostSuffix } from '../../base/topology.ts';
 import type { StackView } from '../../monitor/types.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
 import type { ContainerRow } from '../../stack/report.ts';
@@ -15,7 +15,7 @@ type Row = ContainerRow & { readonly shownName: string };
 
 export const containersPane: Pane = {
   title: 'Containers',
-  usualLines: 14,
+  typicalLines: 14,
   present: () => true,
   content(view, { filter, sort, showStopped, selected, now }) {
     const { containers: all, engine } = view.report;
@@ -30,7 +30,7 @@ export const containersPane: Pane = {
         columns: columnsFor(view),
         rows: shown,
         key: containerKeyOf,
-        trouble: (row) => problemSpansOf(row, view, now),
+        problemMessages: (row) => problemSpansOf(row, view, now),
         dim: (row) => row.reading === 'stale',
         sort,
       });
@@ -42,8 +42,8 @@ export const containersPane: Pane = {
         hidden > 0 ? span(`${hidden} stopped (hidden)`, 'faint') : null,
       ].filter((fact) => fact !== null),
       sections: [table(rows)],
-      crowded: () => [table(sort === undefined ? problemsFirst(rows) : rows)],
-      empty: all.length > 0 ? 'no container matches' : noContainersText(view),
+      compactSections: () => [table(sort === undefined ? problemsFirst(rows) : rows)],
+      emptyMessage: all.length > 0 ? 'no container matches' : noContainersText(view),
     };
   },
 };
@@ -74,9 +74,9 @@ const isCleanlyStopped = ({ role, state, exitCode }: ContainerRow): boolean =>
 
 /** Names each row by its Compose service if that is unique. Older recordings have no `replica`. */
 function withNames(rows: readonly ContainerRow[]): readonly Row[] {
-  const uses = Map.groupBy(rows, serviceAt);
+  const uses = Map.groupBy(rows, serviceWithHostSuffix);
   return rows.map((row) => {
-    const service = serviceAt(row);
+    const service = serviceWithHostSuffix(row);
     const isUnique = service !== null && uses.get(service)?.length === 1;
     return { ...row, shownName: row.replica ?? (isUnique ? service : row.name || row.id.slice(0, 12)) };
   });
@@ -90,7 +90,7 @@ function problemSpansOf(row: ContainerRow, view: StackView, now: number): readon
       : engine.hosts?.find(({ name, problem }) => name === row.host && problem !== null);
   if (lost !== undefined) {
     const since = view.snapshot.at - lost.since + viewAgeMs(view, now);
-    return [span(`as of ${duration(since)} ago`, 'faint')];
+    return [span(`as of ${formatDuration(since)} ago`, 'faint')];
   }
   if (row.state === 'missing') return [span('✖ container was removed', 'strong'), span('✖ removed', 'strong')];
   if (row.state !== 'running' && row.state !== 'paused')
@@ -125,11 +125,11 @@ const hostColumn = leftAlignedColumn<Row>('host', 'HOST', 5, 75, {
 });
 
 const restartsCell = (restarts: number): TextSpan => span(String(restarts), restarts === 0 ? 'faint' : 'strong');
-const limitCell = (limit: number | null): TextSpan => span(bytes(limit), 'faint');
+const limitCell = (limit: number | null): TextSpan => span(formatBytes(limit), 'faint');
 
 /** Highlights memory use above 90 % of the limit. */
 const memoryCell = (used: number | null, { memoryLimitBytes: limit }: Row): TextSpan =>
-  span(bytes(used), used !== null && limit && used / limit > 0.9 ? 'bad' : 'plain');
+  span(formatBytes(used), used !== null && limit && used / limit > 0.9 ? 'bad' : 'plain');
 
 const columnsFor = ({ report, history }: StackView): readonly Column<Row>[] => [
   leftAlignedColumn('name', 'NAME', 10, 100, {
@@ -146,14 +146,14 @@ const columnsFor = ({ report, history }: StackView): readonly Column<Row>[] => [
     sort: (row) => row.image,
   }),
   rightAlignedColumn('restarts', 'RESTARTS', 8, 30, numeric('restarts', restartsCell)),
-  rightAlignedColumn('up', 'UP', 4, 60, numeric('uptimeMs', age)),
+  rightAlignedColumn('up', 'UP', 4, 60, numeric('uptimeMs', formatAge)),
   rightAlignedColumn('limit', 'LIMIT', 5, 20, numeric('memoryLimitBytes', limitCell)),
   rightAlignedColumn('memory', 'MEM', 5, 70, numeric('memoryBytes', memoryCell)),
   rightAlignedColumn('spark', 'CPU 5 MIN', 11, 50, {
     grows: { by: 'room', max: 60 },
     cell: (row, columns) => sparkline(history.series(`cpu:${containerKeyOf(row)}`), fiveMinutePoints, columns, 10),
   }),
-  rightAlignedColumn('received', 'RX/s', 5, 45, numeric('receivedBytesPerSecond', bytes)),
-  rightAlignedColumn('sent', 'TX/s', 5, 44, numeric('sentBytesPerSecond', bytes)),
-  rightAlignedColumn('cpu', 'CPU%', 4, 85, numeric('cpuPercent', percent)),
+  rightAlignedColumn('received', 'RX/s', 5, 45, numeric('receivedBytesPerSecond', formatBytes)),
+  rightAlignedColumn('sent', 'TX/s', 5, 44, numeric('sentBytesPerSecond', formatBytes)),
+  rightAlignedColumn('cpu', 'CPU%', 4, 85, numeric('cpuPercent', formatPercent)),
 ];

@@ -1,7 +1,7 @@
 import { useEffect } from 'react';
 import type { Monitor, StackView } from '../../monitor/types.ts';
 import { pruneRowMarks } from '../actions/state-marks.ts';
-import { withoutNote } from '../connections/state-connections.ts';
+import { withoutStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
 import { withAvailablePane, withSelectionPinned } from '../layers.ts';
 
@@ -12,29 +12,32 @@ export const overviewFeature: Feature = {
   scopes: {
     sort: () => ['dialog', 'list', 'global'],
   },
-  hands: ({ monitor, clock, state, change, view }) => ({
+  createEffects: ({ monitor, clock, state, setState, view }) => ({
     perform({ ui }) {
       // Any key clears the previous note, regardless of which feature handles the key.
-      if (state().note !== null) change(withoutNote(state()));
+      if (state().statusMessage !== null) setState(withoutStatusMessage(state()));
       if (ui !== 'refresh') return false;
-      change({ ...state(), refreshing: true });
-      monitor.refresh().finally(() => change({ ...state(), refreshing: false }));
+      setState({ ...state(), refreshing: true });
+      monitor.refresh().finally(() => setState({ ...state(), refreshing: false }));
       return false;
     },
     useFrame({ state: drawn, shown }) {
-      const { note, past } = drawn;
+      const { statusMessage, past } = drawn;
       // Ordinary notes expire. Error notes stay until the user presses a key.
       useEffect(() => {
-        if (note === null || note.trouble) return;
-        return clock.after(noteMs, () => state().note === note && change({ ...state(), note: null }));
-      }, [note, clock.after, state, change]);
+        if (statusMessage === null || statusMessage.isError) return;
+        return clock.after(
+          noteMs,
+          () => state().statusMessage === statusMessage && setState({ ...state(), statusMessage: null }),
+        );
+      }, [statusMessage, clock.after, state, setState]);
       // Drop the marks of rows that no longer exist, and keep the selection on the row that was shown as selected.
       useEffect(() => {
         const currentView = view();
         if (currentView === null || state() !== drawn) return;
         const focused = withAvailablePane(drawn, shown.panes);
         const next = past === null ? withSelectionPinned(pruneRowMarks(focused, currentView), shown.keys) : focused;
-        if (next !== drawn) change(next);
+        if (next !== drawn) setState(next);
       });
       useSampling(monitor, view(), past === null ? shown.containers : null);
     },

@@ -6,14 +6,16 @@ import type { FrameStyle } from '../../text/box.ts';
 export type PaneSlot = { readonly pane: PaneId; readonly lines: number; readonly form: 'pane' | 'summary' };
 
 /** A horizontal band of the screen, made of columns of stacked panes. */
-export type Band = { readonly columns: readonly { readonly width: number; readonly slots: readonly PaneSlot[] }[] };
+export type LayoutRow = {
+  readonly columns: readonly { readonly width: number; readonly slots: readonly PaneSlot[] }[];
+};
 
-export type Layout = { readonly frame: FrameStyle; readonly bands: readonly Band[] };
+export type PaneLayout = { readonly frame: FrameStyle; readonly bands: readonly LayoutRow[] };
 
 export const minTerminalSize = { columns: 60, rows: 15 } as const;
 
 /** Chooses the border style of panes for a terminal size. */
-export const frameFor = ({ columns, rows }: { readonly columns: number; readonly rows: number }): FrameStyle =>
+export const frameStyleFor = ({ columns, rows }: { readonly columns: number; readonly rows: number }): FrameStyle =>
   columns >= 100 && rows >= 32 ? 'boxed' : 'ruled';
 
 export type LayoutOptions = {
@@ -25,7 +27,7 @@ export type LayoutOptions = {
   readonly focused: PaneId;
   readonly zoomed: boolean;
   /** The preferred content height of each pane, in lines. */
-  readonly needs: Readonly<Partial<Record<PaneId, number>>>;
+  readonly preferredLines: Readonly<Partial<Record<PaneId, number>>>;
 };
 
 /**
@@ -33,17 +35,17 @@ export type LayoutOptions = {
  * rewrites little of a line), systems go side by side below, and the timeline gets the rest. A small terminal shows the
  * focused pane and one line for each of the others.
  */
-export function layoutFor(options: LayoutOptions): Layout {
+export function layOutPanes(options: LayoutOptions): PaneLayout {
   const { columns, rows, lines, panes, focused, zoomed } = options;
-  const frame = frameFor({ columns, rows });
+  const frame = frameStyleFor({ columns, rows });
   if (zoomed) return { frame, bands: [fullWidth(columns, { pane: focused, lines, form: 'pane' })] };
   if (rows < 20 || columns < 76) return { frame: 'ruled', bands: summaries(columns, lines, panes, focused) };
   return { frame, bands: grid(options, frame) };
 }
 
-const fullWidth = (width: number, slot: PaneSlot): Band => ({ columns: [{ width, slots: [slot] }] });
+const fullWidth = (width: number, slot: PaneSlot): LayoutRow => ({ columns: [{ width, slots: [slot] }] });
 
-function summaries(columns: number, lines: number, panes: readonly PaneId[], focused: PaneId): Band[] {
+function summaries(columns: number, lines: number, panes: readonly PaneId[], focused: PaneId): LayoutRow[] {
   const rest = Math.max(1, lines - (panes.length - 1));
   return panes.map((pane) =>
     fullWidth(columns, pane === focused ? { pane, lines: rest, form: 'pane' } : { pane, lines: 1, form: 'summary' }),
@@ -53,7 +55,7 @@ function summaries(columns: number, lines: number, panes: readonly PaneId[], foc
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 type Group = readonly Shape[];
-type Shape = Pick<Pane, 'usualLines' | 'weight'> & { readonly id: PaneId };
+type Shape = Pick<Pane, 'typicalLines' | 'weight'> & { readonly id: PaneId };
 
 /** System panes in fixed groups of three, so that a pane's position does not depend on which other systems exist. */
 const systemPaneRows = Array.from({ length: Math.ceil(systemPanes.length / 3) }, (_, row) =>
@@ -66,13 +68,13 @@ const narrowBands = systemPaneRows.map(splitIntoTwoColumns);
 function splitIntoTwoColumns(panes: Group): readonly Group[] {
   const cuts = panes.slice(1).map((_, before) => [panes.slice(0, before + 1), panes.slice(before + 1)]);
   const height = (groups: readonly Group[]) =>
-    Math.max(...groups.map((group) => sum(group.map(({ usualLines }) => usualLines))));
+    Math.max(...groups.map((group) => sum(group.map(({ typicalLines }) => typicalLines))));
   return cuts.sort((a, b) => height(a) - height(b))[0] ?? [panes];
 }
 
-function grid({ columns, lines, panes, focused, needs }: LayoutOptions, frame: FrameStyle): Band[] {
+function grid({ columns, lines, panes, focused, preferredLines }: LayoutOptions, frame: FrameStyle): LayoutRow[] {
   const extra = frame === 'boxed' ? 2 : 1;
-  const wanted = (pane: PaneId) => (needs[pane] ?? 1) + extra;
+  const wanted = (pane: PaneId) => (preferredLines[pane] ?? 1) + extra;
   const bands = (columns >= 170 ? wideBands : narrowBands)
     .map((groups) => groups.map((group) => group.filter(({ id }) => panes.includes(id))).filter(isNonEmpty))
     .filter(isNonEmpty);
@@ -100,7 +102,7 @@ function grid({ columns, lines, panes, focused, needs }: LayoutOptions, frame: F
 }
 
 const isNonEmpty = (items: readonly unknown[]): boolean => items.length > 0;
-const heightOf = ({ columns }: Band): number => sum((columns[0]?.slots ?? []).map(({ lines }) => lines));
+const heightOf = ({ columns }: LayoutRow): number => sum((columns[0]?.slots ?? []).map(({ lines }) => lines));
 
 /** Divides `columns` by weight into widths that add up exactly. */
 function widthsOf(weights: readonly number[], columns: number): readonly number[] {
@@ -109,7 +111,7 @@ function widthsOf(weights: readonly number[], columns: number): readonly number[
 }
 
 /** Builds a one-line band with the summaries of these panes side by side. */
-function summaryBand(panes: Group, columns: number): Band {
+function summaryBand(panes: Group, columns: number): LayoutRow {
   const widths = widthsOf(
     panes.map(() => 1),
     columns,
@@ -123,7 +125,7 @@ function summaryBand(panes: Group, columns: number): Band {
 }
 
 /** Builds a band of columns. Panes in a column share its height by need, and the last one takes the remainder. */
-function bandOf(groups: readonly Group[], columns: number, lines: number, wanted: (pane: PaneId) => number): Band {
+function bandOf(groups: readonly Group[], columns: number, lines: number, wanted: (pane: PaneId) => number): LayoutRow {
   const weightOf = (group: Group) => (columns >= 100 ? Math.max(...group.map(({ weight = 1 }) => weight)) : 1);
   const widths = widthsOf(groups.map(weightOf), columns);
   return {

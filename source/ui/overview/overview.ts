@@ -2,16 +2,16 @@ import { worstLevelOf } from '../../base/levels.ts';
 import type { StackView } from '../../monitor/types.ts';
 import { narrowReportToCluster } from '../../stack/clusters.ts';
 import { levelMark, type PaneContent, type PaneId } from '../../systems/kit/pane.ts';
-import { type FrameStyle, frameInnerSize, frameLines } from '../../text/box.ts';
-import { filterFor } from '../../text/filter.ts';
+import { drawFrame, type FrameStyle, frameInnerSize } from '../../text/box.ts';
+import { createTextFilter } from '../../text/filter.ts';
 import { joinSpans, paintLine, paintSelectedLine, type Spans, span, spansWidth } from '../../text/spans.ts';
 import type { TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { markSign } from '../actions/state-marks.ts';
+import { markedRowSymbol } from '../actions/state-marks.ts';
 import { countTableLines, tableRowsOf, visibleRowsOf } from '../frame/rows.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
-import { emptyLayout, type ScreenLayout, selectedKey } from '../layers.ts';
-import { layoutFor, type PaneSlot } from './layout.ts';
+import { emptyLayout, type ScreenLayout, selectedRowKey } from '../layers.ts';
+import { layOutPanes, type PaneSlot } from './layout.ts';
 import { type OverviewPane, paneOf, panesOf } from './panes.ts';
 
 /** Draws the stack's panes. They get their expected size even before the first data arrives. */
@@ -22,17 +22,17 @@ export function drawOverview(model: ScreenModel, body: ScreenArea): RenderedScre
   const contents = new Map<PaneId, PaneContent | null>(
     present.map((pane) => [pane.id, view === null ? null : paneContentOf(pane, model, view)]),
   );
-  const layout = layoutFor({
+  const layout = layOutPanes({
     columns: body.columns,
     rows: model.rows,
     lines: body.lines,
     panes: present.map((pane) => pane.id),
     focused,
     zoomed: state.zoomed,
-    needs: Object.fromEntries(
+    preferredLines: Object.fromEntries(
       present.map((pane) => [
         pane.id,
-        view === null ? pane.usualLines : preferredHeightOf(pane, contents.get(pane.id) ?? null, model, view),
+        view === null ? pane.typicalLines : preferredHeightOf(pane, contents.get(pane.id) ?? null, model, view),
       ]),
     ),
   });
@@ -42,8 +42,8 @@ export function drawOverview(model: ScreenModel, body: ScreenArea): RenderedScre
       for (const { pane, form, lines } of slots) {
         const content = contents.get(pane);
         const available = form === 'summary' ? 0 : frameInnerSize(layout.frame, width, lines).lines;
-        if (content?.crowded !== undefined && countTableLines(content.sections) > available)
-          contents.set(pane, { ...content, sections: content.crowded() });
+        if (content?.compactSections !== undefined && countTableLines(content.sections) > available)
+          contents.set(pane, { ...content, sections: content.compactSections() });
       }
     }
   }
@@ -80,13 +80,13 @@ export function drawOverview(model: ScreenModel, body: ScreenArea): RenderedScre
   const content = contents.get(focused);
   return {
     lines,
-    shown: {
+    layout: {
       ...emptyLayout,
       keys: content?.sections.flatMap((section) => section.keys) ?? [],
       sortable: sortableOf(content),
       page: Math.max(1, page),
       containers,
-      spotAt: mouseTargetLookup(places),
+      mouseTargetAt: mouseTargetLookup(places),
     },
   };
 }
@@ -101,7 +101,7 @@ type PanePosition = {
 };
 
 const mouseTargetLookup =
-  (places: readonly PanePosition[]): ScreenLayout['spotAt'] =>
+  (places: readonly PanePosition[]): ScreenLayout['mouseTargetAt'] =>
   (row, column) => {
     const place = places.findLast(({ top, left, right }) => row >= top && column >= left && column < right);
     if (place === undefined) return null;
@@ -118,7 +118,7 @@ function sortableOf(content: PaneContent | null | undefined): TableSection['sort
 /** Returns a pane's content with its filter and sort order applied. */
 export function paneContentOf(pane: OverviewPane, { state, now }: ScreenModel, view: StackView): PaneContent {
   const options = {
-    filter: filterFor(state.filters[pane.id] ?? ''),
+    filter: createTextFilter(state.filters[pane.id] ?? ''),
     sort: state.sorts[pane.id],
     showStopped: state.showStopped,
     selected: state.selected[pane.id],
@@ -137,7 +137,7 @@ export function paneContentOf(pane: OverviewPane, { state, now }: ScreenModel, v
     level: worstLevelOf(each.map(({ content }) => content)),
     facts: each.flatMap(({ name, content: { facts } }) => [name, ...facts.slice(0, 1)]),
     sections: each.flatMap(({ content }) => content.sections),
-    empty: 'no member matches',
+    emptyMessage: 'no member matches',
   };
 }
 
@@ -193,17 +193,17 @@ function paneLines(
   const pane = paneOf(slot.pane);
   const inside = frameInnerSize(frame, width, slot.lines);
   const keys = content?.sections.flatMap((section) => section.keys) ?? [];
-  const selected = focused ? selectedKey(state, keys) : undefined;
+  const selected = focused ? selectedRowKey(state, keys) : undefined;
   const rows = tableRowsOf(content?.sections ?? [], inside.columns, inside.lines);
   const visible = visibleRowsOf(rows, selected, inside.lines, slot.pane === 'timeline');
   const painted = visible.rows.map((row) =>
     (row.key === selected ? paintSelectedLine : paintLine)(row.spans, inside.columns, theme),
   );
   if (keys.length === 0 && content !== null)
-    painted.splice(0, 1, paintLine([span(content.empty, 'faint')], inside.columns, theme));
+    painted.splice(0, 1, paintLine([span(content.emptyMessage, 'faint')], inside.columns, theme));
 
   const marks = state.marks[slot.pane] ?? [];
-  const sign = theme.paint.strong(markSign);
+  const sign = theme.paint.strong(markedRowSymbol);
   const gutter =
     marks.length === 0 ? [] : visible.rows.map(({ key }) => (key !== null && marks.includes(key) ? sign : ' '));
   const filter = state.filters[slot.pane] ?? '';
@@ -216,5 +216,5 @@ function paneLines(
   const available = width - 4 - (corner.length === 0 ? 0 : spansWidth(corner) + 2);
   const title = paneTitle(pane, content, focused, available);
   const options = { frame, columns: width, lines: slot.lines, focused, title, corner, gutter };
-  return { lines: frameLines(options, painted, theme), keys: visible.rows.map(({ key }) => key) };
+  return { lines: drawFrame(options, painted, theme), keys: visible.rows.map(({ key }) => key) };
 }

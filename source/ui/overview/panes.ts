@@ -1,5 +1,5 @@
-import { isOptionalPane, systemPanes, timelineNumber } from '../../keys/panes.ts';
-import type { Binding } from '../../keys/types.ts';
+import { isOptionalPane, systemPanes, timelinePaneNumber } from '../../keys/panes.ts';
+import type { KeyBinding } from '../../keys/types.ts';
 import type { StackView } from '../../monitor/types.ts';
 import type { Pane, PaneId } from '../../systems/kit/pane.ts';
 import { containersPane } from './containers.ts';
@@ -12,7 +12,7 @@ export type OverviewPane = Pane & { readonly id: PaneId; readonly number: number
 const panes: readonly OverviewPane[] = [
   { ...containersPane, id: 'containers', number: 1 },
   ...systemPanes,
-  { ...timelinePane, id: 'timeline', number: timelineNumber },
+  { ...timelinePane, id: 'timeline', number: timelinePaneNumber },
 ];
 
 /** Returns the stack's panes. Before the first data arrives, returns the default panes. */
@@ -26,5 +26,5 @@ export function paneOf(id: PaneId): OverviewPane {
 }
 
 /** Whether a key binding targets an optional pane that this stack does not have. */
-export const targetsMissingPane = ({ further, intent }: Binding, view: StackView | null): boolean =>
-  further === true && !panesOf(view).some(({ id }) => intent.ui === 'pane' && intent.to === id);
+export const targetsMissingPane = ({ isOptionalPane, intent }: KeyBinding, view: StackView | null): boolean =>
+  isOptionalPane === true && !panesOf(view).some(({ id }) => intent.ui === 'pane' && intent.to === id);

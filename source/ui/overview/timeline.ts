@@ -1,7 +1,7 @@
 import { sortEventsByTime } from '../../base/event-order.ts';
 import { eventAttribution } from '../../base/event-text.ts';
 import type { StackEvent } from '../../base/events.ts';
-import { elapsed, plural } from '../../base/format.ts';
+import { formatElapsed, plural } from '../../base/format.ts';
 import { formatIncident, formatIncidentBrief } from '../../stack/incident-text.ts';
 import type { Incident } from '../../stack/incidents.ts';
 import type { Pane } from '../../systems/kit/pane.ts';
@@ -12,10 +12,10 @@ import { padToWidth, sanitizeText } from '../../text/text.ts';
 
 export const timelinePane: Pane = {
   title: 'Timeline',
-  usualLines: 1,
+  typicalLines: 1,
   present: () => true,
   content(view, { filter }) {
-    const events = applyFilter(filter, sortEventsByTime(view.events), eventText);
+    const events = applyFilter(filter, sortEventsByTime(view.events), eventSearchText);
     const open = view.incidents.filter(({ to }) => to === null).length;
     return {
       level: 'ok',
@@ -24,12 +24,12 @@ export const timelinePane: Pane = {
         ...(view.events.length === 0 ? [] : [span(plural(view.events.length, 'event'), 'faint')]),
       ],
       sections: [eventSection(events, view.incidents)],
-      empty: view.events.length === 0 ? 'no events since paws-top started' : 'no event matches',
+      emptyMessage: view.events.length === 0 ? 'no events since paws-top started' : 'no event matches',
     };
   },
 };
 
-export const eventText = (event: StackEvent): string =>
+export const eventSearchText = (event: StackEvent): string =>
   `${event.source} ${event.subject ?? ''} ${event.text} ${event.by ?? ''}`;
 
 const marks: Record<StackEvent['level'], TextSpan> = {
@@ -87,7 +87,8 @@ function initiatorSpans(event: StackEvent): Spans {
 }
 
 /** Formats an incident's duration, to a tenth of a second if it is under a minute. */
-const formatIncidentDuration = (ms: number): string => (ms < 59_950 ? `${Math.round(ms / 100) / 10} s` : elapsed(ms));
+const formatIncidentDuration = (ms: number): string =>
+  ms < 59_950 ? `${Math.round(ms / 100) / 10} s` : formatElapsed(ms);
 
 /** Returns the bar that marks an event as part of an incident, highlighted while the incident is open. */
 function barOf({ id }: StackEvent, incidents: readonly Incident[]): Spans {
@@ -146,7 +147,7 @@ const keysCache = new WeakMap<readonly StackEvent[], readonly string[]>();
 function eventSection(events: readonly StackEvent[], incidents: readonly Incident[]): TableSection {
   return {
     keys: keysOf(events),
-    headed: false,
+    hasHeader: false,
     sortable: [],
     header: () => [],
     row: (index, columns) => {

@@ -5,10 +5,10 @@ export const paletteFeature: Feature = {
   scopes: {
     palette: () => ['text', 'dialog', 'global'],
   },
-  hands: ({ state, shown }) => ({
+  createEffects: ({ state, layout }) => ({
     perform({ ui }) {
       const top = state().layers.at(-1);
-      return ui === 'accept' && top?.kind === 'palette' && (shown().commands[top.index] ?? false);
+      return ui === 'accept' && top?.kind === 'palette' && (layout().commands[top.index] ?? false);
     },
   }),
 };

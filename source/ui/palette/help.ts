@@ -1,43 +1,43 @@
-import { keyGroups, showChords } from '../../keys/markdown.ts';
+import { formatBindingKeys, groupBindingsByScope } from '../../keys/markdown.ts';
 import { mouseHelp } from '../../keys/mouse.ts';
 import { frameInnerSize } from '../../text/box.ts';
-import { filterFor } from '../../text/filter.ts';
+import { createTextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import type { Layer } from '../layers.ts';
-import { frameFor } from '../overview/layout.ts';
+import { frameStyleFor } from '../overview/layout.ts';
 import { targetsMissingPane } from '../overview/panes.ts';
-import { isBindingAvailable, scopesOf } from '../state-keys.ts';
+import { activeKeyScopes, isBindingAvailable } from '../state-keys.ts';
 
 /** Draws the help screen: all key bindings grouped by scope, and a legend of the symbols. */
-export function helpScreen(
+export function drawHelpScreen(
   layer: Extract<Layer, { kind: 'help' | 'events' }>,
   model: ScreenModel,
   body: ScreenArea,
 ): RenderedScreen {
-  const { matches } = filterFor(layer.filter);
+  const { matches } = createTextFilter(layer.filter);
   const { layers } = model.state;
-  const live = scopesOf({ ...model.state, layers: layers.filter(({ kind }) => kind !== 'help') });
+  const live = activeKeyScopes({ ...model.state, layers: layers.filter(({ kind }) => kind !== 'help') });
   const isPastOrReplay = model.state.past !== null || model.state.replay;
   // If help is opened from logs, drills, sessions or history, list the keys of that screen first.
   const first =
     live.find((scope) => ['log', 'drill', 'sessions'].includes(scope) || (scope === 'past' && isPastOrReplay)) ?? null;
-  const { columns } = frameInnerSize(frameFor(model), body.columns, body.lines);
+  const { columns } = frameInnerSize(frameStyleFor(model), body.columns, body.lines);
   const entryLines = (label: string, text: string): readonly Spans[] =>
     hangingIndentSpans([span('  '), span(padToWidth(label, 16), 'strong')], text, columns);
-  const all = keyGroups(
+  const all = groupBindingsByScope(
     (binding) => isBindingAvailable(model.state, binding) && !targetsMissingPane(binding, model.view),
   );
   const ordered = [...all.filter(({ scope }) => scope === first), ...all.filter(({ scope }) => scope !== first)];
   const keyHelpGroups = ordered.map(({ title, bindings }) => ({
     title,
-    deeds: bindings.map((binding) => ({ keys: showChords(binding, model.theme.ascii), help: binding.help })),
+    entries: bindings.map((binding) => ({ keys: formatBindingKeys(binding, model.theme.ascii), help: binding.help })),
   }));
-  const groups = [...keyHelpGroups, mouseHelp].map(({ title, deeds }) => ({
+  const groups = [...keyHelpGroups, mouseHelp].map(({ title, entries }) => ({
     title,
-    lines: deeds
+    lines: entries
       .filter(({ keys, help }) => matches(`${keys} ${help} ${title}`))
       .flatMap(({ keys, help }) => entryLines(keys, help)),
   }));

@@ -1,22 +1,22 @@
-import { isLogBinding, showChords } from '../../keys/markdown.ts';
-import { bindings } from '../../keys/table.ts';
-import type { Intent, KeyScope } from '../../keys/types.ts';
+import { formatBindingKeys, isLogBinding } from '../../keys/markdown.ts';
+import { keyBindings } from '../../keys/table.ts';
+import type { KeyIntent, KeyScope } from '../../keys/types.ts';
 import { fuzzySearch } from '../../text/filter.ts';
 import { type Spans, span } from '../../text/spans.ts';
-import { sortAfter } from '../../text/table.ts';
+import { nextSortOrder } from '../../text/table.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { listActionTargetPairs } from '../actions/action-offers.ts';
-import { allSubjects } from '../detail/subject.ts';
-import { type Menu, menuOf } from '../frame/menu.ts';
+import { allContainerTargets } from '../detail/subject.ts';
+import { drawMenu, type Menu } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
-import { closeTop, type Layer, type ScreenLayout, sortTargetOf } from '../layers.ts';
-import { logOf } from '../logs/state-logs.ts';
+import { closeTopLayer, type Layer, type ScreenLayout, sortTargetOf } from '../layers.ts';
+import { findLogLayer } from '../logs/state-logs.ts';
 import { paneOf, targetsMissingPane } from '../overview/panes.ts';
-import { sessionListings } from '../sessions/listings.ts';
+import { sessionTabs } from '../sessions/listings.ts';
 import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
 
 /** A palette entry: the intent of a key binding, or an action on a target. */
-type Command = { readonly name: string; readonly help: string; readonly keys: string; readonly intent: Intent };
+type Command = { readonly name: string; readonly help: string; readonly keys: string; readonly intent: KeyIntent };
 
 /**
  * Returns the commands that match the typed text, best first, or all in key table order if it is empty. Log commands
@@ -24,9 +24,10 @@ type Command = { readonly name: string; readonly help: string; readonly keys: st
  */
 function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
   const { state, theme } = model;
-  const below = closeTop(state);
-  const scopes: readonly KeyScope[] = logOf(state) === null ? ['global', 'list', 'past'] : ['log', 'global', 'list'];
-  const commands = bindings
+  const below = closeTopLayer(state);
+  const scopes: readonly KeyScope[] =
+    findLogLayer(state) === null ? ['global', 'list', 'past'] : ['log', 'global', 'list'];
+  const commands = keyBindings
     .filter(
       (binding) =>
         scopes.includes(binding.scope) &&
@@ -38,26 +39,26 @@ function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
     .map((binding) => ({
       name: binding.label,
       help: binding.help,
-      keys: showChords(binding, theme.ascii),
+      keys: formatBindingKeys(binding, theme.ascii),
       intent: binding.intent,
     }));
   if (typed === '') return commands;
   return fuzzySearch(typed, [...commands, ...actionCommands(model)], ({ name, help }) => `${name} ${help}`);
 }
 /** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
-const unlisted: ReadonlySet<Intent['ui']> = new Set(['move', 'page', 'palette', 'back', 'quit-now']);
+const unlisted: ReadonlySet<KeyIntent['ui']> = new Set(['move', 'page', 'palette', 'back', 'quit-now']);
 
 function actionCommands({ actions, view }: ScreenModel): readonly Command[] {
   if (actions === null || view === null) return [];
-  return listActionTargetPairs(actions.list(), allSubjects(view), view).map(({ action, target }) => ({
+  return listActionTargetPairs(actions.list(), allContainerTargets(view), view).map(({ action, target }) => ({
     name: sanitizeText(`${action.label.toLowerCase()} ${target.name}`),
-    help: sanitizeText(action.does),
+    help: sanitizeText(action.description),
     keys: '',
     intent: { ui: 'act', actions: [action.id], on: [target] },
   }));
 }
 
-export function paletteMenu(
+export function drawCommandPalette(
   layer: Extract<Layer, { kind: 'palette' }>,
   model: ScreenModel,
   maxLines: number,
@@ -69,11 +70,11 @@ export function paletteMenu(
     [span(keys, 'faint')],
   ]);
   const title = [span(': ', 'strong'), span(sanitizeText(layer.filter)), span('▏')];
-  const menu = menuOf(title, rows, layer.index, model, Math.min(maxLines, 14), 'no command matches');
+  const menu = drawMenu(title, rows, layer.index, model, Math.min(maxLines, 14), 'no command matches');
   return { ...menu, commands: choices.map(({ intent }) => intent) };
 }
 
-export function sortMenu(
+export function drawSortMenu(
   layer: Extract<Layer, { kind: 'sort' }>,
   columns: ScreenLayout['sortable'],
   model: ScreenModel,
@@ -83,10 +84,10 @@ export function sortMenu(
   const list = state.layers.find((below) => below.kind === 'sessions');
   const current = state.sorts[sortTargetOf(state)];
   const rows = columns.map((each): [Spans, Spans] => {
-    const next = sortAfter(each, current).descending ? 'descending ↓' : 'ascending ↑';
+    const next = nextSortOrder(each, current).descending ? 'descending ↓' : 'ascending ↑';
     const now = current?.column === each.column ? [span(current.descending ? 'current ↓' : 'current ↑', 'faint')] : [];
     return [[span(padToWidth(each.title, 14)), span(next, 'faint')], now];
   });
-  const title = [span('Sort ', 'strong'), span(`${(list ? sessionListings[list.view] : paneOf(state.pane)).title} by`)];
-  return menuOf(title, rows, layer.index, model, maxLines, 'no sortable columns');
+  const title = [span('Sort ', 'strong'), span(`${(list ? sessionTabs[list.view] : paneOf(state.pane)).title} by`)];
+  return drawMenu(title, rows, layer.index, model, maxLines, 'no sortable columns');
 }

@@ -1,64 +1,71 @@
 import { useEffect, useEffectEvent } from 'react';
 import { toProblem } from '../../base/errors.ts';
-import type { Intent } from '../../keys/types.ts';
+import type { KeyIntent } from '../../keys/types.ts';
 import { eventObservedAt } from '../../monitor/time-steps.ts';
 import type { RecordingControls, TimePosition, TimeTravel } from '../../monitor/types.ts';
-import { withNote, withoutNote } from '../connections/state-connections.ts';
+import { withoutStatusMessage, withStatusMessage } from '../connections/state-connections.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
-import type { PlayModel } from '../frame/screen.ts';
+import type { PlaybackState } from '../frame/screen.ts';
 import {
-  closeTop,
+  activeFilterText,
+  closeTopLayer,
   eventIdOf,
-  filterOf,
   type ScreenLayout,
-  selectedEvent,
+  selectedEventKey,
   toggleLayer,
   type UiState,
 } from '../layers.ts';
 import { withoutLogMessage } from '../logs/state-logs.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
 import {
+  blockedIntentReason,
   canControlPlayback,
+  type HistoryIntent,
   isHistoryLayerOnTop,
-  type PastIntent,
-  refusalOf,
   withDisplayedTime,
 } from './state-past.ts';
 
 /** Browses the stack's history, replays recordings and makes new ones. */
-export const pastFeature: Feature = {
+export const historyFeature: Feature = {
   keys: {
-    step: { there: ({ travel }) => travel, enabled: ({ travel, layers }) => travel && isHistoryLayerOnTop(layers) },
-    go: { there: ({ travel }) => travel, enabled: ({ travel, layers }) => travel && layers.at(-1)?.kind === 'events' },
+    step: {
+      isAvailable: ({ timeTravel }) => timeTravel,
+      isEnabled: ({ timeTravel, layers }) => timeTravel && isHistoryLayerOnTop(layers),
+    },
+    go: {
+      isAvailable: ({ timeTravel }) => timeTravel,
+      isEnabled: ({ timeTravel, layers }) => timeTravel && layers.at(-1)?.kind === 'events',
+    },
     now: {
-      there: ({ travel }) => travel,
-      enabled: (state) => state.past !== null && !state.typing && filterOf(state) === '',
+      isAvailable: ({ timeTravel }) => timeTravel,
+      isEnabled: (state) => state.past !== null && !state.typing && activeFilterText(state) === '',
     },
-    play: { there: ({ replay }) => replay, enabled: canControlPlayback },
-    speed: { there: ({ replay }) => replay, enabled: canControlPlayback },
+    play: { isAvailable: ({ replay }) => replay, isEnabled: canControlPlayback },
+    speed: { isAvailable: ({ replay }) => replay, isEnabled: canControlPlayback },
     report: {
-      there: ({ reports }) => reports,
-      enabled: ({ reports, layers }) => reports && (isHistoryLayerOnTop(layers) || layers.at(-1)?.kind === 'drill'),
+      isAvailable: ({ hasDrillReports }) => hasDrillReports,
+      isEnabled: ({ hasDrillReports, layers }) =>
+        hasDrillReports && (isHistoryLayerOnTop(layers) || layers.at(-1)?.kind === 'drill'),
     },
-    record: { there: ({ records, replay }) => records || replay },
+    record: { isAvailable: ({ canRecord, replay }) => canRecord || replay },
   },
-  hands: (context) => {
-    const { means, state, change, shown, redraw } = context;
-    const { travel, recording } = means;
+  createEffects: (context) => {
+    const { dependencies, state, setState, layout, redraw } = context;
+    const { timeTravel, recording } = dependencies;
     const { perform } = pastEffects(context);
-    const showError = (text: string): void => change(withNote(state(), text, true));
+    const showError = (text: string): void => setState(withStatusMessage(state(), text, true));
     return {
-      perform: (intent) => perform(intent, shown()),
-      adjust: (_, after) => withDisplayedTime(after, pastTimeOf(travel)),
+      perform: (intent) => perform(intent, layout()),
+      adjust: (_, after) => withDisplayedTime(after, displayedHistoryTime(timeTravel)),
       // Called when recording starts or stops. It stops by itself only on an error.
-      begin: () =>
+      start: () =>
         recording?.subscribe((reason) => {
           if (reason !== null) showError(reason);
           redraw();
         }),
       useFrame() {
         const onError = useEffectEvent(showError);
-        const playbackError = travel?.play?.trouble ?? null;
+        const playbackError = timeTravel?.play?.warning ?? null;
         useEffect(() => {
           if (playbackError !== null) onError(playbackError.text);
         }, [playbackError]);
@@ -68,26 +75,26 @@ export const pastFeature: Feature = {
 };
 
 /** Returns the displayed time in a live stack's history. Null in the live view and during a replay. */
-export const pastTimeOf = (travel: TimeTravel | null): number | null =>
+export const displayedHistoryTime = (travel: TimeTravel | null): number | null =>
   travel === null || travel.play !== null ? null : travel.position().at;
 
 /** Returns the playback state for drawing, or null if no recording is being replayed. */
-export function playbackOf(travel: TimeTravel | null): PlayModel | null {
+export function playbackStateOf(travel: TimeTravel | null): PlaybackState | null {
   const play = travel?.play ?? null;
   return travel === null || play === null ? null : { name: play.name, speed: play.speed, ...travel.position() };
 }
 
 /** Side effects of the history keys. It also refuses the keys that are unavailable in the past. */
-function pastEffects({ means: { travel, recording }, view, state, change, env }: FeatureContext) {
-  const showNote = (text: string): void => change(withNote(withoutLogMessage(state()), text));
+function pastEffects({ dependencies: { timeTravel, recording }, view, state, setState, env }: FeatureContext) {
+  const showNote = (text: string): void => setState(withStatusMessage(withoutLogMessage(state()), text));
 
   /** Moves in time and updates the state. If the position did not change, shows the message `none`. */
   const move = (service: TimeTravel, by: () => void, none: string): void => {
     const before = service.position();
     by();
     const after = service.position();
-    const next = withDisplayedTime(withoutNote(withoutLogMessage(state())), pastTimeOf(service));
-    change(hasMoved(before, after) ? next : withNote(next, none));
+    const next = withDisplayedTime(withoutStatusMessage(withoutLogMessage(state())), displayedHistoryTime(service));
+    setState(hasMoved(before, after) ? next : withStatusMessage(next, none));
   };
 
   /** Whether an event or incident predates the retained history. It is listed, but cannot be navigated to. */
@@ -97,8 +104,8 @@ function pastEffects({ means: { travel, recording }, view, state, change, env }:
     return to === 'event' ? events.some(({ at }) => at < first) : incidents.some(({ from }) => from < first);
   };
 
-  const step = (service: TimeTravel, { to, by }: Extract<PastIntent, { ui: 'step' }>): void => {
-    const held = state().holding ? view() : null;
+  const step = (service: TimeTravel, { to, by }: Extract<HistoryIntent, { ui: 'step' }>): void => {
+    const held = state().isPaused ? view() : null;
     const stepOnce = (): void => {
       // If the display is paused, step from the paused time.
       if (held !== null) service.goTo(held.snapshot.at);
@@ -109,7 +116,7 @@ function pastEffects({ means: { travel, recording }, view, state, change, env }:
   };
 
   const go = (service: TimeTravel, shown: ScreenLayout): void => {
-    const key = selectedEvent(state(), shown.keys);
+    const key = selectedEventKey(state(), shown.keys);
     const event = view()?.events.find(({ id }) => key !== undefined && String(id) === eventIdOf(key));
     if (event === undefined) return;
     const moment = eventObservedAt(event);
@@ -119,13 +126,13 @@ function pastEffects({ means: { travel, recording }, view, state, change, env }:
       return;
     }
     service.goTo(moment);
-    const next = withDisplayedTime(withoutNote(closeTop(state())), pastTimeOf(service));
-    change({ ...next, selected: { ...next.selected, timeline: String(event.id) } });
+    const next = withDisplayedTime(withoutStatusMessage(closeTopLayer(state())), displayedHistoryTime(service));
+    setState({ ...next, selected: { ...next.selected, timeline: String(event.id) } });
   };
 
   const play = (by: () => void): void => {
     by();
-    change(withoutNote(withoutLogMessage(state())));
+    setState(withoutStatusMessage(withoutLogMessage(state())));
   };
 
   const record = async (service: RecordingControls): Promise<void> => {
@@ -142,21 +149,22 @@ function pastEffects({ means: { travel, recording }, view, state, change, env }:
   };
 
   return {
-    perform(intent: Intent, shown: ScreenLayout): boolean {
-      const reason = refusalOf(state(), intent);
+    perform(intent: KeyIntent, shown: ScreenLayout): boolean {
+      const reason = blockedIntentReason(state(), intent);
       if (reason !== null) {
         showNote(reason);
         return true;
       }
       if (intent.ui === 'record' && recording !== null) void record(recording);
-      else if (travel === null) return false;
-      else if (intent.ui === 'step') step(travel, intent);
-      else if (intent.ui === 'go') go(travel, shown);
-      else if (intent.ui === 'play') play(() => travel.play?.toggle());
-      else if (intent.ui === 'report') change(toggleReport(withoutNote(withoutLogMessage(state()))));
-      else if (intent.ui === 'speed') play(() => travel.play?.faster(intent.by));
+      else if (timeTravel === null) return false;
+      else if (intent.ui === 'step') step(timeTravel, intent);
+      else if (intent.ui === 'go') go(timeTravel, shown);
+      else if (intent.ui === 'play') play(() => timeTravel.play?.toggle());
+      else if (intent.ui === 'report') setState(toggleReport(withoutStatusMessage(withoutLogMessage(state()))));
+      else if (intent.ui === 'speed') play(() => timeTravel.play?.changeSpeed(intent.by));
       // Viewing the past is like pausing the display, so the pause key returns to the live view.
-      else if (intent.ui === 'now' || (intent.ui === 'hold' && state().past !== null)) move(travel, travel.toNow, '');
+      else if (intent.ui === 'now' || (intent.ui === 'hold' && state().past !== null))
+        move(timeTravel, timeTravel.toNow, '');
       else return false;
       return true;
     },
@@ -164,14 +172,14 @@ function pastEffects({ means: { travel, recording }, view, state, change, env }:
 }
 
 const toggleReport = (state: UiState): UiState =>
-  state.layers.at(-1)?.kind === 'drill' ? closeTop(state) : toggleLayer(state, { kind: 'drill', top: null });
+  state.layers.at(-1)?.kind === 'drill' ? closeTopLayer(state) : toggleLayer(state, { kind: 'drill', top: null });
 
 /** Abbreviates the home directory in a path to `~`, as a shell does. */
 const shortPath = (path: string, home: string | undefined): string =>
   home !== undefined && path.startsWith(`${home}/`) ? `~${path.slice(home.length)}` : path;
 
 function hasMoved(before: TimePosition, after: TimePosition): boolean {
-  return before.moves !== after.moves || (!after.moves && before.at !== after.at);
+  return before.isAdvancing !== after.isAdvancing || (!after.isAdvancing && before.at !== after.at);
 }
 
 function cannotStepMessage(travel: TimeTravel, to: 'second' | 'event' | 'incident', by: 1 | -1): string {

@@ -1,5 +1,5 @@
-import { changesStack } from '../../keys/resolve.ts';
-import type { Intent } from '../../keys/types.ts';
+import { isStackChangingIntent } from '../../keys/resolve.ts';
+import type { KeyIntent } from '../../keys/types.ts';
 import type { Layer, UiState } from '../layers.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
 
@@ -18,21 +18,21 @@ export function withDisplayedTime(state: UiState, at: number | null): UiState {
   if (state.past === at) return state;
   const keptLayers =
     state.past === null ? state.layers.filter(({ kind }) => layersKeptInHistory.has(kind)) : state.layers;
-  return { ...state, past: at, layers: keptLayers, holding: at === null && state.holding };
+  return { ...state, past: at, layers: keptLayers, isPaused: at === null && state.isPaused };
 }
 
 /** Returns why a key is refused at the displayed time, or null if it is allowed. This is the only place that decides it. */
-export function refusalOf(state: UiState, intent: Intent): string | null {
-  if (changesStack(intent) && state.frozen !== null) return state.frozen;
+export function blockedIntentReason(state: UiState, intent: KeyIntent): string | null {
+  if (isStackChangingIntent(intent) && state.readOnlyReason !== null) return state.readOnlyReason;
   if (state.replay) return replayRefusals[intent.ui] ?? null;
-  if (state.past === null || (!changesStack(intent) && !liveOnlyIntents.has(intent.ui))) return null;
+  if (state.past === null || (!isStackChangingIntent(intent) && !liveOnlyIntents.has(intent.ui))) return null;
   return `not available while viewing ${formatTimeOfDay(state.past)}; press Esc for the live view`;
 }
 
 /** Read-only intents that still need the live stack. */
-const liveOnlyIntents: ReadonlySet<Intent['ui']> = new Set(['doctor', 'connections', 'sessions', 'refresh']);
+const liveOnlyIntents: ReadonlySet<KeyIntent['ui']> = new Set(['doctor', 'connections', 'sessions', 'refresh']);
 
-const replayRefusals: Readonly<Partial<Record<Intent['ui'], string>>> = {
+const replayRefusals: Readonly<Partial<Record<KeyIntent['ui'], string>>> = {
   logs: 'logs are not available in a replay',
   'log-jump': 'logs are not available in a replay',
   connections: 'connection strings are not available in a replay',
@@ -43,7 +43,7 @@ const replayRefusals: Readonly<Partial<Record<Intent['ui'], string>>> = {
 };
 
 /** Intents of the history and replay keys. */
-export type PastIntent =
+export type HistoryIntent =
   | { readonly ui: 'step'; readonly to: 'second' | 'event' | 'incident'; readonly by: 1 | -1 }
   /** Return to the live view, go to the selected event, play or pause, show the drill report, or start or stop recording. */
   | { readonly ui: 'now' | 'go' | 'play' | 'report' | 'record' }

@@ -1,9 +1,9 @@
 import { toProblem } from '../../base/errors.ts';
-import type { Intent } from '../../keys/types.ts';
+import type { KeyIntent } from '../../keys/types.ts';
 import type { SessionsState, SessionView } from '../../systems/kit/sessions.ts';
-import { withNote } from '../connections/state-connections.ts';
+import { withStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
-import { replaceTop, toggleLayer, type UiState } from '../layers.ts';
+import { replaceTopLayer, toggleLayer, type UiState } from '../layers.ts';
 
 export const sessionViews: readonly SessionView[] = ['sessions', 'clients', 'slow', 'refusals', 'keys'];
 const largeListRows = 100;
@@ -13,7 +13,7 @@ const subsets = ['all', 'running', 'waiting', 'blocking'] as const;
 export type SessionListLayer = {
   readonly kind: 'sessions';
   readonly view: SessionView;
-  readonly only: (typeof subsets)[number];
+  readonly onlyMatches: (typeof subsets)[number];
   readonly session: string | null;
   readonly filter: string;
 };
@@ -22,9 +22,9 @@ export type SessionListLayer = {
 export type SessionDetailLayer = {
   readonly kind: 'session';
   readonly view: SessionView;
-  readonly seen: SessionsState;
+  readonly sessionsState: SessionsState;
   readonly key: string;
-  readonly more: { readonly query?: string; readonly plan?: string };
+  readonly fetched: { readonly query?: string; readonly plan?: string };
   readonly top: number;
 };
 
@@ -33,78 +33,78 @@ export type SessionIntent =
   | { readonly ui: 'session-view'; readonly by: 1 | -1 };
 
 const listOf = ({ layers }: UiState): SessionListLayer | undefined => layers.find((layer) => layer.kind === 'sessions');
-const there = ({ sessions }: UiState): boolean => sessions;
+const isAvailable = ({ sessions }: UiState): boolean => sessions;
 const isListOnTop = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'sessions';
 const cycle = <T>(all: readonly T[], one: T, by: number): T => all.at((all.indexOf(one) + by) % all.length) ?? one;
 
 function updateListLayer(state: UiState, change: (layer: SessionListLayer) => Partial<SessionListLayer>): UiState {
   const top = state.layers.at(-1);
-  return top?.kind === 'sessions' ? replaceTop(state, { ...top, ...change(top) }) : state;
+  return top?.kind === 'sessions' ? replaceTopLayer(state, { ...top, ...change(top) }) : state;
 }
 
 /** Shows client activity in all databases. It polls only while the list is open, including behind the end-session dialog. */
 export const sessionsFeature: Feature = {
   keys: {
     sessions: {
-      there,
+      isAvailable,
       reduce: (state) =>
-        toggleLayer(state, { kind: 'sessions', view: 'sessions', only: 'all', session: null, filter: '' }),
+        toggleLayer(state, { kind: 'sessions', view: 'sessions', onlyMatches: 'all', session: null, filter: '' }),
     },
     'session-view': {
-      there,
-      enabled: isListOnTop,
+      isAvailable,
+      isEnabled: isListOnTop,
       reduce: (state, { by }) =>
-        updateListLayer({ ...state, holding: false }, ({ view }) => ({
+        updateListLayer({ ...state, isPaused: false }, ({ view }) => ({
           view: cycle(sessionViews, view, by),
           session: null,
           filter: '',
         })),
     },
     'session-only': {
-      there,
-      enabled: (state) => isListOnTop(state) && listOf(state)?.view === 'sessions',
-      reduce: (state) => updateListLayer(state, ({ only }) => ({ only: cycle(subsets, only, 1) })),
+      isAvailable,
+      isEnabled: (state) => isListOnTop(state) && listOf(state)?.view === 'sessions',
+      reduce: (state) => updateListLayer(state, ({ onlyMatches }) => ({ onlyMatches: cycle(subsets, onlyMatches, 1) })),
     },
-    'session-open': { there, enabled: isListOnTop },
-    'session-explain': { there, enabled: (state) => listOf(state)?.view === 'sessions' },
+    'session-open': { isAvailable, isEnabled: isListOnTop },
+    'session-explain': { isAvailable, isEnabled: (state) => listOf(state)?.view === 'sessions' },
   },
   scopes: {
     sessions: (_, { typing }) => (typing ? ['text', 'list', 'global'] : ['sessions', 'list', 'global']),
     session: () => ['sessions', 'list', 'global'],
   },
-  hands: ({ means: { sessions, actions }, view, shown, state, change, redraw }) => {
+  createEffects: ({ dependencies: { sessions, actions }, view, layout, state, setState, redraw }) => {
     let watched: { readonly view: SessionView; readonly leave: () => void } | null = null;
 
     /** Returns the open row, or else the selected one. */
     function targetRow(): SessionDetailLayer | null {
       const top = state().layers.at(-1);
       if (top?.kind !== 'sessions') return top?.kind === 'session' ? top : null;
-      const { keys } = shown();
+      const { keys } = layout();
       const key = keys.find((each) => each === top.session) ?? keys[0];
-      const seen = sessions?.latest.get() ?? null;
-      return key === undefined || seen === null
+      const sessionsState = sessions?.latest.get() ?? null;
+      return key === undefined || sessionsState === null
         ? null
-        : { kind: 'session', view: top.view, seen, key, more: {}, top: 0 };
+        : { kind: 'session', view: top.view, sessionsState, key, fetched: {}, top: 0 };
     }
-    const sessionOf = ({ seen, key }: SessionDetailLayer) => seen.rows.find((row) => row.key === key);
+    const sessionOf = ({ sessionsState, key }: SessionDetailLayer) => sessionsState.rows.find((row) => row.key === key);
 
-    function add({ seen, key }: SessionDetailLayer, more: SessionDetailLayer['more']): void {
+    function add({ sessionsState, key }: SessionDetailLayer, more: SessionDetailLayer['fetched']): void {
       const layers = state().layers.map((layer) =>
-        layer.kind === 'session' && layer.seen === seen && layer.key === key
-          ? { ...layer, more: { ...layer.more, ...more } }
+        layer.kind === 'session' && layer.sessionsState === sessionsState && layer.key === key
+          ? { ...layer, fetched: { ...layer.fetched, ...more } }
           : layer,
       );
-      change({ ...state(), layers });
+      setState({ ...state(), layers });
     }
 
     function open(layer: SessionDetailLayer, explains: boolean): void {
       const row = sessionOf(layer);
-      if (isListOnTop(state())) change(toggleLayer(state(), layer));
+      if (isListOnTop(state())) setState(toggleLayer(state(), layer));
       if (row === undefined || sessions === null) return;
       const messageOf = (error: unknown): string => toProblem(error).message;
-      if (layer.more.query === undefined) {
+      if (layer.fetched.query === undefined) {
         void sessions
-          .whole(row)
+          .fullQuery(row)
           .catch((error: unknown) => `${row.query}\n… ${messageOf(error)}`)
           .then((query) => add(layer, { query }));
       }
@@ -116,11 +116,11 @@ export const sessionsFeature: Feature = {
         .then((plan) => add(layer, { plan }));
     }
 
-    function end(layer: SessionDetailLayer): Intent | true {
+    function end(layer: SessionDetailLayer): KeyIntent | true {
       const row = sessionOf(layer);
       const action = `${row?.system}.end-session`;
       if (row === undefined || !actions?.list().some(({ id }) => id === action)) {
-        change(withNote(state(), 'select a database session to end', false));
+        setState(withStatusMessage(state(), 'select a database session to end', false));
         return true;
       }
       const { system, member, id } = row;
@@ -132,11 +132,11 @@ export const sessionsFeature: Feature = {
       const wanted = listOf(now)?.view;
       if (wanted === watched?.view) return;
       watched?.leave();
-      watched = wanted && sessions ? { view: wanted, leave: sessions.watch(wanted, () => state().holding) } : null;
+      watched = wanted && sessions ? { view: wanted, leave: sessions.watch(wanted, () => state().isPaused) } : null;
     }
 
     return {
-      perform({ ui }): Intent | boolean {
+      perform({ ui }): KeyIntent | boolean {
         if (ui !== 'session-open' && ui !== 'session-explain' && !(ui === 'actions' && isListOnTop(state())))
           return false;
         const layer = targetRow();
@@ -145,8 +145,8 @@ export const sessionsFeature: Feature = {
         open(layer, ui === 'session-explain');
         return true;
       },
-      follow: (_, now) => follow(now),
-      begin() {
+      afterIntent: (_, now) => follow(now),
+      start() {
         let before = 0;
         const unsubscribe = sessions?.latest.subscribe(() => {
           const rows = sessions.latest.get()?.rows.length ?? 0;

@@ -1,11 +1,11 @@
 import type { RowClient, RowMember, SessionsState } from '../../systems/kit/sessions.ts';
-import { applyFilter, filterFor } from '../../text/filter.ts';
+import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import {
   type Column,
   createTableSection,
   leftAlignedColumn,
   rightAlignedColumn,
-  type Sort,
+  type SortOrder,
   type TableSection,
 } from '../../text/table.ts';
 import type { SessionDetailLayer, SessionListLayer } from './feature.ts';
@@ -16,51 +16,51 @@ export type RowDetails = {
   readonly facts: readonly (readonly [name: string, text: string])[];
 };
 
-type TableOptions = Pick<SessionListLayer, 'only' | 'filter'> & { readonly sort: Sort | undefined };
+type TableOptions = Pick<SessionListLayer, 'onlyMatches' | 'filter'> & { readonly sort: SortOrder | undefined };
 
 /** One tab of the sessions screen, independent of its row type. */
-export type SessionListing = {
+export type SessionTab = {
   readonly title: string;
   readonly empty: string;
   /** Returns the summary shown after the title. */
-  told(response: SessionsState, isHeld: boolean): readonly string[];
+  summary(response: SessionsState, isHeld: boolean): readonly string[];
   table(response: SessionsState, options: TableOptions): TableSection;
-  about(response: SessionsState, key: string | undefined, more?: SessionDetailLayer['more']): RowDetails | null;
+  details(response: SessionsState, key: string | undefined, more?: SessionDetailLayer['fetched']): RowDetails | null;
 };
 
-type ListingDefinition<Row> = Pick<SessionListing, 'title' | 'empty'> & {
-  readonly told?: SessionListing['told'];
+type ListingDefinition<Row> = Pick<SessionTab, 'title' | 'empty'> & {
+  readonly summary?: SessionTab['summary'];
   readonly columns: readonly Column<Row>[];
   readonly rows: (response: SessionsState) => readonly Row[];
   readonly shown?: (rows: readonly Row[], options: TableOptions) => readonly Row[];
   readonly dim?: (row: Row) => boolean;
   /** Returns the texts that the filter searches. */
-  readonly words: (row: Row) => readonly string[];
-  readonly about: (row: Row, response: SessionsState, more: SessionDetailLayer['more']) => RowDetails;
+  readonly searchTexts: (row: Row) => readonly string[];
+  readonly details: (row: Row, response: SessionsState, more: SessionDetailLayer['fetched']) => RowDetails;
 };
 
-export function createListing<Row extends RowMember>(parts: ListingDefinition<Row>): SessionListing {
-  const { title, empty, columns, rows, words, shown = (all) => all, dim = () => false } = parts;
+export function createSessionTab<Row extends RowMember>(parts: ListingDefinition<Row>): SessionTab {
+  const { title, empty, columns, rows, searchTexts, shown = (all) => all, dim = () => false } = parts;
   // Cache the table per response instead of rebuilding it for each frame.
   const tableCache = new WeakMap<SessionsState, { readonly key: string; readonly table: TableSection }>();
   return {
     title,
     empty,
-    told: parts.told ?? ((response) => [String(rows(response).length)]),
+    summary: parts.summary ?? ((response) => [String(rows(response).length)]),
     table(response, options) {
       const key = JSON.stringify(options);
       const cached = tableCache.get(response);
       if (cached?.key === key) return cached.table;
-      const kept = applyFilter(filterFor(options.filter), shown(rows(response), options), (row) =>
-        [row.member, ...words(row)].join(' '),
+      const kept = applyFilter(createTextFilter(options.filter), shown(rows(response), options), (row) =>
+        [row.member, ...searchTexts(row)].join(' '),
       );
       const table = createTableSection({ columns, rows: kept, key: (row) => row.key, sort: options.sort, dim });
       tableCache.set(response, { key, table });
       return table;
     },
-    about(response, key, more = {}) {
+    details(response, key, more = {}) {
       const row = rows(response).find((one) => one.key === key);
-      return row === undefined ? null : parts.about(row, response, more);
+      return row === undefined ? null : parts.details(row, response, more);
     },
   };
 }
@@ -91,5 +91,5 @@ export const numberColumn = <Row>(
     },
   });
 
-export const memberColumn = nameColumn<RowMember>('MEMBER', 5, 16, (row) => `${row.member}${row.leads ? ' ★' : ''}`);
+export const memberColumn = nameColumn<RowMember>('MEMBER', 5, 16, (row) => `${row.member}${row.isLeader ? ' ★' : ''}`);
 export const clientColumn = nameColumn<RowClient>('CLIENT', 7, 24, ({ client }) => client);

@@ -1,69 +1,71 @@
 import { frameInnerSize } from '../../text/box.ts';
 import { paintLine, type Spans, span, titleSpans } from '../../text/spans.ts';
-import { padToWidth, sanitizeText, wrap } from '../../text/text.ts';
+import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
 import { drawListWithDetails } from '../frame/chooser.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
-import { frameFor } from '../overview/layout.ts';
+import { frameStyleFor } from '../overview/layout.ts';
 import { type SessionDetailLayer, type SessionListLayer, sessionViews } from './feature.ts';
 import type { RowDetails } from './listing.ts';
-import { sessionListings } from './listings.ts';
+import { sessionTabs } from './listings.ts';
 
 /** Draws client activity in all databases, one tab at a time, with the selected row's details below. */
-export function sessionsScreen(
-  { view, only, filter, session }: SessionListLayer,
+export function drawSessionsScreen(
+  { view, onlyMatches, filter, session }: SessionListLayer,
   model: ScreenModel,
   body: ScreenArea,
 ): RenderedScreen {
   const { sessions = null, state, theme } = model;
-  const listing = sessionListings[view];
-  const seen = sessions ?? { rows: [], unread: [] };
-  const table = listing.table(seen, { only, filter, sort: state.sorts[view] });
-  const picked = table.keys.find((key) => key === session) ?? table.keys[0];
-  const subset = view === 'sessions' && only !== 'all' ? [`only ${only}`] : [];
+  const listing = sessionTabs[view];
+  const seen = sessions ?? { rows: [], readFailures: [] };
+  const table = listing.table(seen, { onlyMatches, filter, sort: state.sorts[view] });
+  const selectedKey = table.keys.find((key) => key === session) ?? table.keys[0];
+  const subset = view === 'sessions' && onlyMatches !== 'all' ? [`only ${onlyMatches}`] : [];
   const title = [
-    ...titleSpans(listing.title, ...(sessions === null ? [] : listing.told(seen, state.holding)), ...subset),
-    ...seen.unread.flatMap((text) => [span(' ── ', 'faint'), span('? ', 'warning'), span(sanitizeText(text))]),
+    ...titleSpans(listing.title, ...(sessions === null ? [] : listing.summary(seen, state.isPaused)), ...subset),
+    ...seen.readFailures.flatMap((text) => [span(' ── ', 'faint'), span('? ', 'warning'), span(sanitizeText(text))]),
   ];
-  const none = seen.unread.length > 0 ? 'no results from the members that answered' : listing.empty;
+  const none = seen.readFailures.length > 0 ? 'no results from the members that answered' : listing.empty;
   const empty = sessions === null ? 'loading …' : filter === '' && subset.length === 0 ? none : 'no row matches';
-  const known = listing.about(seen, picked);
-  const about = known && {
+  const known = listing.details(seen, selectedKey);
+  const details = known && {
     title: titleSpans(...known.title),
     lines: ({ columns }: ScreenArea) => linesOf(known, columns),
   };
-  const { lines, shown } = drawListWithDetails({ title, table, picked, filter, empty, about }, model, {
+  const { lines, layout } = drawListWithDetails({ title, table, selectedKey, filter, empty, details }, model, {
     ...body,
     lines: body.lines - 1,
   });
   const tabs = sessionViews.map((each) =>
-    each === view
-      ? span(`[${sessionListings[each].title}]`, 'strong')
-      : span(` ${sessionListings[each].title} `, 'faint'),
+    each === view ? span(`[${sessionTabs[each].title}]`, 'strong') : span(` ${sessionTabs[each].title} `, 'faint'),
   );
   return {
     lines: [paintLine([span(' '), ...tabs], body.columns, theme), ...lines],
-    shown: { ...shown, sortable: table.sortable, spotAt: (row, column) => shown.spotAt(row - 1, column) },
+    layout: {
+      ...layout,
+      sortable: table.sortable,
+      mouseTargetAt: (row, column) => layout.mouseTargetAt(row - 1, column),
+    },
   };
 }
 
 /** Caches the wrapped lines per width, because a query can have a million characters. */
 const wrappedLinesCache = new WeakMap<
-  SessionDetailLayer['more'],
+  SessionDetailLayer['fetched'],
   { readonly columns: number; readonly lines: readonly Spans[] }
 >();
 
 /** Draws the details of one row on the full screen. */
-export function sessionScreen(
-  { view, seen, key, more, top }: SessionDetailLayer,
+export function drawSessionDetails(
+  { view, sessionsState, key, fetched, top }: SessionDetailLayer,
   model: ScreenModel,
   body: ScreenArea,
 ): RenderedScreen {
-  const about = sessionListings[view].about(seen, key, more) ?? { title: [], facts: [] };
-  const { columns } = frameInnerSize(frameFor(model), body.columns, body.lines);
-  const known = wrappedLinesCache.get(more);
+  const about = sessionTabs[view].details(sessionsState, key, fetched) ?? { title: [], facts: [] };
+  const { columns } = frameInnerSize(frameStyleFor(model), body.columns, body.lines);
+  const known = wrappedLinesCache.get(fetched);
   const lines = known?.columns === columns ? known.lines : linesOf(about, columns);
-  wrappedLinesCache.set(more, { columns, lines });
+  wrappedLinesCache.set(fetched, { columns, lines });
   return drawScrollable(titleSpans(...about.title), lines, top, model, body);
 }
 
@@ -76,9 +78,9 @@ const linesOf = ({ facts }: RowDetails, columns: number): readonly Spans[] =>
       .map((line, index) => [span(padToWidth(index === 0 ? name : '', nameColumns), 'faint'), span(line)]),
   );
 
-/** Wraps long text in chunks, because `wrap` measures all the remaining text for each line. */
+/** Wraps long text in chunks, because `wrapText` measures all the remaining text for each line. */
 function wrapLong(text: string, columns: number): readonly string[] {
   const lines: string[] = [];
-  for (const [piece] of text.matchAll(/.{1,200}/gu)) lines.push(...wrap((lines.pop() ?? '') + piece, columns));
+  for (const [piece] of text.matchAll(/.{1,200}/gu)) lines.push(...wrapText((lines.pop() ?? '') + piece, columns));
   return lines;
 }

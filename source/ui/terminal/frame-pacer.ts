@@ -9,19 +9,19 @@ export type FramePacer = {
   /** Starts sending a query after each frame. Returns a function that stops it. */
   open(): () => void;
   /** Calls `draw` once, as soon as a background frame is allowed. Replaces any pending call. Returns a cancel function. */
-  next(draw: () => void): () => void;
-  /** Like `next`, for a frame caused by a key press. It is drawn immediately unless a lot of data is in flight. */
-  key(draw: () => void): void;
+  scheduleFrame(draw: () => void): () => void;
+  /** Like `scheduleFrame`, for a frame caused by a key press. It is drawn immediately unless a lot of data is in flight. */
+  scheduleKeyFrame(draw: () => void): void;
   /** Call this after each frame is written. */
-  written(): void;
+  frameWritten(): void;
   /** Call this with each report from the terminal, whether it is a reply or unsolicited. */
-  heard(report: string): void;
+  handleReport(report: string): void;
   /**
    * Stops sending queries, except for a last one if unsolicited reports have just arrived, since more may be in flight.
    * Resolves when all replies have arrived or timed out. Returns null if none is outstanding.
    */
-  quiet(): Promise<void> | null;
-  /** Resumes after `quiet`, once another program has returned the terminal. */
+  drain(): Promise<void> | null;
+  /** Resumes after `drain`, once another program has returned the terminal. */
   resume(): void;
 };
 
@@ -72,7 +72,7 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
   let keyWaiting: (() => void) | null = null;
   let cancel = () => {};
   let drawnAt = Number.NEGATIVE_INFINITY;
-  /** True while a frame scheduled through `next` is being drawn. */
+  /** True while a frame scheduled through `scheduleFrame` is being drawn. */
   let drawing = false;
   let frameBytes = 0;
   let roundTripMs = 0;
@@ -140,7 +140,7 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
       };
     },
 
-    next(draw) {
+    scheduleFrame(draw) {
       waiting = draw;
       schedule();
       return () => {
@@ -148,12 +148,12 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
       };
     },
 
-    key(draw) {
+    scheduleKeyFrame(draw) {
       keyWaiting = draw;
       schedule();
     },
 
-    written() {
+    frameWritten() {
       const total = bytes();
       const size = total === null ? null : total - writtenBytes;
       writtenBytes = total ?? 0;
@@ -167,7 +167,7 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
       writtenBytes = bytes() ?? 0;
     },
 
-    heard(report) {
+    handleReport(report) {
       if (report !== statusReply) {
         unsolicitedAt = clock.now();
         return;
@@ -182,7 +182,7 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
       schedule();
     },
 
-    quiet() {
+    drain() {
       closed = true;
       cancel();
       if (clock.now() - unsolicitedAt < unsolicitedWindowMs && terminal !== 'unresponsive') sendQuery(0, false);

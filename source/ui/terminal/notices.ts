@@ -50,7 +50,7 @@ export function startVerdictNotifications(
     }
     lastLevel = level;
     notifiedAt = now;
-    write(noticeSequence(method, noticeText(view), env));
+    write(notificationSequence(method, notificationText(view), env));
   }
 
   const unsubscribe = store.subscribe(check);
@@ -62,7 +62,7 @@ export function startVerdictNotifications(
 }
 
 /** Builds the notification text, with printable characters only: `paws: degraded: patroni1 is not running`. */
-export function noticeText(view: StackView): string {
+export function notificationText(view: StackView): string {
   const { stack, verdict } = view.report;
   const [reason] = verdictReasonsOf(view, view.snapshot.at);
   const why = verdict.level === 'ok' || reason === undefined ? '' : `: ${reason.text}`;
@@ -70,7 +70,7 @@ export function noticeText(view: StackView): string {
 }
 
 /** Builds the escape sequence for a notification. Semicolons are replaced in OSC 777, where they end a field. */
-export function noticeSequence(method: NotificationMethod, text: string, env: Env): string {
+export function notificationSequence(method: NotificationMethod, text: string, env: Env): string {
   if (method === 'bell') return '\x07';
   if (method === 'osc9') return wrapForMultiplexer(`\x1b]9;${text}\x07`, env);
   return wrapForMultiplexer(`\x1b]777;notify;paws-top;${text.replaceAll(';', ',')}\x07`, env);

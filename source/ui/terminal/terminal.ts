@@ -8,12 +8,12 @@ import {
   uiTerminalModes,
 } from '../connections/terminal-handover.ts';
 import { interceptTerminalReports } from '../listen.ts';
-import type { Mouse } from '../mouse.ts';
+import type { MouseEmitter } from '../mouse.ts';
 import type { FramePacer } from './frame-pacer.ts';
 
-/** Why the UI exits. `error` is printed after the terminal is restored. `gone` means there is no terminal to restore. */
-export type ExitReason = { readonly code: number; readonly error?: unknown; readonly gone?: true };
-export const hangupExit: ExitReason = { code: 128 + constants.signals.SIGHUP, gone: true };
+/** Why the UI exits. `error` is printed after the terminal is restored. `isTerminalGone` means there is no terminal to restore. */
+export type ExitReason = { readonly code: number; readonly error?: unknown; readonly isTerminalGone?: true };
+export const hangupExit: ExitReason = { code: 128 + constants.signals.SIGHUP, isTerminalGone: true };
 
 type Streams = {
   readonly stdin: NodeJS.ReadStream;
@@ -21,14 +21,14 @@ type Streams = {
   readonly stderr: NodeJS.WritableStream;
   readonly exit: (code: number) => void;
   /** Heals a running drill or stops a running action. Returns null if there is nothing to wait for. */
-  readonly mend: () => Promise<unknown> | null;
+  readonly healOrStop: () => Promise<unknown> | null;
   readonly after: (ms: number, callback: () => void) => () => void;
   /** Receives the terminal's reports. Its pending queries are awaited on exit. By default no queries are sent. */
-  readonly pace?: Pick<FramePacer, 'heard' | 'quiet' | 'resume'>;
+  readonly pacer?: Pick<FramePacer, 'handleReport' | 'drain' | 'resume'>;
   /** Receives mouse reports. By default the terminal handles the mouse itself. */
-  readonly mouse?: Pick<Mouse, 'heard'> | null;
+  readonly mouse?: Pick<MouseEmitter, 'handleReport'> | null;
   /** Defaults to an implementation that uses stty. */
-  readonly lending?: TerminalHandover;
+  readonly handover?: TerminalHandover;
 };
 
 /** Observable flag that is true while an exit is waiting for healing to finish. */
@@ -42,9 +42,9 @@ export type GuardedTerminal = {
   attach(app: Pick<Instance, 'unmount' | 'waitUntilExit'>): void;
   end(reason: ExitReason): void;
   /** Exits once any running drill is healed. A second call exits immediately. */
-  leave(reason: ExitReason): void;
-  readonly leaving: ExitPendingStore;
-  readonly lend: TerminalHandover['lend'];
+  exitGracefully(reason: ExitReason): void;
+  readonly exitPending: ExitPendingStore;
+  readonly handOver: TerminalHandover['handOver'];
   /** Resolves with the exit status once the terminal is restored. */
   readonly ended: Promise<number>;
 };
@@ -57,10 +57,10 @@ const terminalGoneCodes = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM
  * the terminal, and later ones are ignored.
  */
 export function guardTerminal(streams: Streams): GuardedTerminal {
-  const { stdin, stdout, stderr, exit, mend, after, pace, mouse = null } = streams;
+  const { stdin, stdout, stderr, exit, healOrStop, after, pacer, mouse = null } = streams;
   const modes = uiTerminalModes(mouse !== null);
   const lending =
-    streams.lending ?? createTerminalHandover({ stdin, stdout, modes, ...(pace === undefined ? {} : { pace }) });
+    streams.handover ?? createTerminalHandover({ stdin, stdout, modes, ...(pacer === undefined ? {} : { pacer }) });
   const { promise: ended, resolve } = Promise.withResolvers<number>();
   let app: Pick<Instance, 'unmount' | 'waitUntilExit'> | null = null;
   let hasExited = false;
@@ -69,12 +69,12 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
   let reclaiming = false;
   const listeners = new Set<() => void>();
   let stopIntercepting = () => {};
-  const leave = (reason: ExitReason, canForce = true): void => {
+  const exitGracefully = (reason: ExitReason, canForce = true): void => {
     if (waiting || isDraining) {
       if (canForce) end(reason);
       return;
     }
-    const healing = hasExited ? null : mend();
+    const healing = hasExited ? null : healOrStop();
     if (healing === null) {
       drainAndEnd(reason);
       return;
@@ -90,14 +90,14 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
   };
   /** Drains pending terminal reports before exiting. Otherwise they would appear as input at the shell prompt. */
   const drainAndEnd = (reason: ExitReason): void => {
-    if (!hasExited && !reason.gone) stdout.write(disableMouseAndFocusReports);
-    const quiet = hasExited || reason.gone ? null : (pace?.quiet() ?? null);
+    if (!hasExited && !reason.isTerminalGone) stdout.write(disableMouseAndFocusReports);
+    const quiet = hasExited || reason.isTerminalGone ? null : (pacer?.drain() ?? null);
     isDraining = quiet !== null;
     if (quiet === null) end(reason);
     else void quiet.then(() => end(reason));
   };
   /** A closed terminal triggers several events. The repeats must not count as the user forcing an immediate exit. */
-  const hangUp = (): void => leave(hangupExit, false);
+  const hangUp = (): void => exitGracefully(hangupExit, false);
 
   /** Exits, after first ending any console that has the terminal and resetting the terminal. */
   const end = (reason: ExitReason): void => {
@@ -113,7 +113,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
   const finish = (reason: ExitReason): void => {
     if (hasExited) return;
     hasExited = true;
-    lending.seize();
+    lending.resetNow();
     // Force the process to exit within a second, whatever is still running.
     setTimeout(() => exit(reason.code), 800).unref();
     // Deferred because Ink's signal handler runs after ours, and would kill the process at once if ours were removed.
@@ -121,7 +121,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     stopIntercepting();
     try {
       app?.unmount();
-      if (!reason.gone) stdout.write(defaultTerminalModes);
+      if (!reason.isTerminalGone) stdout.write(defaultTerminalModes);
     } catch {
       // The terminal has been closed in the meantime.
     }
@@ -135,8 +135,8 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
       signal,
       () => {
         // While a console is open, Ctrl+C and Ctrl+\ are meant for the program running in it.
-        if (lending.lent() && (signal === 'SIGINT' || signal === 'SIGQUIT')) lending.interrupted();
-        else leave({ code: 128 + constants.signals[signal] }, signal !== 'SIGHUP');
+        if (lending.isHandedOver() && (signal === 'SIGINT' || signal === 'SIGQUIT')) lending.handleInterrupt();
+        else exitGracefully({ code: 128 + constants.signals[signal] }, signal !== 'SIGHUP');
       },
     ]),
     [process, 'uncaughtException', (error: unknown) => end({ code: 1, error })],
@@ -163,7 +163,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
 
   /** Takes the terminal back from the shell after SIGCONT and redraws everything, which Ink does on a resize. */
   const repaint = () => {
-    if (hasExited || lending.lent()) return;
+    if (hasExited || lending.isHandedOver()) return;
     if (stdin.isTTY) {
       stdin.setRawMode(false);
       stdin.setRawMode(true);
@@ -181,9 +181,9 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
   return {
     ended,
     end,
-    leave,
-    lend: lending.lend,
-    leaving: {
+    exitGracefully,
+    handOver: lending.handOver,
+    exitPending: {
       get: () => waiting,
       subscribe(listener) {
         listeners.add(listener);
@@ -195,8 +195,8 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
       if (hasExited) instance.unmount();
       else {
         stopIntercepting = interceptTerminalReports(stdin, (report, times) => {
-          for (let each = 0; each < times; each += 1) pace?.heard(report);
-          if (!isDraining) mouse?.heard(report, times);
+          for (let each = 0; each < times; each += 1) pacer?.handleReport(report);
+          if (!isDraining) mouse?.handleReport(report, times);
         });
       }
       instance.waitUntilExit().then(

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { profileActions } from '../../../source/actions/profile/actions.ts';
 import { parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
-import { having, healthySnapshot, stopped } from '../../helpers/snapshots.ts';
+import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
 import { stateFromSnapshot } from '../fake-means.ts';
 
 const file = parseComposeFile(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'), {});
@@ -15,14 +15,14 @@ const reasonFor = (id: string, seen: ReturnType<typeof stateFromSnapshot>) =>
 test('each profile in the file has an action, which is marked as disruptive', () => {
   expect(actions.map(({ id }) => id)).toEqual(['profile.minimal', 'profile.backend', 'profile.full', 'profile.proxy']);
   expect(new Set(actions.map(({ scope, danger }) => `${scope} ${danger}`))).toEqual(new Set(['profile disrupts']));
-  expect(actions[0]?.does).toContain('5 services');
+  expect(actions[0]?.description).toContain('5 services');
 });
 
 test('the active profile is not offered unless one of its services is not running', () => {
   const healthy = stateFromSnapshot(healthySnapshot());
   expect(reasonFor('profile.full', healthy)).toContain('active');
   expect(reasonFor('profile.minimal', healthy)).toBeNull();
-  expect(reasonFor('profile.full', stateFromSnapshot(having(healthySnapshot(), stopped('redis2'))))).toBeNull();
+  expect(reasonFor('profile.full', stateFromSnapshot(withChanges(healthySnapshot(), stopped('redis2'))))).toBeNull();
   expect(reasonFor('profile.minimal', stateFromSnapshot(healthySnapshot({ profile: 'minimal' })))).toContain('active');
 });
 

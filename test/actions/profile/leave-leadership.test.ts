@@ -18,7 +18,7 @@ async function stack(syncStandby: string, answers: readonly number[]) {
   const config: Record<string, unknown> = { ttl: 20 };
   const { access } = await fakePatroni({
     config,
-    say(member, path) {
+    onGet(member, path) {
       if (path === '/config') return config;
       if (path === '/cluster') {
         const role = (name: string) =>
@@ -56,9 +56,9 @@ async function stack(syncStandby: string, answers: readonly number[]) {
   const steps: string[] = [];
   const move = () =>
     moveLeadership({
-      means: world.means,
+      dependencies: world.dependencies,
       staying: core,
-      say: () => {},
+      log: () => {},
       signal: new AbortController().signal,
       onStep: (step) => steps.push(step),
     });
@@ -92,22 +92,22 @@ test('a rejected switchover fails the move and restores the setting', async () =
 });
 
 test('if the leader stays, nothing is journaled or sent', async () => {
-  const { means, calls } = fakeActionDependencies(
+  const { dependencies, calls } = fakeActionDependencies(
     healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }),
   );
   const signal = new AbortController().signal;
-  expect(await moveLeadership({ means, staying: core, say: () => {}, signal })).toEqual([]);
+  expect(await moveLeadership({ dependencies, staying: core, log: () => {}, signal })).toEqual([]);
   expect(calls).toEqual([]);
 });
 
 test('the removal order is clients, Sentinels, Redis, async replica, sync standby, etcd', () => {
   const leavers = [
-    { name: 'e', service: 'etcd3', role: 'etcd', confirms: false },
-    { name: 'p2', service: 'patroni2', role: 'patroni', confirms: true },
-    { name: 'p3', service: 'patroni3', role: 'patroni', confirms: false },
-    { name: 'r', service: 'redis2', role: 'redis', confirms: false },
-    { name: 's', service: 'sentinel1', role: 'sentinel', confirms: false },
-    { name: 'b', service: 'backend', role: 'backend', confirms: false },
+    { name: 'e', service: 'etcd3', role: 'etcd', isSynchronous: false },
+    { name: 'p2', service: 'patroni2', role: 'patroni', isSynchronous: true },
+    { name: 'p3', service: 'patroni3', role: 'patroni', isSynchronous: false },
+    { name: 'r', service: 'redis2', role: 'redis', isSynchronous: false },
+    { name: 's', service: 'sentinel1', role: 'sentinel', isSynchronous: false },
+    { name: 'b', service: 'backend', role: 'backend', isSynchronous: false },
   ] as const;
   expect(sortInRemovalOrder(leavers).map(({ service }) => service)).toEqual([
     'backend',
@@ -126,8 +126,8 @@ test('containers are stopped and removed one by one; a missing one is ignored an
     const stderr = argv[1] === 'gone' ? 'Error: No such container: gone' : argv[1] === 'stuck' ? 'device busy' : '';
     return { exitCode: stderr === '' ? 0 : 1, stdout: '', stderr };
   };
-  const leavers = ['one', 'gone', 'stuck', 'last'].map((name) => ({ name, service: name }));
-  await expect(removeServices({ cli, leavers })).rejects.toThrow(
+  const containers = ['one', 'gone', 'stuck', 'last'].map((name) => ({ name, service: name }));
+  await expect(removeServices({ cli, containers })).rejects.toThrow(
     errorWith('rejected.command-failed', /stuck.*device busy/),
   );
   expect(ran).toEqual(['stop one', 'rm one', 'stop gone', 'rm gone', 'stop stuck']);

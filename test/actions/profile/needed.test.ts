@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { rosterFrom, volumesOf } from '../../../source/actions/profile/roster.ts';
-import { parseComposeFile, servicesOf } from '../../../source/engine/compose/compose-file.ts';
+import { listDeclaredMembers, listProjectVolumes } from '../../../source/actions/profile/roster.ts';
+import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
 import { parsePatroniStoredState, requiredPatroniMembers } from '../../../source/systems/patroni/stored-state.ts';
 import {
@@ -18,9 +18,9 @@ if (shipped === null) throw new Error('the shipped compose file is invalid');
 const file = shipped;
 const keys = file.services.flatMap(({ volumes }) => volumes.map(({ name }) => name));
 const rosterWithout = (...gone: string[]) =>
-  rosterFrom(
+  listDeclaredMembers(
     { file },
-    servicesOf(file, 'minimal'),
+    servicesInProfile(file, 'minimal'),
     new Map(keys.filter((key) => !gone.includes(key)).map((key) => [key, `paws_${key}`])),
   );
 const roster = rosterWithout();
@@ -120,7 +120,7 @@ test('if the last master’s data is gone, no outdated node replaces it automati
 
 test('a failure to list volumes is an error, not an empty list', async () => {
   const run: RunSubprocess = async () => ({ exitCode: 1, stdout: '', stderr: 'no such engine' });
-  await expect(volumesOf(run, 'paws')).rejects.toThrow(
+  await expect(listProjectVolumes(run, 'paws')).rejects.toThrow(
     errorWith('rejected.command-failed', /volume ls.*no such engine/),
   );
 });
@@ -136,7 +136,7 @@ test('the Sentinels’ saved state is read from their volumes, read-only and wit
     return { exitCode: 0, stdout, stderr: '' };
   };
   const sentinels = file.services.filter(({ name }) => name.startsWith('sentinel'));
-  const views = await readSavedSentinelStates(run, sentinels, await volumesOf(run, 'paws'));
+  const views = await readSavedSentinelStates(run, sentinels, await listProjectVolumes(run, 'paws'));
   expect(views).toEqual([
     { master: '172.28.3.1', epoch: 1 },
     { master: '172.28.3.3', epoch: 2 },

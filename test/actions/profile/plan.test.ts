@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadOperableSystems } from '../../../source/actions/operable-systems.ts';
-import { createBlocker, isSettling, type ProfileFacts } from '../../../source/actions/profile/facts.ts';
-import { planProfile } from '../../../source/actions/profile/plan.ts';
+import { loadSystemOperations } from '../../../source/actions/operable-systems.ts';
+import { createBlocker, isChangeStillSettling, type ProfilePlanInput } from '../../../source/actions/profile/facts.ts';
+import { planProfileChange } from '../../../source/actions/profile/plan.ts';
 import { type ComposeFile, parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { stackStateOf } from '../../drills/seen.ts';
@@ -16,33 +16,33 @@ const read = (text: string): ComposeFile => {
 };
 const shipped = read(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'));
 const MiB = 2 ** 20;
-const systems = await loadOperableSystems();
+const systems = await loadSystemOperations();
 
 /** Builds the planner's input from a snapshot. */
-function factsOf(snapshot: Snapshot, more: Partial<ProfileFacts> = {}): ProfileFacts {
+function factsOf(snapshot: Snapshot, more: Partial<ProfilePlanInput> = {}): ProfilePlanInput {
   return {
     systems,
-    project: { name: 'paws', file: shipped, own: true },
-    seen: stackStateOf(snapshot),
+    project: { name: 'paws', file: shipped, isShipped: true },
+    stackState: stackStateOf(snapshot),
     containers: snapshot.containers
       .filter(({ state }) => state !== 'missing')
       .map(({ name, service, role, state }) => ({ name, service: service ?? name, role, state })),
     settings: {},
-    knownMemory: {},
+    savedMemoryUsage: {},
     availableBytes: 4_096 * MiB,
-    inTheWay: [],
+    blockers: [],
     ...more,
   };
 }
 const full = (shape: Parameters<typeof h.healthySnapshot>[1] = {}) => h.healthySnapshot({}, shape);
 const leadersOnThirdNode = { patroniLeader: 'patroni3', syncStandbys: ['patroni2'], redisMaster: 'redis3' };
-const stepsOf = (facts: ProfileFacts, wanted: string) =>
-  planProfile(facts, wanted).steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim());
+const stepsOf = (facts: ProfilePlanInput, wanted: string) =>
+  planProfileChange(facts, wanted).steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim());
 
 const clients = ['remove backend', 'remove sentinel3', 'remove sentinel2', 'remove sentinel1'];
 
 test('scaling down moves both leaders before anything stops, and stops the former leader before the sync standby', () => {
-  const plan = planProfile(factsOf(full(leadersOnThirdNode)), 'minimal');
+  const plan = planProfileChange(factsOf(full(leadersOnThirdNode)), 'minimal');
   expect(plan.steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim())).toEqual([
     'patroni-sync patroni1',
     'patroni-switchover patroni1 patroni3',
@@ -62,7 +62,7 @@ test('scaling down moves both leaders before anything stops, and stops the forme
 });
 
 test('each step shows its request or command, and a temporary setting shows the value it is restored to', () => {
-  const plan = planProfile(
+  const plan = planProfileChange(
     factsOf(full(leadersOnThirdNode), { settings: { patroni: { synchronous_node_count: 1 } } }),
     'minimal',
   );
@@ -83,7 +83,7 @@ test('a remaining member that is already the sync standby needs no sync step bef
 
 test('without synchronous mode the plan has no sync standby step', () => {
   const snapshot = full({ patroniLeader: 'patroni2', syncStandbys: [], syncMode: 'off' });
-  const asynchronous = h.having(
+  const asynchronous = h.withChanges(
     snapshot,
     ...['patroni1', 'patroni2', 'patroni3'].map((name) =>
       h.withMemberStatus('patroni', name, () => ({
@@ -110,7 +110,7 @@ test('if the leaders remain, the plan only removes services, with the sync stand
 });
 
 test('scaling up starts the missing services and leaves running ones untouched', () => {
-  const plan = planProfile(factsOf(h.healthySnapshot({ profile: 'minimal' })), 'full');
+  const plan = planProfileChange(factsOf(h.healthySnapshot({ profile: 'minimal' })), 'full');
   expect(plan.steps.map(({ kind }) => kind)).toEqual(['start', 'await']);
   expect(plan.steps[0]?.literal).toBe(
     'docker compose --project-name paws --profile full up --detach --no-build --no-recreate patroni2 patroni3 redis2 redis3 sentinel1 sentinel2 sentinel3 backend',
@@ -120,7 +120,7 @@ test('scaling up starts the missing services and leaves running ones untouched',
 });
 
 test('the plan for the active profile is empty', () => {
-  expect(planProfile(factsOf(full()), 'full')).toMatchObject({ from: 'full', steps: [], missing: [] });
+  expect(planProfileChange(factsOf(full()), 'full')).toMatchObject({ from: 'full', steps: [], missing: [] });
 });
 
 test('a change interrupted after the switchovers plans only the remaining steps', () => {
@@ -137,7 +137,7 @@ test('a change interrupted after the switchovers plans only the remaining steps'
 });
 
 test('a stopped container is started if it is in the profile, and removed if it is not', () => {
-  const snapshot = h.having(
+  const snapshot = h.withChanges(
     full({ patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }),
     h.stopped('redis2'),
     h.stopped('etcd3'),
@@ -149,7 +149,7 @@ test('a stopped container is started if it is in the profile, and removed if it 
 });
 
 test('a stopped member that remains is started and then takes over', () => {
-  const snapshot = h.having(full(leadersOnThirdNode), h.stopped('redis1'));
+  const snapshot = h.withChanges(full(leadersOnThirdNode), h.stopped('redis1'));
   expect(stepsOf(factsOf(snapshot), 'minimal').slice(0, 4)).toEqual([
     'start redis1',
     'patroni-sync patroni1',
@@ -161,39 +161,45 @@ test('a stopped member that remains is started and then takes over', () => {
 test('the stack counts as settling while it has more sync standbys than configured', () => {
   const two = factsOf(full({ patroniLeader: 'patroni3', syncStandbys: ['patroni1', 'patroni2'] }));
   expect([
-    isSettling(two),
-    isSettling({ ...two, settings: { patroni: { synchronous_node_count: 2 } } }),
-    isSettling(factsOf(full())),
+    isChangeStillSettling(two),
+    isChangeStillSettling({ ...two, settings: { patroni: { synchronous_node_count: 2 } } }),
+    isChangeStillSettling(factsOf(full())),
   ]).toEqual([true, false, false]);
 });
 
 test('memory needs come from measurements or else limits, and removed services free their current usage', () => {
   const up = factsOf(h.healthySnapshot({ profile: 'backend' }));
   const coming = ['patroni2', 'patroni3', 'redis2', 'redis3', 'sentinel1', 'sentinel2', 'sentinel3'];
-  expect(planProfile(up, 'full').memory).toMatchObject({
+  expect(planProfileChange(up, 'full').memory).toMatchObject({
     needsBytes: (2 * 384 + 2 * 128 + 3 * 64) * MiB,
     measured: false,
   });
-  const knownMemory = Object.fromEntries(coming.map((name) => [name, 30 * MiB]));
-  expect(planProfile({ ...up, knownMemory }, 'full').memory).toEqual({
+  const savedMemoryUsage = Object.fromEntries(coming.map((name) => [name, 30 * MiB]));
+  expect(planProfileChange({ ...up, savedMemoryUsage }, 'full').memory).toEqual({
     needsBytes: 7 * 30 * MiB,
     freesBytes: 0,
     measured: true,
     availableBytes: 4_096 * MiB,
   });
-  const tight = planProfile({ ...up, knownMemory, availableBytes: 100 * MiB }, 'full');
+  const tight = planProfileChange({ ...up, savedMemoryUsage, availableBytes: 100 * MiB }, 'full');
   expect(tight.effects).toContainEqual(expect.stringMatching(/210M.*100M/));
   const backend = full().containers.find(({ service }) => service === 'backend')?.usage.value?.memoryBytes;
-  const down = planProfile(factsOf(h.healthySnapshot({ profile: 'backend' })), 'minimal').memory;
+  const down = planProfileChange(factsOf(h.healthySnapshot({ profile: 'backend' })), 'minimal').memory;
   expect(down).toMatchObject({ needsBytes: 0, freesBytes: backend, measured: true });
 });
 
-const busy = { inTheWay: [createBlocker('precondition.busy', 'run paws-top heal')] };
+const busy = { blockers: [createBlocker('precondition.busy', 'run paws-top heal')] };
 test.each([
   ['a fault in the journal', full(), busy, 'busy', /paws-top heal/],
-  ['a paused container', h.having(full(), h.paused('redis2')), {}, 'paused', /^redis2 /],
-  ['an unresponsive member that remains', h.having(full(), h.silent('etcd1')), {}, 'member-unresponsive', /^etcd1 /],
-  ['a missing leader', h.having(full(), h.noLeader), {}, 'cannot-remove-members', /Patroni.*no leader/],
+  ['a paused container', h.withChanges(full(), h.paused('redis2')), {}, 'paused', /^redis2 /],
+  [
+    'an unresponsive member that remains',
+    h.withChanges(full(), h.silent('etcd1')),
+    {},
+    'member-unresponsive',
+    /^etcd1 /,
+  ],
+  ['a missing leader', h.withChanges(full(), h.noLeader), {}, 'cannot-remove-members', /Patroni.*no leader/],
   [
     'a lack of Sentinels',
     { ...full(leadersOnThirdNode), sentinel: null },
@@ -202,14 +208,14 @@ test.each([
     /redis3.*no Sentinel/,
   ],
 ] as const)('%s blocks a change to a smaller profile', (_, snapshot, more, code, values) => {
-  const { missing, missingCodes } = planProfile(factsOf(snapshot, more), 'minimal');
+  const { missing, missingCodes } = planProfileChange(factsOf(snapshot, more), 'minimal');
   const blockers = missing.map((message, index) => [missingCodes[index], message]);
   expect(blockers).toContainEqual([`precondition.${code}`, expect.stringMatching(values)]);
 });
 
 test('if the core is not running, the plan advises running up', () => {
-  const inTheWay = [createBlocker('precondition.port-in-use', 'a port is in use')];
-  expect(planProfile(factsOf(full(), { seen: null, containers: [], inTheWay }), 'minimal')).toMatchObject({
+  const blockers = [createBlocker('precondition.port-in-use', 'a port is in use')];
+  expect(planProfileChange(factsOf(full(), { stackState: null, containers: [], blockers }), 'minimal')).toMatchObject({
     missingCodes: ['precondition.stack-not-running'],
     missing: [expect.stringContaining('paws-top up minimal')],
   });
@@ -229,8 +235,8 @@ test('with a third-party compose file, the Compose steps are planned and unknown
     role: null,
     state: 'running' as const,
   }));
-  const project = { name: 'x', file: foreign, own: false };
-  const plan = planProfile(factsOf(full(), { project, containers, seen: null }), 'debug');
+  const project = { name: 'x', file: foreign, isShipped: false };
+  const plan = planProfileChange(factsOf(full(), { project, containers, stackState: null }), 'debug');
   expect(plan.steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim())).toEqual([
     'start shell',
     'remove worker',
@@ -238,14 +244,16 @@ test('with a third-party compose file, the Compose steps are planned and unknown
   ]);
   expect(plan).toMatchObject({ from: 'work', missing: [] });
   expect(plan.unknown).toEqual([expect.stringContaining('etcd, Patroni or Redis'), expect.stringMatching(/^worker /)]);
-  const fresh = planProfile(factsOf(full(), { project, containers: [], seen: null }), 'work');
+  const fresh = planProfileChange(factsOf(full(), { project, containers: [], stackState: null }), 'work');
   expect(fresh).toMatchObject({ from: null, missing: [], steps: [{ kind: 'start', names: ['web', 'worker'] }, {}] });
 });
 
 test('in strict synchronous mode, a plan that leaves only one member is refused', () => {
   const strict = factsOf(full(), { settings: { patroni: { synchronous_mode_strict: true } } });
-  expect(planProfile(strict, 'minimal').missing).toEqual([expect.stringMatching(/patroni1.*synchronous_mode_strict/)]);
-  expect(planProfile(strict, 'full').missing).toEqual([]);
+  expect(planProfileChange(strict, 'minimal').missing).toEqual([
+    expect.stringMatching(/patroni1.*synchronous_mode_strict/),
+  ]);
+  expect(planProfileChange(strict, 'full').missing).toEqual([]);
 });
 
 test('a plan that would cost etcd its quorum is refused, since stopped members still count', () => {
@@ -255,7 +263,10 @@ test('a plan that would cost etcd its quorum is refused, since stopped members s
       '$&\n    profiles: [full]',
     ),
   );
-  const plan = planProfile(factsOf(full(), { project: { name: 'paws', file: smaller, own: true } }), 'minimal');
+  const plan = planProfileChange(
+    factsOf(full(), { project: { name: 'paws', file: smaller, isShipped: true } }),
+    'minimal',
+  );
   expect(plan.missing).toEqual([expect.stringMatching(/2 of its 3 .*etcd1.*etcdctl member remove/)]);
 });
 
@@ -266,7 +277,7 @@ test('remaining Sentinels are reset after Redis nodes are removed', () => {
       '$1[minimal, backend, full, proxy]',
     ),
   );
-  const project = { name: 'paws', file: everywhere, own: true };
+  const project = { name: 'paws', file: everywhere, isShipped: true };
   const steps = stepsOf(
     factsOf(full({ patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }), { project }),
     'minimal',

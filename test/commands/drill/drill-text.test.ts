@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { width } from '../../../source/base/format.ts';
-import { bandLines } from '../../../source/commands/drill/drill-band.ts';
-import { historyText, repeatText } from '../../../source/commands/drill/drill-runs-text.ts';
-import { drillText } from '../../../source/commands/drill/drill-text.ts';
+import { displayWidth } from '../../../source/base/format.ts';
+import { writeTimelineLines } from '../../../source/commands/drill/drill-band.ts';
+import { formatDrillHistory, formatRepeatedRuns } from '../../../source/commands/drill/drill-runs-text.ts';
+import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
 import { combineRuns } from '../../../source/drills/repeat.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
@@ -22,7 +22,7 @@ const each = {
   failed,
 };
 const text = (report: DrillReport, options: Partial<TextOptions> = {}) =>
-  drillText(report, { color: false, width: 80, ...options });
+  formatDrillReport(report, { color: false, width: 80, ...options });
 
 test('a passed drill is formatted for 80 columns', () => {
   expect(text(patroniLeaderKill)).toMatchSnapshot();
@@ -69,7 +69,7 @@ test('the write timeline shows each kind of outcome, even if a slice is wider th
   };
   const phases = { detectedMs: 100, electedMs: 100, writableMs: 3_000, redundantMs: null };
   const predicted = { minMs: 0, maxMs: 0, boundMs: 0, why: '' };
-  expect(bandLines({ ...result, lane, phases, predicted }, { color: false, width: 22 })).toEqual([
+  expect(writeTimelineLines({ ...result, lane, phases, predicted }, { color: false, width: 22 })).toEqual([
     '      ▲DE         W',
     '  ████××××????▓▓▓▓████',
     '      0',
@@ -79,11 +79,15 @@ test('the write timeline shows each kind of outcome, even if a slice is wider th
 describe('lines', () => {
   const texts: Record<string, (options: TextOptions) => string> = {
     ...Object.fromEntries(
-      Object.entries(each).map(([name, report]) => [name, (options: TextOptions) => drillText(report, options)]),
+      Object.entries(each).map(([name, report]) => [
+        name,
+        (options: TextOptions) => formatDrillReport(report, options),
+      ]),
     ),
-    repeated: (options) => repeatText(combineRuns('patroni-leader-kill', [...repeatedRunReports, failed]), options),
+    repeated: (options) =>
+      formatRepeatedRuns(combineRuns('patroni-leader-kill', [...repeatedRunReports, failed]), options),
     history: (options) =>
-      historyText('cascade', { reports: [cascade, failed, notRunReport], notes: ['skipped a.json'] }, options),
+      formatDrillHistory('cascade', { reports: [cascade, failed, notRunReport], notes: ['skipped a.json'] }, options),
   };
   test.each(Object.keys(texts))(
     'of %s fit 40, 60, 80 and 200 columns, and have the same text in colour and an ASCII form',
@@ -96,7 +100,7 @@ describe('lines', () => {
         expect(coloured).toContain('\u001b[');
         expect(stripVTControlCharacters(coloured)).toBe(plainText);
         for (const line of plainText.split('\n')) {
-          expect(width(line)).toBeLessThanOrEqual(columns);
+          expect(displayWidth(line)).toBeLessThanOrEqual(columns);
           expect(line).toBe(line.trimEnd());
         }
         expect(shown({ color: false, width: columns, ascii: true })).toMatch(/^[\x20-\x7e\n]*$/);
@@ -117,7 +121,7 @@ describe('lines', () => {
 });
 
 test('repeated runs show their verdicts and the minimum, median and maximum', () => {
-  const shown = repeatText(combineRuns('patroni-leader-kill', [...repeatedRunReports, failed]), {
+  const shown = formatRepeatedRuns(combineRuns('patroni-leader-kill', [...repeatedRunReports, failed]), {
     color: false,
     width: 80,
   });
@@ -127,7 +131,7 @@ test('repeated runs show their verdicts and the minimum, median and maximum', ()
 });
 
 test('the history starts with the comparison to earlier runs, followed by one row per run', () => {
-  const shown = historyText(
+  const shown = formatDrillHistory(
     'patroni-leader-kill',
     { reports: repeatedRunReports, notes: ['skipped x.json: invalid JSON'] },
     { color: false, width: 80 },
@@ -137,12 +141,15 @@ test('the history starts with the comparison to earlier runs, followed by one ro
 });
 
 test('a drill without history is reported as having no saved runs', () => {
-  expect(historyText('cascade', { reports: [], notes: [] }, { color: false, width: 80 })).toMatchSnapshot();
+  expect(formatDrillHistory('cascade', { reports: [], notes: [] }, { color: false, width: 80 })).toMatchSnapshot();
 });
 
 test.each([
   ['terminal', (report: DrillReport) => text(report)],
-  ['repeated', (report: DrillReport) => repeatText(combineRuns('x', [report, report]), { color: false, width: 80 })],
+  [
+    'repeated',
+    (report: DrillReport) => formatRepeatedRuns(combineRuns('x', [report, report]), { color: false, width: 80 }),
+  ],
   ['HTML', (report: DrillReport) => renderHtmlReport([report]).replace(/<footer>.*/s, '')],
   ['JUnit', (report: DrillReport) => formatJunit([report])],
 ])('the %s report labels downtime (RTO), data loss (RPO) and split brain', (_, render) => {

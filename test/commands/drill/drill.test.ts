@@ -5,14 +5,14 @@ import { defaultFlags } from '../../../source/commands/flags.ts';
 import type { DrillRunner } from '../../../source/drills/drilling.ts';
 import { emptyDrillFacts } from '../../../source/drills/facts.ts';
 import { planDrill } from '../../../source/drills/plan.ts';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { DrillMonitor, StackState } from '../../../source/systems/kit/drills/types.ts';
 import { redisFailover } from '../../helpers/drill-reports.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 const snapshot = healthySnapshot();
-const state: StackState = { snapshot, report: report(snapshot) };
-const watch: DrillMonitor = {
+const state: StackState = { snapshot, report: assessSnapshot(snapshot) };
+const monitor: DrillMonitor = {
   latest: () => state,
   until: (isMet, ms) => new Promise((resolve) => (isMet(state) ? resolve(state) : setTimeout(() => resolve(null), ms))),
   refresh: async () => {},
@@ -22,7 +22,7 @@ const watch: DrillMonitor = {
 /** Runs three drills; the engine times out on the readiness checks for which `misses` returns true. */
 function drills(misses: (attempt: number) => boolean) {
   let attempts = 0;
-  const drilling: DrillRunner = {
+  const runner: DrillRunner = {
     plan: (drill, now) => ({ ...planDrill(drill, now, emptyDrillFacts), missing: [] }),
     facts: () => emptyDrillFacts,
     async refresh() {
@@ -33,9 +33,9 @@ function drills(misses: (attempt: number) => boolean) {
   };
   return runDrills({
     flags: { ...defaultFlags, yes: true, repeat: 3 },
-    words: ['redis-switchover'],
-    drilling,
-    watch,
+    args: ['redis-switchover'],
+    runner,
+    monitor,
     stdout: { write: async () => {} },
     stderr: { write: () => {} },
     confirm: null,
@@ -51,11 +51,14 @@ beforeEach(() => {
 test('an engine timeout between two drills is retried', async () => {
   const done = drills((attempt) => attempt === 1 || attempt === 3);
   await vi.advanceTimersByTimeAsync(10_000);
-  expect(await done).toMatchObject({ runs: [{}, {}, {}], broken: [] });
+  expect(await done).toMatchObject({ runs: [{}, {}, {}], stepFailures: [] });
 });
 
 test('an engine that stops responding ends the run, and the earlier results are still reported', async () => {
   const done = drills((attempt) => attempt > 1);
   await vi.advanceTimersByTimeAsync(130_000);
-  expect(await done).toMatchObject({ runs: [{}], broken: [{ code: 'timeout', text: 'the engine did not answer' }] });
+  expect(await done).toMatchObject({
+    runs: [{}],
+    stepFailures: [{ code: 'timeout', text: 'the engine did not answer' }],
+  });
 });

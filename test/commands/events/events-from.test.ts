@@ -1,7 +1,7 @@
 import { truncateSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { recordedLines } from '../../../source/commands/events/events-from.ts';
-import { eventsJson } from '../../../source/commands/events/events-text.ts';
+import { formatRecordedEvents } from '../../../source/commands/events/events-from.ts';
+import { jsonEventFormat } from '../../../source/commands/events/events-text.ts';
 import { eventAt, healthySnapshotAfter, recorderAt, tempRecordingPath } from '../../monitor/recordings.ts';
 
 test('a recording’s events are printed with a warning for unreadable parts, and --since counts back from its end', async () => {
@@ -16,7 +16,7 @@ test('a recording’s events are printed with a warning for unreadable parts, an
 
   const warnings: string[] = [];
   const eventTexts = (since?: string) =>
-    recordedLines(path, { since, format: eventsJson, say: (line) => warnings.push(line) }).map(
+    formatRecordedEvents(path, { since, format: jsonEventFormat, print: (line) => warnings.push(line) }).map(
       (line) => (JSON.parse(line) as { text: string }).text,
     );
   expect(eventTexts()).toEqual(['watching', 'redis1 killed']);

@@ -25,7 +25,15 @@ const engineEvent = (name: string, action: string, at: number, rest: Partial<Eng
 
 const reconstruct = (sources: Partial<EventHistorySources>) =>
   reconstructPastEvents(
-    { snapshot: healthySnapshot(), engine: [], boxes: [], reports: [], faults: [], aheadMs: 0, ...sources },
+    {
+      snapshot: healthySnapshot(),
+      engineEvents: [],
+      containers: [],
+      reports: [],
+      faults: [],
+      clockSkewMs: 0,
+      ...sources,
+    },
     range,
   );
 /** Summarizes each event as its time in seconds from now, its code and subject, and its cause. */
@@ -52,19 +60,19 @@ const drill = (rest: Partial<DrillReport>): DrillReport => ({
 const inspectedContainer = (
   service: string,
   rest: object,
-  endedBefore?: number,
-): EventHistorySources['boxes'][number] => {
+  lastExitAt?: number,
+): EventHistorySources['containers'][number] => {
   const container = healthySnapshot().containers.find((one) => one.service === service);
   if (container === undefined) throw new Error(`no ${service}`);
   const times = { startedAt: now - 2 * hour, ...rest };
-  return { container: { ...container, ...times }, ...(endedBefore === undefined ? {} : { endedBefore }) };
+  return { container: { ...container, ...times }, ...(lastExitAt === undefined ? {} : { lastExitAt }) };
 };
 
 test('engine events have the codes of the timeline, sorted by time, and limited to this stack and time range', () => {
   const other = { project: 'shop', containerId: 'x' };
   expect(
     pastEvents({
-      engine: [
+      engineEvents: [
         engineEvent('paws-redis2-1', 'start', now - 10_000),
         engineEvent('paws-redis1-1', 'kill', now - 20_001, { attributes: { signal: '9' } }),
         engineEvent('paws-redis1-1', 'die', now - 20_000, { attributes: { exitCode: '137' } }),
@@ -94,7 +102,7 @@ test('a new container joining its network is not reported, however slow the engi
   const network = { attributes: { name: 'paws' } };
   expect(
     pastEvents({
-      engine: [
+      engineEvents: [
         engineEvent('paws-redis1-1', 'create', now - 20_000),
         engineEvent('paws-redis1-1', 'network-connect', now - 18_500, network),
         engineEvent('paws-redis1-1', 'start', now - 17_000),
@@ -112,7 +120,7 @@ test('network events are reported for a partition, but not when a container exit
   const network = { attributes: { name: 'paws' } };
   expect(
     pastEvents({
-      engine: [
+      engineEvents: [
         engineEvent('paws-redis1-1', 'network-disconnect', now - 9_800, network),
         engineEvent('paws-redis1-1', 'die', now - 10_000, { attributes: { exitCode: '0' } }),
         engineEvent('paws-redis2-1', 'network-disconnect', now - 10_000, network),
@@ -129,8 +137,8 @@ test('network events are reported for a partition, but not when a container exit
 test('beyond the engine’s event log, a container’s last exit and start are used, without duplicates', () => {
   expect(
     pastEvents({
-      engine: [engineEvent('paws-redis1-1', 'start', now - 10_000.5)],
-      boxes: [
+      engineEvents: [engineEvent('paws-redis1-1', 'start', now - 10_000.5)],
+      containers: [
         inspectedContainer('redis1', { startedAt: now - 10_050 }, now - 30_000),
         inspectedContainer('redis2', { state: 'exited', startedAt: null, finishedAt: now - 20_000, exitCode: 1 }),
         inspectedContainer('redis3', {}),
@@ -174,8 +182,8 @@ test('a drill’s fault and result are reported, and container events are attrib
   expect(
     pastEvents({
       reports: [drill({})],
-      boxes: [inspectedContainer('patroni1', { startedAt: now - 40_000 }, now - 59_900)],
-      engine: [engineEvent('paws-patroni1-1', 'health_status: healthy', now - 35_000)],
+      containers: [inspectedContainer('patroni1', { startedAt: now - 40_000 }, now - 59_900)],
+      engineEvents: [engineEvent('paws-patroni1-1', 'health_status: healthy', now - 35_000)],
     }),
   ).toEqual([
     [-59.9, 'container.killed patroni1', by],
@@ -189,11 +197,11 @@ test('a slow stop is reported once, as is a kill without an exit event', () => {
   const by = 'drill patroni-leader-kill';
   const of = (fault: string) => ({
     reports: [drill({ fault })],
-    engine: [engineEvent('paws-patroni1-1', 'start', now - 35_000)],
+    engineEvents: [engineEvent('paws-patroni1-1', 'start', now - 35_000)],
   });
   const [stop, kill] = [of('stop'), of('kill')];
   const died = engineEvent('paws-patroni1-1', 'die', now - 58_400, { attributes: { exitCode: '0' } });
-  expect(pastEvents({ ...stop, engine: [died, ...stop.engine] }).slice(0, -1)).toEqual([
+  expect(pastEvents({ ...stop, engineEvents: [died, ...stop.engineEvents] }).slice(0, -1)).toEqual([
     [-58.4, 'container.stopped patroni1', by],
     [-35, 'container.started patroni1', by],
   ]);
@@ -204,10 +212,10 @@ test('a slow stop is reported once, as is a kill without an exit event', () => {
 });
 
 test('events from an engine whose clock is 90 s ahead are converted to the local clock', () => {
-  const aheadMs = 90_000;
+  const clockSkewMs = 90_000;
   const attributes = { exitCode: '137' };
-  const engine = [engineEvent('paws-patroni1-1', 'die', now - 60_000 + aheadMs, { attributes })];
-  expect(pastEvents({ engine, reports: [drill({})], aheadMs })[0]).toEqual([
+  const engineEvents = [engineEvent('paws-patroni1-1', 'die', now - 60_000 + clockSkewMs, { attributes })];
+  expect(pastEvents({ engineEvents, reports: [drill({})], clockSkewMs })[0]).toEqual([
     -60,
     'container.killed patroni1',
     'drill patroni-leader-kill',
@@ -240,8 +248,8 @@ test('a drill that was not run and a fault that is not undone yet are both repor
 
 test('past events name their container, exit code, fault and drill result', () => {
   const events = reconstruct({
-    engine: [engineEvent('paws-redis1-1', 'die', now - 20_000, { attributes: { exitCode: '137' } })],
-    boxes: [
+    engineEvents: [engineEvent('paws-redis1-1', 'die', now - 20_000, { attributes: { exitCode: '137' } })],
+    containers: [
       inspectedContainer('redis2', { state: 'exited', startedAt: null, finishedAt: now - 15_000, exitCode: 1 }),
       inspectedContainer('redis3', { startedAt: now - 5_000 }, now - 10_000),
     ],

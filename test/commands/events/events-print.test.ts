@@ -1,11 +1,11 @@
 import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import type { EventInput } from '../../../source/base/events.ts';
-import type { Backlog } from '../../../source/commands/events/events-backlog.ts';
+import type { PastEvents } from '../../../source/commands/events/events-backlog.ts';
 import { followEvents, formatTimelineLines, printPastEvents } from '../../../source/commands/events/events-print.ts';
-import { eventsJson, eventsText } from '../../../source/commands/events/events-text.ts';
+import { createTextEventFormat, jsonEventFormat } from '../../../source/commands/events/events-text.ts';
 import { openPipeOutput } from '../../../source/commands/logs/logs-output.ts';
-import type { Discovered } from '../../../source/engine/types.ts';
+import type { DiscoveredStack } from '../../../source/engine/types.ts';
 import { createMonitor } from '../../../source/monitor/monitor.ts';
 import type { Incident } from '../../../source/stack/incidents.ts';
 import { eventOf } from '../../helpers/events.ts';
@@ -27,7 +27,7 @@ function createTestMonitor() {
   const engine = fakeEngine(['web1', 'web2'].map((name) => details(name)));
   const monitor = createMonitor({
     connect: engine.connect,
-    survey: async (_, found): Promise<Discovered> => {
+    discover: async (_, found): Promise<DiscoveredStack> => {
       const containers = found.map(({ container }) => ({ ...container, role: null }));
       return { topology: { stack: 'paws', profile: null, containers, members: [] }, access: [] };
     },
@@ -35,14 +35,14 @@ function createTestMonitor() {
       throw new Error('no member should be probed');
     },
     intervalMs: 100,
-    deadlineMs: 90,
+    timeoutMs: 90,
     now: Date.now,
   });
   onTestFinished(() => monitor.stop());
   return { engine, monitor };
 }
 
-function run(readBacklog: (until: number) => Promise<Backlog>, stdout = new PassThrough()) {
+function run(readBacklog: (until: number) => Promise<PastEvents>, stdout = new PassThrough()) {
   const { engine, monitor } = createTestMonitor();
   const interrupted = new AbortController();
   const output = openPipeOutput(stdout);
@@ -53,11 +53,11 @@ function run(readBacklog: (until: number) => Promise<Backlog>, stdout = new Pass
   });
   const done = followEvents({
     monitor,
-    readBacklog: (_, until) => readBacklog(until),
-    format: eventsJson,
+    loadPastEvents: (_, until) => readBacklog(until),
+    format: jsonEventFormat,
     output,
-    ended: AbortSignal.any([interrupted.signal, output.closed]),
-    say: (error) => errors.push(error),
+    signal: AbortSignal.any([interrupted.signal, output.closed]),
+    onError: (error) => errors.push(error),
   });
   const lines = () =>
     text
@@ -74,7 +74,7 @@ const pause = (engine: ReturnType<typeof fakeEngine>, name: string, at: number):
 
 test('past events come first and are marked, then live events, each once and on its own line', async () => {
   const { engine, done, lines, interrupted, text } = run(async (until) => ({
-    told: [eventInput(until - 60_000, 'web2 killed (exit 137)'), eventInput(until - 1_000, 'web2 started')],
+    events: [eventInput(until - 60_000, 'web2 killed (exit 137)'), eventInput(until - 1_000, 'web2 started')],
     reports: [],
   }));
   await expect.poll(() => lines()).toHaveLength(3);
@@ -111,7 +111,7 @@ test('an event that happens while the past is loading is printed once, whether o
   const { engine, monitor, done, lines, interrupted } = run(async (until) => {
     requested.resolve(until);
     await read.promise;
-    return { told: [eventInput(until - 2, 'web1 paused'), eventInput(until - 5_000, 'web2 started')], reports: [] };
+    return { events: [eventInput(until - 2, 'web1 paused'), eventInput(until - 5_000, 'web2 started')], reports: [] };
   });
   const until = await requested.promise;
   pause(engine, 'web1', until - 2);
@@ -145,7 +145,7 @@ test('Ctrl+C ends the command while past events are loading and while the engine
   await expect.poll(() => reading.monitor.store.get()?.events).toHaveLength(1);
   reading.interrupted.abort();
   await reading.done;
-  const lost = run(async () => ({ told: [], reports: [] }));
+  const lost = run(async () => ({ events: [], reports: [] }));
   lost.engine.lose();
   lost.interrupted.abort();
   await lost.done;
@@ -153,7 +153,7 @@ test('Ctrl+C ends the command while past events are loading and while the engine
 });
 
 test('the command ends when the reader closes the pipe', async () => {
-  const { engine, done, lines, stdout } = run(async () => ({ told: [], reports: [] }));
+  const { engine, done, lines, stdout } = run(async () => ({ events: [], reports: [] }));
   await expect.poll(() => lines()).toHaveLength(1);
   stdout.destroy(Object.assign(new Error('write EPIPE'), { code: 'EPIPE' }));
   pause(engine, 'web1', Date.now());
@@ -169,8 +169,8 @@ test('without --follow only past events are printed', async () => {
   ];
   const lines = await printPastEvents({
     monitor,
-    readBacklog: async () => ({ told: past, reports: [] }),
-    format: eventsText({ color: false }, Date.now()),
+    loadPastEvents: async () => ({ events: past, reports: [] }),
+    format: createTextEventFormat({ color: false }, Date.now()),
     output: openPipeOutput(stdout),
   });
   expect(lines).toBe(2);
@@ -183,8 +183,8 @@ test('without --follow the command does not wait for the reader to consume all o
   const past = [eventInput(Date.now() - 1_000, 'web2 started')];
   const lines = await printPastEvents({
     monitor,
-    readBacklog: async () => ({ told: past, reports: [] }),
-    format: eventsJson,
+    loadPastEvents: async () => ({ events: past, reports: [] }),
+    format: jsonEventFormat,
     output: openPipeOutput(stdout),
   });
   expect(lines).toBe(1);
@@ -215,7 +215,7 @@ test('an incident is printed after the events up to its end, and a date line mar
   const lines = formatTimelineLines(
     events,
     [incident(noon, noon + 31_001)],
-    eventsText({ color: false }, noon + 86_400_000),
+    createTextEventFormat({ color: false }, noon + 86_400_000),
   );
   expect(lines.join('').split('\n')).toEqual([
     '2026-11-23',
@@ -229,22 +229,22 @@ test('an incident is printed after the events up to its end, and a date line mar
 
 test('the member that reported an event is shown with "via", not as its cause', () => {
   const reported = { at: noon, source: 'etcd', by: 'etcd2', subject: 'patroni1' } as const;
-  const text = eventsText({ color: false }, noon);
+  const text = createTextEventFormat({ color: false }, noon);
   const gone = eventOf({ ...reported, text: 'patroni1 lost the leader key' });
   expect(text.event(gone)).toMatch(/patroni1 lost the leader key · via etcd2\n$/);
   expect(text.event(eventOf({ ...reported, text: 'etcd2 is raft leader' }))).toMatch(/ etcd2 is raft leader\n$/);
 });
 
 test('an incident is printed as text once it closes, and as JSON when it opens and when it closes', () => {
-  const text = eventsText({ color: false, ascii: true }, noon);
+  const text = createTextEventFormat({ color: false, ascii: true }, noon);
   expect(text.incident(incident(noon, null))).toBe('');
   expect(text.incident(incident(noon, noon + 31_000))).toMatch(/^12:00:31\.000 # incident .* > /);
-  const open = JSON.parse(eventsJson.incident(incident(noon, null)));
+  const open = JSON.parse(jsonEventFormat.incident(incident(noon, null)));
   expect(open).toMatchObject({
     schema: 1,
     incident: { system: 'patroni', to: null, from: new Date(noon).toISOString() },
   });
-  const closed = JSON.parse(eventsJson.incident(incident(noon, noon + 31_000)));
+  const closed = JSON.parse(jsonEventFormat.incident(incident(noon, noon + 31_000)));
   expect(closed.incident).toMatchObject({
     to: new Date(noon + 31_000).toISOString(),
     outageMs: 20_600,

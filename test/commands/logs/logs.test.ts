@@ -5,19 +5,19 @@ import { PassThrough, Readable, Writable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
-import { logs } from '../../../source/commands/logs/logs.ts';
+import { logsCommand } from '../../../source/commands/logs/logs.ts';
 import { archiveLogs } from '../../../source/commands/logs/logs-archive.ts';
 import type { Engine, LogRange } from '../../../source/engine/types.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import { expectWithinMs } from '../../helpers/within.ts';
-import { frame } from '../../logs/frame.ts';
+import { buildLogFrame } from '../../logs/frame.ts';
 
 /** `[ms after the hour, text, stream]` */
 type FakeLogLine = readonly [number, string, ('out' | 'err')?];
 
 const hour = Date.UTC(2026, 10, 23, 21);
 const bytes = ([ms, text, kind = 'out']: FakeLogLine): Buffer =>
-  frame(kind, Buffer.from(`${new Date(hour + ms).toISOString().slice(0, -1)}456789Z ${text}\n`));
+  buildLogFrame(kind, Buffer.from(`${new Date(hour + ms).toISOString().slice(0, -1)}456789Z ${text}\n`));
 /** The line's time in epoch ms, including the sub-millisecond part of its timestamp. */
 const timeOf = ([ms]: FakeLogLine): number => hour + ms + 0.456789;
 const secondsOf = (moment: string | undefined) => (moment === undefined ? null : Number(moment) * 1_000);
@@ -35,12 +35,13 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
     const wanted = lines.filter(
       (line) => (since === null || timeOf(line) >= since) && (until === null || timeOf(line) <= until),
     );
-    if (!range.follow) return { stream: Readable.from(wanted.map(bytes)), framed: true, stampsParts: false };
+    if (!range.afterIntent)
+      return { stream: Readable.from(wanted.map(bytes)), framed: true, timestampsEachPart: false };
     const stream = new PassThrough();
     for (const line of wanted) stream.write(bytes(line));
     open.push({ id, stream });
     signal.addEventListener('abort', () => stream.destroy());
-    return { stream, framed: true, stampsParts: false };
+    return { stream, framed: true, timestampsEachPart: false };
   };
   const engine = fakeEngine(
     Object.keys(services).map((service) => details(service)),
@@ -66,13 +67,13 @@ function run(connect: () => Promise<Engine>, flags: Partial<Flags> = {}, service
   stdout.setEncoding('utf8').on('data', (chunk: string) => {
     text.out += chunk;
   });
-  const code = logs({
+  const code = logsCommand({
     flags: { ...defaultFlags, project: 'paws', follow: false, ...flags },
     services,
     connect,
     stdout,
     color: false,
-    say: (line) => text.notices.push(line),
+    print: (line) => text.notices.push(line),
     interrupted: interrupted.signal,
   });
   return { code, text, interrupted, stdout };
@@ -206,13 +207,13 @@ test('a full disk on the output is reported as an error', async () => {
       callback(Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' }));
     },
   });
-  const code = logs({
+  const code = logsCommand({
     flags: { ...defaultFlags, project: 'paws', follow: false },
     services: [],
     connect: engine.connect,
     stdout: full,
     color: false,
-    say: () => {},
+    print: () => {},
     interrupted: new AbortController().signal,
   });
   await expect(code).rejects.toMatchObject({ code: 'precondition.cannot-write', cause: { code: 'ENOSPC' } });
@@ -229,7 +230,7 @@ test('a service whose past lines arrive late is awaited before newer lines of ot
     const { line, afterMs } = past[id] ?? expect.fail(id);
     setTimeout(() => stream.write(bytes(line)), afterMs);
     signal.addEventListener('abort', () => stream.destroy());
-    return { stream, framed: true, stampsParts: false };
+    return { stream, framed: true, timestampsEachPart: false };
   };
   const engine = fakeEngine([details('busy'), details('slow')], undefined, late);
   const { code, text, interrupted } = run(engine.connect, { follow: true, tail: 10 });
@@ -257,18 +258,18 @@ test('a stalled reader applies backpressure instead of filling memory, and Ctrl+
       })(),
     ),
     framed: true,
-    stampsParts: false,
+    timestampsEachPart: false,
   });
   const engine = fakeEngine([details('web')], undefined, flood);
   const interrupted = new AbortController();
   const stuck = new Writable({ write: () => {} });
-  const code = logs({
+  const code = logsCommand({
     flags: { ...defaultFlags, project: 'paws', follow: false },
     services: [],
     connect: engine.connect,
     stdout: stuck,
     color: false,
-    say: () => {},
+    print: () => {},
     interrupted: interrupted.signal,
   });
   let before = -1;
@@ -302,7 +303,7 @@ test('an archive resumes where it ended and reads back the same as the engine’
       connect: engineWith(services).connect,
       stdout: new PassThrough(),
       color: false,
-      say: (line) => notices.push(line),
+      print: (line) => notices.push(line),
       interrupted: new AbortController().signal,
     });
   expect(await archive()).toBe(0);
@@ -336,7 +337,7 @@ test('a resumed archive requests each service’s logs only from that service’
       connect: engine.connect,
       stdout: new PassThrough(),
       color: false,
-      say: () => {},
+      print: () => {},
       interrupted: new AbortController().signal,
     });
   expect(await archive()).toBe(0);
@@ -364,7 +365,7 @@ test.each(['/dev/null/archive', import.meta.filename])(
       connect: engineWith(two).connect,
       stdout: new PassThrough(),
       color: false,
-      say: () => {},
+      print: () => {},
       interrupted: new AbortController().signal,
     });
     await expect(code).rejects.toMatchObject({
@@ -388,7 +389,7 @@ test('a multi-file archive resumes without duplicates, even if all lines fall wi
       connect: engineWith({ web: lines }).connect,
       stdout: new PassThrough(),
       color: false,
-      say: () => {},
+      print: () => {},
       interrupted: new AbortController().signal,
     });
     expect(await code).toBe(0);

@@ -1,11 +1,11 @@
 import { PassThrough } from 'node:stream';
 import { expect, test } from 'vitest';
-import { wantsDemo } from '../../../source/commands/recording/offer-demo.ts';
+import { promptForDemo } from '../../../source/commands/recording/offer-demo.ts';
 
 async function answered(typed: string, end = false): Promise<{ yes: boolean; shown: string }> {
   const input = new PassThrough();
   const output = new PassThrough();
-  const prompt = wantsDemo(input, output);
+  const prompt = promptForDemo(input, output);
   if (end) input.end(typed);
   else input.write(typed);
   const yes = await prompt;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { etcdSnapshot } from '../../../source/systems/etcd/actions/snapshot.ts';
+import { etcdSnapshotAction } from '../../../source/systems/etcd/actions/snapshot.ts';
 import type { StackState } from '../../../source/systems/kit/types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { execInService, sql } from '../../helpers/drill.ts';
@@ -158,10 +158,10 @@ test('etcdutl accepts a saved etcd snapshot', async () => {
   const path = join(folder, 'etcd.db');
   const message = await withActionDependencies(async (dependencies) => {
     const isHealthy = ({ report }: StackState) => report.etcd?.verdict === 'ok';
-    const seen = await dependencies.until(isHealthy, { deadlineMs: 20_000, what: 'etcd is ok' });
+    const stackState = await dependencies.waitUntil(isHealthy, { timeoutMs: 20_000, what: 'etcd is ok' });
     const target = { name: 'etcd', system: 'etcd', member: null, container: null } as const;
-    const given = { targets: [target], input: path, seen, means: dependencies };
-    return etcdSnapshot.run({ ...given, choice: 'go', say: () => {}, signal: new AbortController().signal });
+    const given = { targets: [target], input: path, stackState, dependencies: dependencies };
+    return etcdSnapshotAction.run({ ...given, choice: 'go', log: () => {}, signal: new AbortController().signal });
   });
   expect(message).toMatch(/^etcd\.db: .* checksum verified$/);
   const container = await containerOf('etcd1');

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { type HealCommandOptions, heal, healAtStart } from '../../../source/commands/stack/heal.ts';
+import { type HealCommandOptions, healAtStart, healCommand } from '../../../source/commands/stack/heal.ts';
 import { appendHealedRecord } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { thisProcess } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../../drills/journal-entries.ts';
 import { runCli } from '../../helpers/cli.ts';
@@ -21,7 +21,7 @@ async function withJournal(entries: readonly JournalEntry[], parts: Partial<Heal
     env,
     project: null,
     connect: fakeEngine([]).connect,
-    mend: async ({ name }) => `${name} unpaused`,
+    applyUndo: async ({ name }) => `${name} unpaused`,
     ...parts,
   };
   const out: string[] = [];
@@ -31,18 +31,21 @@ async function withJournal(entries: readonly JournalEntry[], parts: Partial<Heal
     return lists.flatMap((list) => list.entries.map(({ project }) => project));
   };
   const run = () =>
-    heal({
+    healCommand({
       ...healing,
       write: async (text) => void out.push(text),
       stderr: { write: (text: string) => stderrLines.push(text) },
     });
   const atStart = (options: { heal: boolean }) =>
-    healAtStart({ ...healing, ...options, say: (line) => stderrLines.push(line) });
+    healAtStart({ ...healing, ...options, print: (line) => stderrLines.push(line) });
   return { env, out, stderrLines, left, run, atStart };
 }
 
 test('heal undoes and lists the faults of every project, including those of a running drill', async () => {
-  const { run, out, left } = await withJournal([paused('bank'), { ...paused('shop'), owner: await thisProcess() }]);
+  const { run, out, left } = await withJournal([
+    paused('bank'),
+    { ...paused('shop'), owner: await currentProcessIdentity() },
+  ]);
   expect(await run()).toBe(0);
   expect(out).toEqual(['patroni2 of bank unpaused\n', 'patroni2 of shop unpaused\n']);
   expect(await left()).toEqual([]);
@@ -61,7 +64,7 @@ test('heal reports that there is nothing to heal without connecting to the engin
 });
 
 test('heal reports an entry that was already undone', async () => {
-  const { run, out } = await withJournal([paused('shop')], { mend: async () => null });
+  const { run, out } = await withJournal([paused('shop')], { applyUndo: async () => null });
   expect(await run()).toBe(0);
   expect(out).toEqual([expect.stringMatching(/\b1 entry\b.*journal\n$/)]);
 });
@@ -71,7 +74,7 @@ test.each([
   ['rejected', 1],
 ] as const)('when the undo fails with %s, heal exits with %i', async (kind, code) => {
   const { run, out, stderrLines, left } = await withJournal([paused('shop')], {
-    mend: () => Promise.reject(new StackError(kind, 'permission denied')),
+    applyUndo: () => Promise.reject(new StackError(kind, 'permission denied')),
   });
   expect(await run()).toBe(code);
   expect(out).toEqual([]);
@@ -82,7 +85,7 @@ test.each([
 test('at startup, leftover faults are undone and logged, and a running drill is left alone', async () => {
   const { atStart, stderrLines, left } = await withJournal([
     paused('bank'),
-    { ...paused('shop'), owner: await thisProcess() },
+    { ...paused('shop'), owner: await currentProcessIdentity() },
   ]);
   expect(await atStart({ heal: true })).toEqual([]);
   expect(stderrLines).toEqual([expect.stringMatching(/"bank": patroni2 of bank unpaused$/)]);
@@ -92,7 +95,7 @@ test('at startup, leftover faults are undone and logged, and a running drill is 
 test('at startup with healing disabled, leftover faults are only listed', async () => {
   const { atStart, stderrLines, left } = await withJournal([
     paused('bank'),
-    { ...paused('shop'), owner: await thisProcess() },
+    { ...paused('shop'), owner: await currentProcessIdentity() },
   ]);
   expect((await atStart({ heal: false })).map(({ project }) => project)).toEqual(['bank']);
   expect(stderrLines).toEqual([]);

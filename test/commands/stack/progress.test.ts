@@ -48,7 +48,7 @@ test('without a terminal each change is one line', () => {
 test('without a terminal, long steps print periodic updates and parallel tasks print their result', () => {
   const { progress, at, text } = plain();
   progress.step('engine');
-  const parallelTask = progress.beside('debian');
+  const parallelTask = progress.startBackgroundTask('debian');
   for (let second = 0; second < 25; second++) {
     at(second * 1_000);
     progress.detail(`package ${second}`);
@@ -56,7 +56,7 @@ test('without a terminal, long steps print periodic updates and parallel tasks p
   }
   parallelTask.done('made');
   progress.done('Docker 99');
-  progress.beside('another').done('');
+  progress.startBackgroundTask('another').done('');
   expect(text()).toBe('engine: package 10\nengine: package 20\ndebian: made (24.0 s)\nengine: Docker 99 (24.0 s)\n');
 });
 
@@ -119,7 +119,7 @@ test('on a terminal, finished steps remain and the running step is redrawn in pl
 test('a parallel task has its own line below the steps, which remains when it is done', async () => {
   const { progress, text } = live(50);
   progress.step('engine');
-  const parallelTask = progress.beside('debian');
+  const parallelTask = progress.startBackgroundTask('debian');
   parallelTask.detail('unpacking perl');
   progress.detail('fetching');
   progress.note('a note');

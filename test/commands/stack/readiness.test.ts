@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
 import { checkReadiness } from '../../../source/commands/stack/up-wait.ts';
 import type { Monitor } from '../../../source/monitor/types.ts';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 test('up is not done until a test write is acknowledged', async () => {
   let snapshot = healthySnapshot();
-  const member = report(snapshot).patroni?.leader ?? '';
+  const member = assessSnapshot(snapshot).patroni?.leader ?? '';
   const beats = [
     { member, since: snapshot.at, why: 'no answer' },
     { member, since: null, why: null },
   ];
   const monitor = {
     start() {},
-    store: { get: () => ({ snapshot, report: report(snapshot) }) },
+    store: { get: () => ({ snapshot, report: assessSnapshot(snapshot) }) },
     async prove() {
       const patroni = beats.shift();
       if (patroni !== undefined) snapshot = { ...snapshot, heartbeat: { patroni } };

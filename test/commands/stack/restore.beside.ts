@@ -123,7 +123,7 @@ async function makeOld(): Promise<void> {
 }
 
 beforeAll(async () => {
-  await stack.told(({ patroni }) => patroni?.writable === true, 100_000);
+  await stack.waitForReport(({ patroni }) => patroni?.writable === true, 100_000);
   port = Number((await stack.compose('port', 'db', '5432')).split(':')[1]);
   await sql(
     'postgres',

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createExtraServiceFinder } from '../../../source/commands/stack/up-needed.ts';
 import type { UpContext } from '../../../source/commands/stack/up-prepare.ts';
 import { openComposeProject } from '../../../source/engine/compose/compose.ts';
-import { servicesOf } from '../../../source/engine/compose/compose-file.ts';
+import { servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
@@ -42,7 +42,7 @@ async function neededBeforeStart(master: string, volumes: readonly string[], run
   });
   const engine = await fakeEngine(running.map((name) => details(name))).connect();
   const given = { project, progress: { note: (text: string) => notes.push(text) }, setup: { engine, cli } };
-  const core = await createExtraServiceFinder(given as unknown as UpContext, servicesOf(project.file, 'small'));
+  const core = await createExtraServiceFinder(given as unknown as UpContext, servicesInProfile(project.file, 'small'));
   return { needed: core === null ? null : await core.before(), notes, ran };
 }
 

@@ -6,10 +6,10 @@ import { StackError } from '../../../source/base/errors.ts';
 import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
 import { createProgress } from '../../../source/commands/stack/progress.ts';
 import { type UpOptions, up } from '../../../source/commands/stack/up.ts';
-import { findLeavingContainers } from '../../../source/commands/stack/up-leave.ts';
-import { awaitHealth, serviceRowOf } from '../../../source/commands/stack/up-wait.ts';
+import { findContainersOutsideProfile } from '../../../source/commands/stack/up-leave.ts';
+import { serviceProgressRow, waitUntilHealthy } from '../../../source/commands/stack/up-wait.ts';
 import { openComposeProject } from '../../../source/engine/compose/compose.ts';
-import { parseComposeFile, servicesOf } from '../../../source/engine/compose/compose-file.ts';
+import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
 import type { ActionDependencies, StackState } from '../../../source/systems/kit/types.ts';
@@ -87,7 +87,7 @@ const base = ({ engine, run }: FakeDocker) => ({
   color: false,
   connect: engine.connect,
   run,
-  openMeans: async (): Promise<never> => {
+  openDependencies: async (): Promise<never> => {
     throw new StackError('precondition', 'no failover candidate');
   },
 });
@@ -162,40 +162,40 @@ function noSwitchoverDependencies(fake: FakeDocker) {
     },
     snapshot: { stack: 'theirs', containers: [{ name: 'theirs-db-1', service: 'db', state: 'running' }] },
   } as unknown as StackState;
-  const openMeans = async (project: string) => {
+  const openDependencies = async (project: string) => {
     openedProjects.push(project);
     const engine = await fake.engine.connect();
     const composeFile = join(folder, 'compose.yaml');
     const { env } = base(fake);
-    const means: ActionDependencies = {
+    const dependencies: ActionDependencies = {
       engine,
       env,
       project,
       cli: (argv, options) => fake.run(['docker', ...argv], options),
       access: async () => [],
       containers: engine.list as ActionDependencies['containers'],
-      seen: () => seen,
-      async until(fulfilled, { what }) {
+      stackState: () => seen,
+      async waitUntil(fulfilled, { what }) {
         if (fulfilled(seen)) return seen;
         throw new StackError('timeout', what);
       },
       compose: async () => ({
         project: await openComposeProject({ project, composeFile, env }),
-        with: () => async () => ({ exitCode: 0, stdout: '', stderr: '' }),
+        withProfiles: () => async () => ({ exitCode: 0, stdout: '', stderr: '' }),
       }),
-      unsettled: async () => [],
-      settle: async () => {},
-      keep: async () => async () => {},
+      pendingChanges: async () => [],
+      undoLeftovers: async () => {},
+      journalUndo: async () => async () => {},
     };
-    return { means, close: () => {} };
+    return { dependencies, close: () => {} };
   };
-  return { openedProjects, openMeans };
+  return { openedProjects, openDependencies };
 }
 
 test('removing members that could be leaders runs as a profile change', async () => {
   const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
-  const { openedProjects, openMeans } = noSwitchoverDependencies(fake);
-  expect(await upWith(fake, { openMeans })).toBe(0);
+  const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
+  expect(await upWith(fake, { openDependencies })).toBe(0);
   expect(openedProjects).toEqual(['theirs']);
   expect(fake.changed().slice(1)).toEqual(['docker stop theirs-db2-1', 'docker rm theirs-db2-1']);
 });
@@ -217,8 +217,8 @@ test('down moves leadership to the members that every profile has, and stops the
   const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni'), member('web')], [], {
     'docker ps': 'id',
   });
-  const { openedProjects, openMeans } = noSwitchoverDependencies(fake);
-  expect(await downWith(fake, { openMeans })).toBe(0);
+  const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
+  expect(await downWith(fake, { openDependencies })).toBe(0);
   expect(openedProjects).toEqual(['theirs']);
   expect(fake.changed().slice(0, 2)).toEqual([
     'docker stop id-db2 id-web',
@@ -235,16 +235,16 @@ test('down continues if the switchover fails, and explains the consequence', asy
 
 test('down does no switchover with --volumes or for the smallest profile', async () => {
   const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
-  const { openedProjects, openMeans } = noSwitchoverDependencies(fake);
-  await downWith(fake, { openMeans, volumes: true });
-  await downWith(fakeDocker([labelled('db', 'patroni')], [], { 'docker ps': 'id' }), { openMeans });
+  const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
+  await downWith(fake, { openDependencies, volumes: true });
+  await downWith(fakeDocker([labelled('db', 'patroni')], [], { 'docker ps': 'id' }), { openDependencies });
   expect(openedProjects).toEqual([]);
 });
 
 test('up exits with 1 if the stack is unhealthy after members were removed', async () => {
   const fake = fakeDocker([member('db'), member('db2')]);
   const ready = async () => ({ done: false, lines: ['no leader'] });
-  expect(await upWith(fake, { ready, deadlineMs: 0 })).toBe(1);
+  expect(await upWith(fake, { ready, timeoutMs: 0 })).toBe(1);
   expect(fake.changed()).toContain('docker rm theirs-db2-1');
   expect(stderr).toContain('no leader');
 });
@@ -267,7 +267,7 @@ test('a Compose failure exits with 1 and shows the Compose error', async () => {
 test('a stack that is not healthy in time exits with 1 and shows the last log lines of the unhealthy containers', async () => {
   const unhealthy = { ...member('db', { health: 'unhealthy' }), env: { DB_PASSWORD: 'hush' } };
   const fake = fakeDocker([], [unhealthy], { 'docker logs': 'using hush\nbroken' });
-  expect(await upWith(fake, { deadlineMs: 0 })).toBe(1);
+  expect(await upWith(fake, { timeoutMs: 0 })).toBe(1);
   expect(stderr).toContain('db: unhealthy\n  using ***\n  broken\n');
 });
 
@@ -349,9 +349,9 @@ test('the secrets file is deleted only together with the volumes', async () => {
 });
 
 test('each service state has a short label and a tone', () => {
-  const [service] = servicesOf(file, 'small');
+  const [service] = servicesInProfile(file, 'small');
   if (service === undefined) throw new Error('the profile has no service');
-  const rowOf = (state?: State) => serviceRowOf(service, state === undefined ? [] : [member('db', state)]);
+  const rowOf = (state?: State) => serviceProgressRow(service, state === undefined ? [] : [member('db', state)]);
   expect(rowOf()).toMatchObject({ state: 'missing', tone: 'bad' });
   expect(rowOf({ state: 'exited', exitCode: 137 })).toMatchObject({ state: 'exited (137)', tone: 'bad' });
   expect(rowOf({ state: 'restarting' })).toMatchObject({ state: 'restarting', tone: 'busy' });
@@ -367,22 +367,24 @@ test('Sentinels are removed before Redis, Redis before Patroni, and etcd last', 
     labels: { 'paws-top.system': name.replace('9', '') },
   }));
   if (stack === null) throw new Error('invalid compose file in the test');
-  const order = findLeavingContainers({ name: 'theirs', file: stack }, [], containers).map(({ service }) => service);
+  const order = findContainersOutsideProfile({ name: 'theirs', file: stack }, [], containers).map(
+    ({ service }) => service,
+  );
   expect(order).toEqual(['app9', 'sentinel9', 'redis9', 'patroni9', 'etcd9']);
 });
 
-function awaiting(list: Engine['list'], deadlineMs?: number, log = ''): Promise<boolean> {
+function awaiting(list: Engine['list'], timeoutMs?: number, log = ''): Promise<boolean> {
   const output = {
     write: (text: string) => {
       stderr += text;
     },
   };
-  return awaitHealth({
+  return waitUntilHealthy({
     engine: { list },
-    deadlineMs,
+    timeoutMs,
     cli: async () => ({ exitCode: 0, stdout: log, stderr: '' }),
     project: { name: 'theirs' },
-    services: servicesOf(file, 'small'),
+    services: servicesInProfile(file, 'small'),
     progress: createProgress({ output, env: {}, color: false }),
     stderr: output,
     intervalMs: 1,

@@ -1,12 +1,16 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { width } from '../../../source/base/format.ts';
+import { displayWidth } from '../../../source/base/format.ts';
 import { formatStatusReport } from '../../../source/commands/status/status-text.ts';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
 
 const text = (options: Partial<Parameters<typeof formatStatusReport>[1]>, ...modifiers: h.Modifier[]) =>
-  formatStatusReport(report(h.having(h.healthySnapshot(), ...modifiers)), { color: false, width: 80, ...options });
+  formatStatusReport(assessSnapshot(h.withChanges(h.healthySnapshot(), ...modifiers)), {
+    color: false,
+    width: 80,
+    ...options,
+  });
 
 test('renders a healthy stack in 80 columns', async () => {
   const lines = (await text({})).split('\n');
@@ -42,7 +46,7 @@ describe('lines', () => {
   test.each([40, 60, 80, 120, 200])('are at most %i columns wide, with colour and without', async (columns) => {
     for (const color of [false, true]) {
       for (const line of (await text({ width: columns, color }, ...shape)).split('\n')) {
-        expect(width(stripVTControlCharacters(line))).toBeLessThanOrEqual(columns);
+        expect(displayWidth(stripVTControlCharacters(line))).toBeLessThanOrEqual(columns);
         expect(stripVTControlCharacters(line)).toBe(stripVTControlCharacters(line).trimEnd());
       }
     }
@@ -61,7 +65,7 @@ describe('lines', () => {
 });
 
 test('smaller stacks show only the systems that they have', async () => {
-  const minimal = await formatStatusReport(report(h.healthySnapshot({ profile: 'minimal' })), {
+  const minimal = await formatStatusReport(assessSnapshot(h.healthySnapshot({ profile: 'minimal' })), {
     color: false,
     width: 80,
   });
@@ -75,5 +79,5 @@ test('smaller stacks show only the systems that they have', async () => {
     redis: null,
     sentinel: null,
   });
-  expect(await formatStatusReport(report(nothing), { color: false, width: 80 })).toMatchSnapshot();
+  expect(await formatStatusReport(assessSnapshot(nothing), { color: false, width: 80 })).toMatchSnapshot();
 });

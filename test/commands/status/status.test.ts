@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { type StatusOptions, status } from '../../../source/commands/status/status.ts';
+import { printLiveStatus, type StatusOptions } from '../../../source/commands/status/status.ts';
 import { createMonitor } from '../../../source/monitor/monitor.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 
@@ -9,12 +9,12 @@ const options = { json: true, color: false, width: 80, ascii: false, waitMs: nul
 function monitorWith(connect: Parameters<typeof createMonitor>[0]['connect']): StatusOptions['monitor'] {
   return createMonitor({
     connect,
-    survey: async () => {
+    discover: async () => {
       throw new Error('these tests discover no members');
     },
     openProbe: () => Promise.reject(new Error('these tests probe no members')),
     intervalMs: 20,
-    deadlineMs: 20,
+    timeoutMs: 20,
     now: Date.now,
   });
 }
@@ -25,7 +25,7 @@ test('an engine that accepts the connection but never responds gives unknown aft
     text += part;
   };
   const monitor = monitorWith(() => new Promise(() => {}));
-  expect(await status({ ...options, monitor, waitMs: 20, write })).toBe(3);
+  expect(await printLiveStatus({ ...options, monitor, waitMs: 20, write })).toBe(3);
   expect(JSON.parse(text)).toMatchObject({
     schema: 1,
     verdict: { level: 'unknown', reasons: [{ code: 'engine.unavailable', text: expect.stringContaining('0.02 s') }] },
@@ -39,6 +39,6 @@ test('status returns its exit code only after the report has been written', asyn
     await sleep(20);
     out = true;
   };
-  await status({ ...options, monitor: monitorWith(fakeEngine([]).connect), write });
+  await printLiveStatus({ ...options, monitor: monitorWith(fakeEngine([]).connect), write });
   expect(out).toBe(true);
 });

@@ -21,7 +21,7 @@ const waitForOk = (seconds: number) =>
   runCli(['status', '--wait', '--timeout', String(seconds), '--heartbeat', '--json', '--project', project]);
 
 test('status --wait is not ok while writes hang, and becomes ok when they are acknowledged again', async () => {
-  const { patroni } = await stack.told(
+  const { patroni } = await stack.waitForReport(
     ({ verdict, patroni }) =>
       verdict.level === 'ok' && patroni?.members.some(({ role }) => role === 'sync_standby') === true,
     120_000,

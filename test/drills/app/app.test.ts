@@ -2,13 +2,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type App, parseApps } from '../../../source/base/app.ts';
-import { historyText } from '../../../source/commands/drill/drill-runs-text.ts';
-import { drillText } from '../../../source/commands/drill/drill-text.ts';
+import { formatDrillHistory } from '../../../source/commands/drill/drill-runs-text.ts';
+import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
 import { checkApp, redactedAppName } from '../../../source/drills/app/app.ts';
-import { describeAppResult, withApps } from '../../../source/drills/app/judge.ts';
+import { describeAppResult, withAppResults } from '../../../source/drills/app/judge.ts';
 import { type AppCheckSample, measureApp } from '../../../source/drills/app/probe.ts';
 import { withRemedies } from '../../../source/drills/app/remedies.ts';
-import { brokenLimits, withLimits } from '../../../source/drills/report/expectations.ts';
+import { applyDrillLimits, findExceededLimits } from '../../../source/drills/report/expectations.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import { describeStrandedClients } from '../../../source/stack/stranded.ts';
@@ -27,7 +27,7 @@ const answers = (
     })),
   );
 const resultOf = (all: readonly AppCheckSample[], writableAt: number | null = 5_000) =>
-  measureApp({ name: 'http://shop/', answers: () => all }, { injectedAt: 1_000, writableAt });
+  measureApp({ name: 'http://shop/', samples: () => all }, { injectedAt: 1_000, writableAt });
 
 test('an outage is the longest gap between good responses, and the part after database recovery is the application’s own', () => {
   const result = resultOf(answers([0, 1_000, null], [1_000, 8_000, 'HTTP 500'], [8_000, 12_000, null]));
@@ -49,7 +49,7 @@ test('an application that keeps responding has no outage, and one that never rec
   expect(resultOf(answers([0, 9_000, null]))).toMatchObject({ backMs: 0, outageMs: 100, ownMs: null, failed: 0 });
   const lost = resultOf(answers([0, 1_000, null], [1_000, 9_000, 'ECONNREFUSED']));
   expect(lost).toMatchObject({ backMs: null, outageMs: null, why: 'ECONNREFUSED' });
-  const report = withApps(patroniLeaderKill, [lost]);
+  const report = withAppResults(patroniLeaderKill, [lost]);
   expect(report).toMatchObject({ verdict: 'failed', codes: ['drill.app-down'] });
   expect(report.why).toMatch(/^http:\/\/shop\/ .*ECONNREFUSED/);
 });
@@ -62,8 +62,8 @@ describe('an application that is failing when the drill ends', () => {
     [48_000, 52_000, 'HTTP 500'],
   );
   const judged = (all: readonly AppCheckSample[], more: Partial<Parameters<typeof measureApp>[1]> = {}) =>
-    withApps(patroniLeaderKill, [
-      measureApp({ name: 'http://shop/', answers: () => all }, { injectedAt: 1_000, writableAt: 2_500, ...more }),
+    withAppResults(patroniLeaderKill, [
+      measureApp({ name: 'http://shop/', samples: () => all }, { injectedAt: 1_000, writableAt: 2_500, ...more }),
     ]);
   const options = { color: false, ascii: false, width: 120 };
 
@@ -73,8 +73,13 @@ describe('an application that is failing when the drill ends', () => {
       verdict: 'failed',
       apps: [{ outageMs: 2_100, backMs: 2_020, ownMs: 520, failingSinceMs: 46_920 }],
     });
-    const history = historyText(report.drill, { reports: [report], notes: [] }, options);
-    for (const text of [drillText(report, options), renderHtmlReport([report]), formatJunit([report]), history]) {
+    const history = formatDrillHistory(report.drill, { reports: [report], notes: [] }, options);
+    for (const text of [
+      formatDrillReport(report, options),
+      renderHtmlReport([report]),
+      formatJunit([report]),
+      history,
+    ]) {
       expect(text).toContain('recovered after 2.0 s');
       expect(text).not.toMatch(/never(?! sent)|did not recover/);
     }
@@ -85,7 +90,7 @@ describe('an application that is failing when the drill ends', () => {
     ['database', { databaseOutages: [{ start: 47_900, end: 52_000 }] }],
     ['stopped', { isStopped: true }],
   ])('is excused, and the drill is inconclusive: %s', (excused, more) => {
-    const report = withLimits(judged(relapse, more), { app: { failedPercent: 5 } } as LimitsBySystem);
+    const report = applyDrillLimits(judged(relapse, more), { app: { failedPercent: 5 } } as LimitsBySystem);
     expect(report).toMatchObject({
       verdict: 'inconclusive',
       codes: ['drill.app-inconclusive'],
@@ -114,11 +119,11 @@ test('reports escape user-supplied text and redact secrets', () => {
   const odd = redactedAppName({ url: 'http://me:s3cret@shop/?token=s3cret&q=%3Cb%3E\u001b[31m' });
   expect(odd).toContain('me:***@shop/?token=***');
   const app = { ...resultOf(answers([0, 1_000, null], [1_000, 9_000, '<b>&\u001b[31m'])), app: `<i>${odd}` };
-  const report = withApps(patroniLeaderKill, [app]);
+  const report = withAppResults(patroniLeaderKill, [app]);
   const texts = [
     renderHtmlReport([report]),
     formatJunit([report]),
-    drillText(report, { color: false, ascii: false, width: 100 }),
+    formatDrillReport(report, { color: false, ascii: false, width: 100 }),
   ];
   for (const text of texts) expect(text).not.toMatch(/s3cret|\u001b/);
   expect(texts[0]).toContain('&lt;i&gt;');
@@ -130,7 +135,10 @@ test('huge names with markup and control characters are truncated and escaped in
   const names = [redactedAppName({ url: `http://shop/${odd}` }), redactedAppName({ command: `echo ${odd}` })];
   const stranded = [{ client: odd, system: 'patroni', connections: 1, member: 'patroni1', leader: 'patroni2' }];
   const apps = names.map((app) => ({ ...resultOf(answers([0, 9_000, null])), app }));
-  const report = withApps({ ...patroniLeaderKill, stranded, why: describeStrandedClients(stranded).join() }, apps);
+  const report = withAppResults(
+    { ...patroniLeaderKill, stranded, why: describeStrandedClients(stranded).join() },
+    apps,
+  );
   for (const text of [renderHtmlReport([report]), formatJunit([report])]) {
     expect(text).toMatch(/echo &lt;b&gt;]]&gt;x+…/);
     expect(text).toMatch(/&lt;b&gt;]]&gt;x+… still has/);
@@ -151,34 +159,36 @@ test.each([
 test('remedies match the observed symptoms, and appear in every report format with their sources', async () => {
   const after = (backAt: number, why: string) =>
     withRemedies(
-      withApps(patroniLeaderKill, [resultOf(answers([0, 1_000, null], [1_000, backAt, why], [backAt, 12_000, null]))]),
+      withAppResults(patroniLeaderKill, [
+        resultOf(answers([0, 1_000, null], [1_000, backAt, why], [backAt, 12_000, null])),
+      ]),
     );
   expect((await after(5_500, 'HTTP 500')).cures).toBeUndefined();
   expect((await after(9_000, 'HTTP 500')).cures?.map(({ of }) => of)).toEqual(['late']);
   const hung = await after(9_000, timedOut);
   const options = { color: false, ascii: false, width: 120 };
-  for (const text of [renderHtmlReport([hung]), formatJunit([hung]), drillText(hung, options)]) {
+  for (const text of [renderHtmlReport([hung]), formatJunit([hung]), formatDrillReport(hung, options)]) {
     expect(text).toMatch(/tcp_user_timeout[\s\S]*libpq-connect\.html/);
   }
-  expect(historyText(hung.drill, { reports: [hung], notes: [] }, options)).toMatch(
+  expect(formatDrillHistory(hung.drill, { reports: [hung], notes: [] }, options)).toMatch(
     / app +8\.0 s +8\.1 s +– +http:\/\/shop/,
   );
 });
 
 test('an application is checked against the limits in a drill file', () => {
   const limits = { app: { outageMs: 3_000, failedPercent: 5 } } as LimitsBySystem;
-  const report = withApps(patroniLeaderKill, [
+  const report = withAppResults(patroniLeaderKill, [
     resultOf(answers([0, 1_000, null], [1_000, 8_000, 'x'], [8_000, 12_000, null])),
   ]);
-  expect(brokenLimits(limits, report)).toEqual([
+  expect(findExceededLimits(limits, report)).toEqual([
     { code: 'drill.limit-downtime', text: expect.stringMatching(/shop.* 7\.1 s.* 3 s$/) },
     { code: 'drill.limit-failed-requests', text: expect.stringMatching(/shop.* 58\.3 %.* 5 %$/) },
   ]);
-  expect(withLimits(report, limits).apps).toMatchObject([
+  expect(applyDrillLimits(report, limits).apps).toMatchObject([
     { brokenLimitCodes: ['drill.limit-downtime', 'drill.limit-failed-requests'] },
   ]);
-  expect(brokenLimits({ app: { outageMs: 30_000 } }, report)).toEqual([]);
-  expect(brokenLimits(limits, patroniLeaderKill)).toMatchObject([{ code: 'drill.limit-not-measured' }]);
+  expect(findExceededLimits({ app: { outageMs: 30_000 } }, report)).toEqual([]);
+  expect(findExceededLimits(limits, patroniLeaderKill)).toMatchObject([{ code: 'drill.limit-not-measured' }]);
 });
 
 const fail = (what: string): never => {

@@ -46,8 +46,8 @@ test('the published ports of database clients are probed with GET only, until a 
     containers: [...snapshot.containers, ...names.map((name) => container(name, null))],
   });
   expect(await findApps(state, engine)).toEqual([
-    { url: `http://127.0.0.1:${shop.port}/healthz`, text: '"status":"UP"', found: true },
-    { url: `http://127.0.0.1:${site.port}/`, found: true },
+    { url: `http://127.0.0.1:${shop.port}/healthz`, text: '"status":"UP"', isDiscovered: true },
+    { url: `http://127.0.0.1:${site.port}/`, isDiscovered: true },
   ]);
   expect(shop.requests).toEqual(['GET /health', 'GET /healthz']);
   expect(unrelated.requests).toEqual([]);

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { withRemedies } from '../../../source/drills/app/remedies.ts';
 import { withStrandedClients } from '../../../source/drills/app/stranded.ts';
-import type { Access, Engine } from '../../../source/engine/types.ts';
-import type { AppResult, StackState } from '../../../source/systems/kit/drills/types.ts';
+import type { Engine, MemberAccess } from '../../../source/engine/types.ts';
+import type { AppDrillResult, StackState } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
@@ -12,7 +12,7 @@ import { accessTo } from '../../systems/fake-server.ts';
 const snapshot = healthySnapshot();
 const engine = { local: true, list: async () => [] } as unknown as Engine;
 let former: PostgresServer;
-let access: readonly Access[];
+let access: readonly MemberAccess[];
 
 beforeAll(async () => {
   former = await startPostgres({ settings: ['default_transaction_read_only=on'] });
@@ -35,7 +35,7 @@ function startClient(): string {
 test("a drill's report names a client that connects only briefly, with the advice for node-postgres", async () => {
   const client = startClient();
   const metrics = { requests: 9, failed: 9, slowestMs: 1, outageMs: null, backMs: null, ownMs: null };
-  const app: AppResult = { app: 'http://127.0.0.1/', ...metrics, why: 'status 500' };
+  const app: AppDrillResult = { app: 'http://127.0.0.1/', ...metrics, why: 'status 500' };
   const systems = patroniLeaderKill.systems.map((one) => ({
     ...one,
     leaderBefore: 'patroni2',
@@ -44,7 +44,7 @@ test("a drill's report names a client that connects only briefly, with the advic
   const dependencies = {
     engine,
     survey: async () => access,
-    ways: access,
+    connections: access,
     signal: new AbortController().signal,
     note() {},
   };

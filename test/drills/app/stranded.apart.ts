@@ -81,7 +81,7 @@ test('after each leader change, exactly the stranded clients are reported within
   timeout: 60_000 + drills * 120_000,
 }, async () => {
   const waitForHealthy = () =>
-    stack.told(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
+    stack.waitForReport(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
   await waitForHealthy();
   const [first, second] = [`127.0.0.1:${ports.pg1}`, `127.0.0.1:${ports.pg2}`];
   program(variant, 'follows', first, second);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { peersIn } from '../../../source/engine/processes.ts';
+import { parsePeerAddresses } from '../../../source/engine/processes.ts';
 import { createStrandedClientFinder } from '../../../source/monitor/clients/stranded-client-finder.ts';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { describeStrandedClients } from '../../../source/stack/stranded.ts';
 import { details } from '../../helpers/fake-engine.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
@@ -17,7 +17,7 @@ const table = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->whe
 `;
 
 test('a container’s peers are read from /proc/net/tcp, ignoring listening and closed sockets', () => {
-  expect(peersIn(table)).toEqual(['172.28.2.2:5432', '172.28.2.2:5432', '172.28.2.3:5432']);
+  expect(parsePeerAddresses(table)).toEqual(['172.28.2.2:5432', '172.28.2.2:5432', '172.28.2.3:5432']);
 });
 
 const snapshot = healthySnapshot();
@@ -34,12 +34,15 @@ const strandedWith = (...peers: string[]) => {
     member: { ...member, system: 'patroni' as const },
   }));
   const engine = { peers: async () => peers, logs: () => Promise.reject(new Error('the log must not be read')) };
-  return createStrandedClientFinder().stranded([{ system: 'patroni', from: 'patroni2', to: 'patroni3', ways: [] }], {
-    engine,
-    snapshot,
-    access,
-    details: [{ ...one, pid: 7, container }],
-  });
+  return createStrandedClientFinder().stranded(
+    [{ system: 'patroni', from: 'patroni2', to: 'patroni3', connections: [] }],
+    {
+      engine,
+      snapshot,
+      access,
+      details: [{ ...one, pid: 7, container }],
+    },
+  );
 };
 
 test('a client connected only to the former leader is reported, but not one that is also connected to the new leader', async () => {
@@ -49,7 +52,7 @@ test('a client connected only to the former leader is reported, but not one that
   ]);
   const message = expect.stringMatching(/^backend .* 2 .*patroni2.*patroni3/);
   expect(describeStrandedClients(stranded)).toEqual([message]);
-  const verdict = report({ ...snapshot, stranded }).verdict;
+  const verdict = assessSnapshot({ ...snapshot, stranded }).verdict;
   const reason = { code: 'patroni.stranded-client', system: 'patroni', level: 'ok', text: message };
   expect(verdict).toMatchObject({ level: 'ok', reasons: [reason] });
   expect(await strandedWith(`${before}:5432`, `${after}:5432`)).toEqual([]);

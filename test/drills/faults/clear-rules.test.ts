@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { clearScript } from '../../../source/systems/kit/drills/network-rules.ts';
+import { clearNetworkRulesScript } from '../../../source/systems/kit/drills/network-rules.ts';
 
 const unsupported = 'echo "Failed to initialize nft: Protocol not supported" >&2; exit 1';
 
@@ -15,7 +15,7 @@ function clearWith(legacy: string): number | null {
     writeFileSync(join(folder, `${family}tables-nft`), `#!/bin/sh\n${unsupported}\n`, { mode: 0o755 });
     writeFileSync(join(folder, `${family}tables-legacy`), `#!/bin/sh\n${legacy}\n`, { mode: 0o755 });
   }
-  const script = clearScript.replaceAll(/\/(proc|sys\/class)\/net/g, join(folder, 'none'));
+  const script = clearNetworkRulesScript.replaceAll(/\/(proc|sys\/class)\/net/g, join(folder, 'none'));
   return spawnSync('sh', ['-c', script], { env: { PATH: `${folder}:/usr/bin:/bin` }, timeout: 10_000 }).status;
 }
 

@@ -22,7 +22,7 @@ import {
 
 const project = 'faults';
 const unusedUndoHandlers = {
-  settle: async () => expect.fail('unused'),
+  undoSystemStep: async () => expect.fail('unused'),
   cleanLedger: async () => expect.fail('unused'),
 };
 
@@ -38,7 +38,12 @@ beforeAll(async () => {
   const access = (['victim', 'peer'] as const).map((name) => ({
     member: { name, system: 'redis' as const, container: `paws-top-faults-${name}`, aliases: [] },
   }));
-  const requests = bindRequestFaults({ engine, access: [], seen: stackStateOf(healthySnapshot()), note: () => {} });
+  const requests = bindRequestFaults({
+    engine,
+    access: [],
+    stackState: stackStateOf(healthySnapshot()),
+    note: () => {},
+  });
   context = { engine, project, access, requests };
 });
 
@@ -147,14 +152,14 @@ test('partition blocks member traffic in both directions, including open connect
     openConnection.close();
     other.close();
   });
-  expect([await openConnection.ask('ping'), await other.ask('ping')]).toEqual(['pong', 'pong']);
+  expect([await openConnection.request('ping'), await other.request('ping')]).toEqual(['pong', 'pong']);
   const { heal } = await injectFault({ kind: 'partition', from: 'all' });
   expect(
     await Promise.all([
-      openConnection.ask('ping'),
+      openConnection.request('ping'),
       ask('peer', 'ping', 'victim'),
       ask('victim', 'ping', 'peer'),
-      other.ask('ping'),
+      other.request('ping'),
       ask('bystander', 'ping', 'victim'),
       ask('victim', 'ping'),
       ask('peer', 'ping', 'bystander'),
@@ -264,7 +269,7 @@ test('network faults are refused for a container on the host’s network', async
       code: 'precondition.no-own-network',
     });
   }
-  expect(await hasNetem({ ...engine.control, runBeside: () => expect.fail('unused') }, ids.onHost, project)).toBe(
+  expect(await hasNetem({ ...engine.control, runSidecar: () => expect.fail('unused') }, ids.onHost, project)).toBe(
     false,
   );
 });
@@ -272,10 +277,10 @@ test('network faults are refused for a container on the host’s network', async
 test('a helper container returns its output and exit code, and is removed afterwards', async () => {
   const argv = ['sh', '-c', 'echo out; echo err >&2; exit 7'];
   const image = 'paws-top/nettools:latest';
-  const { exitCode, output } = await engine.control.runBeside(ids.victim, { image, argv, project });
+  const { exitCode, output } = await engine.control.runSidecar(ids.victim, { image, argv, project });
   expect({ exitCode, lines: output.trim().split('\n').toSorted() }).toEqual({ exitCode: 7, lines: ['err', 'out'] });
   await expect(
-    engine.control.runBeside(ids.victim, { image, argv: ['no-such-program'], project }),
+    engine.control.runSidecar(ids.victim, { image, argv: ['no-such-program'], project }),
   ).rejects.toMatchObject({
     kind: 'rejected',
   });

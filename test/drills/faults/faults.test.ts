@@ -44,7 +44,7 @@ async function prepared(
       member('patroni1', 'patroni'),
       member('patroni2', 'patroni'),
     ],
-    requests: bindRequestFaults({ engine, access: [], seen: {} as StackState, note: () => {} }),
+    requests: bindRequestFaults({ engine, access: [], stackState: {} as StackState, note: () => {} }),
     ...given.context,
   };
   return { ...(await prepareFault(fault, target, context)), calls };
@@ -53,11 +53,11 @@ async function prepared(
 /** Returns the script that a network fault would run. */
 async function scriptOf(fault: Fault, all = stack): Promise<string> {
   const scripts: string[] = [];
-  const runBeside: ContainerControl['runBeside'] = async (id, { argv, project }) => {
+  const runSidecar: ContainerControl['runSidecar'] = async (id, { argv, project }) => {
     scripts.push(`${id} ${project} ${argv.slice(0, 2).join(' ')}`, argv[2] ?? '');
     return { exitCode: 0, output: 'at 1795458470.750693136\n' };
   };
-  const { inject } = await prepared(fault, { all, parts: { runBeside } });
+  const { inject } = await prepared(fault, { all, parts: { runSidecar } });
   expect(scripts).toEqual([]);
   expect((await inject()).at).toBeCloseTo(1_795_458_470_750.693, 2);
   expect(scripts[0]).toBe('patroni1 paws sh -c');
@@ -140,7 +140,7 @@ test('a helper failure is reported with its last line of output', async () => {
   const failing = async (output: string) => {
     const { inject } = await prepared(
       { kind: 'rate', kbit: 100 },
-      { parts: { runBeside: async () => ({ exitCode: 1, output }) } },
+      { parts: { runSidecar: async () => ({ exitCode: 1, output }) } },
     );
     return inject();
   };

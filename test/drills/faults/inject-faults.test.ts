@@ -14,7 +14,7 @@ import { tempStateEnv } from '../journal-entries.ts';
 
 /** A stand-in watchdog that prints "ready" and then idles. */
 const fakeWatchdogArgv = [process.execPath, '-e', 'console.log("ready"); setTimeout(() => {}, 20000)', '--'];
-const seen = { report: { patroni: null, redis: null, etcd: null }, snapshot: {} } as unknown as StackState;
+const stackState = { report: { patroni: null, redis: null, etcd: null }, snapshot: {} } as unknown as StackState;
 
 /** Sets up a drill that injects these faults into redis1 and redis2, on a fake engine with `parts` as overrides. */
 async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<ContainerControl> = {}, afterMs = 0) {
@@ -57,20 +57,20 @@ async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<Co
   } as unknown as DrillPlan;
   const recorder = createDrillRecorder(plan, () => {});
   const journal = openJournal({ env, project: 'shop' });
-  const ground = {
+  const context = {
     engine,
     project: 'shop',
     host: null,
     env,
     survey: async () => [],
     apps: async () => [],
-    openWatch: () => expect.fail(),
+    openMonitor: () => expect.fail(),
   };
-  const safety = await startSafetyNet({ plan, ground, journal, deadManArgv: fakeWatchdogArgv, run: 'r', recorder });
+  const safety = await startSafetyNet({ plan, context, journal, watchdogArgv: fakeWatchdogArgv, run: 'r', recorder });
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const begin = () =>
-    injectFaults({ plan, ground, access: [], ledgers: [], safety, recorder, seen, signal: stop.signal });
+    injectFaults({ plan, context, access: [], ledgers: [], safety, recorder, stackState, signal: stop.signal });
   const left = async () => (await journal.list()).entries.map(({ what }) => what);
   return { begin, safety, journal, left, recorder, plan, stop, calls: fake.calls, engines };
 }
@@ -81,7 +81,7 @@ test('all faults are journaled before any is injected, and the journal is empty 
     kill: async () => void journalContents.push(await drill.left()),
     pause: async () => void journalContents.push(await drill.left()),
   });
-  expect(await drill.begin()).toMatchObject({ mends: true });
+  expect(await drill.begin()).toMatchObject({ hasUndo: true });
   expect(journalContents).toEqual([
     ['kill: redis1', 'pause: redis2'],
     ['kill: redis1', 'pause: redis2'],
@@ -158,20 +158,20 @@ test('a dead watchdog is replaced before another fault is injected', async () =>
   const started = `${env.XDG_STATE_HOME}/started`;
   const script = `require('fs').appendFileSync(${JSON.stringify(started)}, 'x'); console.log('ready')`;
   const engine = await fakeEngine([]).connect();
-  const ground = {
+  const context = {
     engine,
     project: 'shop',
     host: null,
     env,
     survey: async () => [],
     apps: async () => [],
-    openWatch: () => expect.fail(),
+    openMonitor: () => expect.fail(),
   };
-  const deadManArgv = [process.execPath, '-e', script, '--'];
-  const safety = await startSafetyNet({ plan, ground, journal, deadManArgv, run: 'd', recorder });
+  const watchdogArgv = [process.execPath, '-e', script, '--'];
+  const safety = await startSafetyNet({ plan, context, journal, watchdogArgv, run: 'd', recorder });
   await expect
     .poll(async () => {
-      await safety.note('kill: redis1', [{ op: 'start', container: 'c', name: 'redis1' }], 60_000);
+      await safety.recordFault('kill: redis1', [{ op: 'start', container: 'c', name: 'redis1' }], 60_000);
       return readFileSync(started, 'utf8').length;
     })
     .toBeGreaterThan(1);

@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { createEventAttributor } from '../../../source/drills/journal/attribution.ts';
 import { openFaultLog } from '../../../source/drills/journal/fault-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { thisProcess } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';
@@ -68,16 +68,16 @@ describe('a container event', () => {
       () => 'shop',
       () => now,
     );
-    expect(log.look()).toHaveLength(1);
+    expect(log.poll()).toHaveLength(1);
     await remove();
     now = 30_000;
-    expect(log.look()).toMatchObject([{ goneAt: 30_000 }]);
+    expect(log.poll()).toMatchObject([{ endedAt: 30_000 }]);
     now = 90_001;
-    expect(log.look()).toEqual([]);
+    expect(log.poll()).toEqual([]);
   });
 
   test('is attributed to a profile change in progress, for any container', async () => {
-    await write({ ...changing, owner: await thisProcess() });
+    await write({ ...changing, owner: await currentProcessIdentity() });
     const attribute = newAttributor();
     expect(attribute(container('die', 'any'), 1_500)).toBe('action change of profile to minimal');
     await remove();

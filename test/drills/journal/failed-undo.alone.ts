@@ -57,7 +57,7 @@ test('while iptables fails, heal exits 1 and the fault stays in the journal and 
     await runCli(['heal', ...projectArgs]);
     await waitUntilHealthy();
   }, 150_000);
-  await running.says(/^recovering:/m, 100_000);
+  await running.waitForOutput(/^recovering:/m, 100_000);
   const repair = breakIptables();
   onTestFinished(repair);
   // Kill the watchdog too, or it would heal as soon as iptables works again.

@@ -30,9 +30,9 @@ function follow(): void {
     env,
     project,
     log: openFaultLog(env, project),
-    tell: (one) => events.push(one),
+    emit: (one) => events.push(one),
     systemOf: (member) => (member.startsWith('redis') ? 'redis' : null),
-    everyMs: 10,
+    intervalMs: 10,
   });
   onTestFinished(() => following.close());
 }

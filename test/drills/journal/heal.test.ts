@@ -5,15 +5,15 @@ import { StackError } from '../../../source/base/errors.ts';
 import { type HealOptions, healJournals } from '../../../source/drills/journal/heal.ts';
 import { appendHealedRecord, takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { thisProcess } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import type { Engine } from '../../../source/engine/types.ts';
-import type { JournalEntry, Undo } from '../../../source/systems/kit/drills/types.ts';
+import type { JournalEntry, UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
-const unpause = (name: string): Undo => ({ op: 'unpause', container: `id-${name}`, name });
-const start = (name: string): Undo => ({ op: 'start', container: `id-${name}`, name });
+const unpause = (name: string): UndoStep => ({ op: 'unpause', container: `id-${name}`, name });
+const start = (name: string): UndoStep => ({ op: 'start', container: `id-${name}`, name });
 
 /** Creates a journal with these entries, and helpers that record what healing does. */
 async function journalOf(entries: readonly JournalEntry[], parts: Partial<HealOptions> = {}) {
@@ -25,14 +25,14 @@ async function journalOf(entries: readonly JournalEntry[], parts: Partial<HealOp
   const options: HealOptions = {
     env,
     journals: [journal],
-    which: 'all',
+    selection: 'all',
     now: () => 1_000_000,
     connect: async (host) => {
       hosts.push(host);
       return engineAt(host ?? 'unix:///default');
     },
-    mend: async (undo) => `${undo.name}: ${undo.op}`,
-    say: (message) => logged.push(message),
+    applyUndo: async (undo) => `${undo.name}: ${undo.op}`,
+    print: (message) => logged.push(message),
     ...parts,
   };
   const left = async () => (await journal.list()).entries.map(({ id }) => id);
@@ -58,7 +58,7 @@ test('all undo steps are applied and reported, newest entry first, leaving the j
 });
 
 test('an entry with nothing to undo is removed silently', async () => {
-  const { heal, logged, left } = await journalOf([entryWith({})], { mend: async () => null });
+  const { heal, logged, left } = await journalOf([entryWith({})], { applyUndo: async () => null });
   expect(await heal()).toBe(1);
   expect(logged).toEqual([]);
   expect(await left()).toEqual([]);
@@ -68,7 +68,7 @@ test('healing waits for a fault that a dead process has only just requested', as
   let calls = 0;
   const waits: [string, number][] = [];
   const { heal, logged, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')] })], {
-    mend: async ({ name }) => (++calls === 1 ? null : `${name} started`),
+    applyUndo: async ({ name }) => (++calls === 1 ? null : `${name} started`),
     onWait: ({ id }, until) => waits.push([id, until]),
   });
   expect(await heal()).toBe(1);
@@ -79,17 +79,17 @@ test('healing waits for a fault that a dead process has only just requested', as
 
 test('hurried healing leaves a possibly pending fault in the journal', async () => {
   const { heal, left } = await journalOf([entryWith({ createdAt: 997_000 })], {
-    mend: async () => null,
-    hurried: true,
+    applyUndo: async () => null,
+    noWait: true,
   });
   expect(await heal()).toBe(0);
   expect(await left()).toEqual(['one']);
 });
 
 test('healing does not wait for a pending fault if its owner is alive', async () => {
-  const owner = await thisProcess();
+  const owner = await currentProcessIdentity();
   const { heal, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')], owner })], {
-    mend: async () => null,
+    applyUndo: async () => null,
   });
   expect(await heal()).toBe(1);
   expect(await left()).toEqual([]);
@@ -97,20 +97,20 @@ test('healing does not wait for a pending fault if its owner is alive', async ()
 
 test('after an unanswered engine request, healing waits for the fault even if its owner is alive', async () => {
   let calls = 0;
-  const owner = await thisProcess();
+  const owner = await currentProcessIdentity();
   const { heal, logged, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')], owner })], {
     unanswered: true,
-    mend: async ({ name }) => (++calls === 1 ? null : `${name} started`),
+    applyUndo: async ({ name }) => (++calls === 1 ? null : `${name} started`),
   });
   expect(await heal()).toBe(1);
   expect(logged).toEqual(['etcd1 started']);
   expect(await left()).toEqual([]);
 });
 
-const ledger: Undo = { op: 'clean-ledger', name: 'ledger of redis', system: 'redis', run: 'r1' };
+const ledger: UndoStep = { op: 'clean-ledger', name: 'ledger of redis', system: 'redis', run: 'r1' };
 
 test('an explicit heal undoes a running drill’s faults but leaves its ledgers', async () => {
-  const owner = await thisProcess();
+  const owner = await currentProcessIdentity();
   const deadlineAt = 1_000_001;
   const { heal, logged, left, options } = await journalOf([
     entryWith({ id: 'fault', owner, deadlineAt, undo: [unpause('redis1')] }),
@@ -132,7 +132,7 @@ test('the ledgers of a dead process are removed', async () => {
 test('undoing selected entries ignores other unreadable files', async () => {
   const { env, options, left } = await journalOf([entryWith({ id: 'a' })]);
   writeFileSync(join(stateDir(env, 'shop'), 'faults', 'x.json'), 'no JSON');
-  expect(await healJournals({ ...options, which: ({ id }) => id === 'a' })).toBe(1);
+  expect(await healJournals({ ...options, selection: ({ id }) => id === 'a' })).toBe(1);
   expect(await left()).toEqual([]);
 });
 
@@ -144,7 +144,7 @@ test('a failed undo keeps its entry without blocking the others, and the error l
       entryWith({ id: 'c', createdAt: 3, what: 'kill of etcd3', undo: [start('etcd3')] }),
     ],
     {
-      mend: async ({ op, name }) => {
+      applyUndo: async ({ op, name }) => {
         if (op === 'start') throw new StackError('rejected', `${name} has no disk left`);
         return `${name}: ${op}`;
       },
@@ -179,23 +179,23 @@ test('an unreachable engine is tried once, its entries stay, and the error kind 
 });
 
 test('a live process’s faults are left alone until their deadline, but a dead process’s faults are undone', async () => {
-  const owner = await thisProcess();
+  const owner = await currentProcessIdentity();
   const { options, logged, left } = await journalOf([
     entryWith({ id: 'dead', undo: [unpause('etcd1')] }),
     entryWith({ id: 'overdue', deadlineAt: 1_000_000, owner, undo: [unpause('etcd2')] }),
     entryWith({ id: 'running', deadlineAt: 1_000_001, owner, undo: [unpause('etcd3')] }),
   ]);
-  expect(await healJournals({ ...options, which: 'left-behind' })).toBe(2);
+  expect(await healJournals({ ...options, selection: 'left-behind' })).toBe(2);
   expect(logged.toSorted()).toEqual(['etcd1: unpause', 'etcd2: unpause']);
   expect(await left()).toEqual(['running']);
-  expect(await healJournals({ ...options, which: ({ id }) => id === 'running' })).toBe(1);
+  expect(await healJournals({ ...options, selection: ({ id }) => id === 'running' })).toBe(1);
   expect(await left()).toEqual([]);
 });
 
 test('two concurrent heals apply each undo only once', async () => {
   const done: string[] = [];
   const { options, left } = await journalOf([entryWith({ id: 'a' }), entryWith({ id: 'b' })], {
-    mend: async ({ name }, { id }) => {
+    applyUndo: async ({ name }, { id }) => {
       done.push(id);
       await new Promise((resolve) => setTimeout(resolve, 20));
       return name;
@@ -210,7 +210,7 @@ test('two concurrent heals apply each undo only once', async () => {
 test('an entry is undone on its original engine, even if auto-detection now finds another', async () => {
   const used: string[] = [];
   const { heal, hosts } = await journalOf([entryWith({ engine: 'tcp://lab:2375' })], {
-    mend: async (_, __, { address }) => {
+    applyUndo: async (_, __, { address }) => {
       used.push(address);
       return null;
     },

@@ -4,11 +4,11 @@ import { expect, test } from 'vitest';
 import { listAllJournals, openJournal } from '../../../source/drills/journal/journal.ts';
 import { hasJournalLeftovers } from '../../../source/drills/journal/left-behind.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
-import type { Undo } from '../../../source/systems/kit/drills/types.ts';
+import type { UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
 const network = { network: 'shop_default', ipv4: '172.28.1.2', ipv6: null, aliases: ['patroni2'], links: [] };
-const everyUndo: readonly Undo[] = [
+const everyUndo: readonly UndoStep[] = [
   { op: 'start', container: 'c1', name: 'patroni1' },
   { op: 'unpause', container: 'c2', name: 'patroni2' },
   { op: 'connect', container: 'c3', name: 'patroni3', networks: [network] },

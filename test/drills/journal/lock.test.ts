@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type FileLock, tryLock, withLock } from '../../../source/drills/journal/lock.ts';
-import { thisProcess } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import { deadOwner, tempStateEnv } from '../journal-entries.ts';
 
@@ -24,7 +24,7 @@ function abandon(folder: string): void {
 test('a second contender gets the holder’s identity, and acquires the lock once it is released', async () => {
   const folder = lockIn(tempStateEnv());
   const first = await acquire(folder);
-  expect(await tryLock(folder)).toEqual({ heldBy: await thisProcess() });
+  expect(await tryLock(folder)).toEqual({ heldBy: await currentProcessIdentity() });
   await first.release();
   await (await acquire(folder)).release();
   expect(readdirSync(folder)).toEqual([]);

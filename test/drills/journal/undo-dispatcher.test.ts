@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
-import type { Access, Engine } from '../../../source/engine/types.ts';
-import type { JournalEntry, Undo } from '../../../source/systems/kit/drills/types.ts';
+import type { Engine, MemberAccess } from '../../../source/engine/types.ts';
+import type { JournalEntry, UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { restoreUndoStep } from '../../../source/systems/patroni/actions/restore-undo.ts';
 
 test('the ledger cleanup of a removed stack is abandoned rather than reported forever', async () => {
@@ -11,27 +11,27 @@ test('the ledger cleanup of a removed stack is abandoned rather than reported fo
   expect(message).toMatch(/^ledger of redis.*skipped/);
 });
 
-const syncCount: Undo = {
+const syncCount: UndoStep = {
   op: 'patroni-settle',
   name: 'synchronous_node_count',
   patch: { synchronous_node_count: null },
 };
 const restore = restoreUndoStep('0123abcd', '1');
-const pause: Undo = {
+const pause: UndoStep = {
   op: 'system',
   system: 'pgbouncer',
   action: 'resume',
   name: 'pause of pooler',
   data: { member: 'pooler', container: 'shop-pooler-1', database: null },
 };
-const priorities: Undo = {
+const priorities: UndoStep = {
   op: 'redis-settle',
   name: 'replica-priority',
   priorities: [{ member: 'redis1', priority: 100 }],
 };
 
-const heal = (undo: Undo, engine: object, access: readonly object[] = []) =>
-  createUndoHandler(async () => access as readonly Access[])(
+const heal = (undo: UndoStep, engine: object, access: readonly object[] = []) =>
+  createUndoHandler(async () => access as readonly MemberAccess[])(
     undo,
     { project: 'shop' } as JournalEntry,
     { list: async () => [], ...engine } as unknown as Engine,

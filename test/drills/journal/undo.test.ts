@@ -3,7 +3,7 @@ import { StackError } from '../../../source/base/errors.ts';
 import type { ContainerState } from '../../../source/base/topology.ts';
 import { applyUndo } from '../../../source/drills/journal/undo.ts';
 import type { ContainerControl, NetworkSettings } from '../../../source/engine/types.ts';
-import type { Undo } from '../../../source/systems/kit/drills/types.ts';
+import type { UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
@@ -20,7 +20,7 @@ const reconnected = expect.stringMatching(/^redis1 reconnected .*paws.*172\.28\.
 const connect = { op: 'connect', container: 'c1', name: 'redis1', networks: [networkSettings] } as const;
 
 /** Applies an undo step on a fake engine that obeys every request, except as overridden by `parts`. */
-async function runUndo(undo: Undo, initial: ContainerState | null, parts: Partial<ContainerControl> = {}) {
+async function runUndo(undo: UndoStep, initial: ContainerState | null, parts: Partial<ContainerControl> = {}) {
   let state = initial;
   let networks: readonly NetworkSettings[] = [];
   const becomes = (next: ContainerState) => async () => {
@@ -38,9 +38,9 @@ async function runUndo(undo: Undo, initial: ContainerState | null, parts: Partia
   });
   const inspect = async () => (state === null ? null : details('c1', state as 'running'));
   const engine = { ...(await fakeEngine([], control).connect()), inspect };
-  const settle = async ({ op }: Undo) => (op === 'redis-settle' ? 'settled' : null);
+  const undoSystemStep = async ({ op }: UndoStep) => (op === 'redis-settle' ? 'settled' : null);
   const cleanLedger = async () => null;
-  return { message: await applyUndo(undo, { engine, project: 'paws', settle, cleanLedger }), calls };
+  return { message: await applyUndo(undo, { engine, project: 'paws', undoSystemStep, cleanLedger }), calls };
 }
 
 test.each(['created', 'exited', 'dead'] as const)('a container that is %s is started', async (state) => {
@@ -72,7 +72,7 @@ test('losing a race to another process is not a failure, but an engine timeout i
   await expect(runUndo(of('unpause'), 'paused', { unpause: fails('timeout') })).rejects.toMatchObject({
     kind: 'timeout',
   });
-  expect((await runUndo(of('clear-network'), 'running', { runBeside: fails('not-running') })).message).toBe(null);
+  expect((await runUndo(of('clear-network'), 'running', { runSidecar: fails('not-running') })).message).toBe(null);
 });
 
 test('an undo that the engine accepts but that has no effect fails', async () => {
@@ -119,14 +119,14 @@ test('a removed network does not make the undo fail', async () => {
 });
 
 test('network rules are cleared only if the namespace exists, and reported only if there were any', async () => {
-  const clears = (output: string) => ({ runBeside: async () => ({ exitCode: 0, output }) });
+  const clears = (output: string) => ({ runSidecar: async () => ({ exitCode: 0, output }) });
   expect((await runUndo(of('clear-network'), 'running', clears('cleared\n'))).message).toBe(
     'redis1: network rules removed',
   );
   expect((await runUndo(of('clear-network'), 'paused', clears(''))).message).toBe(null);
-  const never = { runBeside: async () => expect.fail('no helper may run') };
+  const never = { runSidecar: async () => expect.fail('no helper may run') };
   expect((await runUndo(of('clear-network'), 'exited', never)).message).toBe(null);
-  const fails = { runBeside: async () => ({ exitCode: 4, output: 'no permission\n' }) };
+  const fails = { runSidecar: async () => ({ exitCode: 4, output: 'no permission\n' }) };
   await expect(runUndo(of('clear-network'), 'running', fails)).rejects.toThrow('no permission');
 });
 

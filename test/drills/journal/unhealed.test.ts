@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { thisProcess } from '../../../source/drills/journal/owner.ts';
-import { readUnhealed } from '../../../source/drills/journal/unhealed.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
+import { readUnhealedFaults } from '../../../source/drills/journal/unhealed.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { deadOwner, tempStateEnv } from '../journal-entries.ts';
 
@@ -17,7 +17,7 @@ test('a fault counts as unhealed on its own engine once its owner has died, miss
     createdAt: 1,
     deadlineAt: Date.now() + 3_600_000,
     undo: [{ op: 'unpause', container: 'c1', name: 'redis1' }],
-    owner: await thisProcess(),
+    owner: await currentProcessIdentity(),
   };
   const entries: Record<string, Partial<JournalEntry>> = {
     dead: { owner: deadOwner },
@@ -28,10 +28,10 @@ test('a fault counts as unhealed on its own engine once its owner has died, miss
     running: {},
   };
   for (const [id, change] of Object.entries(entries)) await journal.write({ ...base, id, what: id, ...change });
-  expect(await readUnhealed(env, 'shop', 'ssh://a')).toEqual([
+  expect(await readUnhealedFaults(env, 'shop', 'ssh://a')).toEqual([
     { what: 'dead', since: 1 },
     { what: 'failed', since: 1, error: 'timeout' },
     { what: 'late', since: 1 },
   ]);
-  expect(await readUnhealed(env, 'shop', 'ssh://b')).toEqual([{ what: 'elsewhere', since: 1 }]);
+  expect(await readUnhealedFaults(env, 'shop', 'ssh://b')).toEqual([{ what: 'elsewhere', since: 1 }]);
 });

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, inject, test, vi } from 'vitest';
-import { heal } from '../../../source/commands/stack/heal.ts';
-import { clearNetwork } from '../../../source/drills/faults/fault-network.ts';
+import { healCommand } from '../../../source/commands/stack/heal.ts';
+import { clearNetworkFaults } from '../../../source/drills/faults/fault-network.ts';
 import { takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { ownerOf } from '../../../source/drills/journal/owner.ts';
+import { processIdentityOf } from '../../../source/drills/journal/owner.ts';
 import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
-import { helperLabel } from '../../../source/engine/control.ts';
+import { helperContainerLabel } from '../../../source/engine/control.ts';
 import { ensureNettools } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { Fault } from '../../../source/systems/kit/drills/types.ts';
@@ -106,14 +106,14 @@ async function inTurn<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /** Injects a fault into a new container from a child process. Resolves once that process has died or is measuring. */
-async function startCrashScenario(called: string, fault: Fault, dies: CrashScenario['dies'], deadlineMs = 120_000) {
+async function startCrashScenario(called: string, fault: Fault, dies: CrashScenario['dies'], timeoutMs = 120_000) {
   const what = `${called}-${addresses}`; // unique, so that a retry gets a new container
   const id = await container(what, dies === 'injecting' ? 5 : 1);
   const before = await inspectContainer(id);
   const project = `doomed-${what}`;
   const target = { name: what, system: 'redis', container: `${name}-${what}`, containerId: id } as const;
   const peer = { name: 'peer', system: 'etcd', container: `${name}-peer` } as const;
-  const scenario: CrashScenario = { project, target, peer, fault, dies, deadlineMs };
+  const scenario: CrashScenario = { project, target, peer, fault, dies, timeoutMs };
   const child = spawn(process.execPath, [join(import.meta.dirname, '..', 'doomed.ts'), JSON.stringify(scenario)], {
     env,
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -138,7 +138,8 @@ async function startCrashScenario(called: string, fault: Fault, dies: CrashScena
 }
 
 /** Waits for a process to exit. Polls, because its parent may be unable to reap it. */
-const waitForExit = (pid: number) => eventually(async () => ((await ownerOf(pid)) === null ? true : null), 10_000);
+const waitForExit = (pid: number) =>
+  eventually(async () => ((await processIdentityOf(pid)) === null ? true : null), 10_000);
 
 const faults: readonly Fault[] = [
   { kind: 'restart' },
@@ -199,7 +200,7 @@ test.concurrent.each(cases)(
     if (dies === 'after' || dies === 'measuring') if (kind !== 'restart') expectWithinMs(ms, 15_000);
     expect(Date.now()).toBeLessThan(entry.deadlineAt);
     expect(await inspectContainer(id)).toEqual(before);
-    if (network.has(kind)) expect(await clearNetwork(engine.control, id, project)).toBe(false);
+    if (network.has(kind)) expect(await clearNetworkFaults(engine.control, id, project)).toBe(false);
     await waitForExit(watchdogPid);
     const logged = (await takeHealedRecords(env, project)).map(({ text }) => text);
     const expectedMessage = expectedMessages[kind];
@@ -208,7 +209,7 @@ test.concurrent.each(cases)(
     if (dies === 'before' || expectedMessage === undefined || byChance) expect(logged).toEqual([]);
     else expect(logged).toEqual([expect.stringMatching(expectedMessage)]);
     expect(await runHeal(project)).toEqual(['nothing to heal\n']);
-    const label = [`${helperLabel}=${project}`];
+    const label = [`${helperContainerLabel}=${project}`];
     await eventually(
       async () => ((await docker.listContainers({ all: true, filters: { label } })).length === 0 ? true : null),
       5_000, // a helper's removal may still be in progress
@@ -233,11 +234,11 @@ test.concurrent('a fault is undone only once when two heal commands race with th
 
 async function runHeal(project: string): Promise<readonly string[]> {
   const out: string[] = [];
-  const code = await heal({
+  const code = await healCommand({
     env,
     project,
     connect: () => connectEngine({ host: null, env }),
-    mend: createUndoHandler(async () => []),
+    applyUndo: createUndoHandler(async () => []),
     write: async (text) => void out.push(text),
     stderr: { write: (text: string) => out.push(text) },
   });

@@ -3,15 +3,15 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { thisProcess } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
 import { runWatchdog, startWatchdog } from '../../../source/drills/journal/watchdog.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { deadOwner, entryWith, tempStateEnv } from '../journal-entries.ts';
 
-const order = { project: 'shop', owner: deadOwner };
+const args = { project: 'shop', owner: deadOwner };
 const start = (script: string) =>
-  startWatchdog({ order, argv: [process.execPath, '-e', script, '--'], env: process.env });
+  startWatchdog({ args, argv: [process.execPath, '-e', script, '--'], env: process.env });
 
 test.each([
   ['exits immediately', 'process.exit(3)', /watchdog.* 3$/],
@@ -21,7 +21,7 @@ test.each([
 });
 
 test('a watchdog whose program is missing fails to start', async () => {
-  await expect(startWatchdog({ order, argv: ['/no/such/program'], env: process.env })).rejects.toThrow(
+  await expect(startWatchdog({ args, argv: ['/no/such/program'], env: process.env })).rejects.toThrow(
     /watchdog.*spawn \/no\/such\/program ENOENT/,
   );
 });
@@ -45,14 +45,14 @@ function runWatchdogInProcess(env: NodeJS.ProcessEnv, { owner = deadOwner, failu
     project: 'shop',
     owner,
     env,
-    lookMs: 20,
+    pollIntervalMs: 20,
     now: () => {
       polls++;
       return Date.now();
     },
-    means: async () => ({
+    loadDependencies: async () => ({
       connect: fakeEngine([]).connect,
-      mend: async ({ name }) => {
+      applyUndo: async ({ name }) => {
         if (failing-- > 0) throw new StackError('no-engine', 'no container engine answers');
         undone.push(name);
         return `${name} unpaused`;
@@ -71,7 +71,7 @@ test('the watchdog exits if its owner is dead and the journal is empty', async (
 
 test('the watchdog leaves a live owner’s entries alone, and exits when they are gone', async () => {
   const env = tempStateEnv();
-  const owner = await thisProcess();
+  const owner = await currentProcessIdentity();
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({ owner, deadlineAt: Date.now() + 60_000 }));
   const { ended, undone, polls } = runWatchdogInProcess(env, { owner });
@@ -83,7 +83,7 @@ test('the watchdog leaves a live owner’s entries alone, and exits when they ar
 
 test('at the deadline the watchdog undoes only its owner’s faults, and retries if the engine is unreachable', async () => {
   const env = tempStateEnv();
-  const owner = await thisProcess();
+  const owner = await currentProcessIdentity();
   const journal = openJournal({ env, project: 'shop' });
   const undo = (name: string) => [{ op: 'unpause', container: 'c', name }] as const;
   await journal.write(entryWith({ id: 'mine', owner, deadlineAt: Date.now() + 50, undo: undo('mine') }));

@@ -14,17 +14,17 @@ const runsTaking = (...times: number[]): DrillReport[] =>
     })),
   }));
 const writable = (...times: number[]) =>
-  compareWithEarlierRuns(runsTaking(...times)).find(({ figure }) => figure === 'writableMs');
+  compareWithEarlierRuns(runsTaking(...times)).find(({ metric }) => metric === 'writableMs');
 
 test('a difference larger than the variation between runs is reported as faster or slower, with its size', () => {
   expect(writable(25_000, 25_400, 26_100, 25_300, 22_250)).toMatchObject({
     beforeMs: 25_350,
     change: 'faster',
-    words: expect.stringContaining('3.1 s (12 %)'),
+    description: expect.stringContaining('3.1 s (12 %)'),
   });
   expect(writable(2_000, 2_100, 1_950, 2_900)).toMatchObject({
     change: 'slower',
-    words: expect.stringContaining('900 ms (45 %)'),
+    description: expect.stringContaining('900 ms (45 %)'),
   });
 });
 
@@ -39,7 +39,7 @@ test('with only one earlier run, only a large difference counts', () => {
 });
 
 test('a first run has nothing to compare with', () => {
-  expect(compareWithEarlierRuns(runsTaking(20_000)).map(({ figure, change }) => [figure, change])).toEqual([
+  expect(compareWithEarlierRuns(runsTaking(20_000)).map(({ metric, change }) => [metric, change])).toEqual([
     ['writableMs', 'first'],
     ['outageMs', 'first'],
   ]);
@@ -52,7 +52,7 @@ test('earlier runs without a metric are skipped, and a metric missing from the n
     beforeMs: 20_000,
     change: 'slower',
   });
-  expect(compareWithEarlierRuns([patroniLeaderKill, inconclusiveReport]).map(({ figure }) => figure)).toEqual([
+  expect(compareWithEarlierRuns([patroniLeaderKill, inconclusiveReport]).map(({ metric }) => metric)).toEqual([
     'writableMs',
   ]);
   expect(compareWithEarlierRuns([])).toEqual([]);

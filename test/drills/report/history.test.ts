@@ -2,8 +2,8 @@ import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { readHistory, readReportsSince, saveDrillReport } from '../../../source/drills/report/history.ts';
-import { engineVariable, stackDir, stateDir, writePrivately } from '../../../source/engine/state-dir.ts';
+import { readDrillHistory, readReportsSince, saveDrillReport } from '../../../source/drills/report/history.ts';
+import { selectedEngineEnvVar, stackStateDir, stateDir, writePrivateFile } from '../../../source/engine/state-dir.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { cascade, patroniLeaderKill, repeatedRunReports } from '../../helpers/drill-reports.ts';
 
@@ -14,7 +14,7 @@ beforeEach(async () => {
   onTestFinished(() => rm(home, { recursive: true }));
 });
 const keep = (report: DrillReport) => saveDrillReport(env, 'paws', report);
-const read = (drill = 'patroni-leader-kill') => readHistory(env, 'paws', drill);
+const read = (drill = 'patroni-leader-kill') => readDrillHistory(env, 'paws', drill);
 
 test('saved reports are read back oldest first, regardless of the order they were saved in', async () => {
   for (const report of [...repeatedRunReports].reverse()) await keep(report);
@@ -26,14 +26,14 @@ test('saved reports are read back oldest first, regardless of the order they wer
 test('same-named stacks on two engines have separate histories, which both include the reports of version 0.1.0', async () => {
   const [legacy, onA, onB] = repeatedRunReports as [DrillReport, DrillReport, DrillReport];
   const name = `${legacy.startedAt.replaceAll(':', '-')}.json`;
-  await writePrivately(join(stateDir(env, 'paws'), 'drills', legacy.drill, name), JSON.stringify(legacy));
+  await writePrivateFile(join(stateDir(env, 'paws'), 'drills', legacy.drill, name), JSON.stringify(legacy));
   const [a, b] = [
-    { ...env, [engineVariable]: 'ssh://a' },
-    { ...env, [engineVariable]: 'ssh://b' },
+    { ...env, [selectedEngineEnvVar]: 'ssh://a' },
+    { ...env, [selectedEngineEnvVar]: 'ssh://b' },
   ];
   await saveDrillReport(a, 'paws', onA);
   await saveDrillReport(b, 'paws', onB);
-  expect((await readHistory(a, 'paws', legacy.drill)).reports).toEqual([legacy, onA]);
+  expect((await readDrillHistory(a, 'paws', legacy.drill)).reports).toEqual([legacy, onA]);
   expect(await readReportsSince(b, 'paws', 0)).toEqual([legacy, onB]);
 });
 
@@ -43,7 +43,9 @@ test('a drill that was never run has no history', async () => {
 
 test('only the owner can read a report file', async () => {
   const path = await keep(patroniLeaderKill);
-  expect(path).toContain(join(stackDir(env, 'paws'), 'drills', 'patroni-leader-kill', '2026-02-11T09-14-02.117Z.json'));
+  expect(path).toContain(
+    join(stackStateDir(env, 'paws'), 'drills', 'patroni-leader-kill', '2026-02-11T09-14-02.117Z.json'),
+  );
   expect((await stat(path)).mode & 0o777).toBe(0o600);
 });
 
@@ -86,7 +88,7 @@ test.each(['../../escape', '..', 'my chain / two'])(
   'the reports of a drill named %s stay inside the report directory',
   async (drill) => {
     const path = await keep({ ...patroniLeaderKill, drill });
-    expect(dirname(dirname(path))).toBe(join(stackDir(env, 'paws'), 'drills'));
+    expect(dirname(dirname(path))).toBe(join(stackStateDir(env, 'paws'), 'drills'));
     expect((await read(drill)).reports).toHaveLength(1);
   },
 );

@@ -35,7 +35,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const pawsTop = (...args: readonly string[]) =>
   runCli([...args, '--project', project], { env: { XDG_STATE_HOME: folder }, cwd: folder, timeoutMs: 200_000 });
 const leader = async (): Promise<string> => {
-  const { patroni } = await stack.told(
+  const { patroni } = await stack.waitForReport(
     ({ verdict, patroni }) => verdict.level === 'ok' && patroni?.members.length === 2,
     100_000,
   );

@@ -3,23 +3,23 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type DrillRunResults, printDrillResults } from '../../../source/commands/drill/drill-results.ts';
-import { drillText } from '../../../source/commands/drill/drill-text.ts';
+import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
 import { defaultFlags } from '../../../source/commands/flags.ts';
 import { watchDrillReports } from '../../../source/commands/recording/recording-drills.ts';
-import { withLimits } from '../../../source/drills/report/expectations.ts';
+import { applyDrillLimits } from '../../../source/drills/report/expectations.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
 import { hostLoadOf, type LoadSample, measureHostLoad } from '../../../source/drills/report/host-load.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import { createMetricCounters } from '../../../source/metrics/counters.ts';
-import { verdictLines } from '../../../source/ui/drills/drill-result.ts';
+import { drawDrillVerdict } from '../../../source/ui/drills/drill-result.ts';
 import { inconclusiveReport, patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
 const options = { color: false, ascii: false, width: 200 };
 
 describe('a drill file’s limit', () => {
   test('fails the JUnit test case of its own system', () => {
-    const report = withLimits(patroniLeaderKill, { patroni: { outageMs: 1 } });
+    const report = applyDrillLimits(patroniLeaderKill, { patroni: { outageMs: 1 } });
     const codes = ['drill.limit-downtime'];
     expect(report).toMatchObject({
       verdict: 'failed',
@@ -33,10 +33,10 @@ describe('a drill file’s limit', () => {
     const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-top-verdict-')) };
     onTestFinished(() => rmSync(env.XDG_STATE_HOME, { recursive: true }));
     const counters = createMetricCounters();
-    const watch = watchDrillReports(env, () => 'shop')(counters.drilled);
+    const watch = watchDrillReports(env, () => 'shop')(counters.recordDrill);
     const now = new Date().toISOString();
     const report = { ...patroniLeaderKill, startedAt: now, endedAt: now };
-    await saveDrillReport(env, 'shop', withLimits(report, { patroni: { outageMs: 1 } }));
+    await saveDrillReport(env, 'shop', applyDrillLimits(report, { patroni: { outageMs: 1 } }));
     await watch.close();
     const samples = counters.families().find(({ name }) => name === 'drills')?.samples ?? [];
     expect(samples.filter(([, count]) => count !== 0)).toEqual([[{ result: 'failed' }, 1]]);
@@ -44,7 +44,7 @@ describe('a drill file’s limit', () => {
 
   test('does not fail an inconclusive drill for missing measurements', () => {
     const limits = { patroni: { lost: 0 }, redis: { lost: 0 }, etcd: { lost: 0 } };
-    expect(withLimits(inconclusiveReport, limits).verdict).toBe('inconclusive');
+    expect(applyDrillLimits(inconclusiveReport, limits).verdict).toBe('inconclusive');
   });
 });
 
@@ -53,7 +53,14 @@ describe('a drill file', () => {
     const folder = mkdtempSync(join(tmpdir(), 'paws-top-verdict-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const files = { junit: join(folder, 'junit.xml'), html: join(folder, 'page.html') };
-    const outcome = { name: 'night', runs: [patroniLeaderKill], broken: [], runnable: true, stopped: false, ...more };
+    const outcome = {
+      name: 'night',
+      runs: [patroniLeaderKill],
+      stepFailures: [],
+      runnable: true,
+      stopped: false,
+      ...more,
+    };
     const printed = async (json: boolean) => {
       let text = '';
       const write = async (part: string) => {
@@ -80,7 +87,7 @@ describe('a drill file', () => {
   test.each([[[patroniLeaderKill]], [[]]])(
     'whose `until` times out is shown as failed in every output (%#)',
     async (runs) => {
-      const outputs = await outputsOf({ runs, broken: [{ code: 'drill.until-timeout', text: 'timed out' }] });
+      const outputs = await outputsOf({ runs, stepFailures: [{ code: 'drill.until-timeout', text: 'timed out' }] });
       expect(outputs).toEqual({
         code: 1,
         junit: 'failure',
@@ -122,8 +129,8 @@ describe('host load', () => {
 
   test.each([true, false])('is noted in every report format only if it was an overload: %s', (overloaded) => {
     const report = { ...patroniLeaderKill, hostLoad: hostLoadOf(samples(overloaded ? 6 : 0), 30) };
-    const screen = JSON.stringify(verdictLines(report, 200));
-    for (const text of [drillText(report, options), renderHtmlReport([report]), formatJunit([report]), screen])
+    const screen = JSON.stringify(drawDrillVerdict(report, 200));
+    for (const text of [formatDrillReport(report, options), renderHtmlReport([report]), formatJunit([report]), screen])
       expect(text.includes('was overloaded')).toBe(overloaded);
   });
 });

@@ -46,7 +46,7 @@ test.each(Object.entries(pages))(
     const { url, page } = await open(reports);
     for (const { why } of reports) expect(await page.evaluate<string>(text)).toContain(why);
     expect(page.requests.filter((request) => !request.startsWith('data:'))).toEqual([url]);
-    expect(page.complaints).toEqual([]);
+    expect(page.consoleMessages).toEqual([]);
   },
 );
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { laneOf, tallyWrites } from '../../../source/drills/report/tally.ts';
+import { buildWriteHistogram, tallyWrites } from '../../../source/drills/report/tally.ts';
 import type { WriteAttempt } from '../../../source/systems/kit/drills/types.ts';
 
 type AttemptFields = Partial<WriteAttempt> & { readonly id: string };
@@ -9,7 +9,7 @@ const attempt = (tallied: AttemptFields): WriteAttempt => ({
   sentAt: (tallied.endedAt ?? 2) - 2,
   endedAt: null,
   outcome: 'acked',
-  viaOld: false,
+  isToOldPrimary: false,
   why: null,
   ...tallied,
 });
@@ -34,12 +34,12 @@ test('in a clean failover, the outage is the gap between the last and the next a
 test('intermittent writes count as recovered from the first acknowledgement, unless the last gap never ends', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('a', 1100, 3000), ...acks('a', 6000, 7000)];
   const tallied = { attempts, read: ids(attempts), injectedAt: 1020, from: 0 };
-  expect(tallyWrites({ ...tallied, to: 7000, fitful: true })).toMatchObject({
+  expect(tallyWrites({ ...tallied, to: 7000, isIntermittent: true })).toMatchObject({
     outageMs: 6000 - 2950,
     writableAt: 1100,
   });
   expect(tallyWrites({ ...tallied, to: 7000 })).toMatchObject({ outageMs: 6000 - 2950, writableAt: 6000 });
-  expect(tallyWrites({ ...tallied, to: 17_000, fitful: true })).toMatchObject({
+  expect(tallyWrites({ ...tallied, to: 17_000, isIntermittent: true })).toMatchObject({
     outageMs: 17_000 - 6950,
     writableAt: null,
   });
@@ -54,7 +54,7 @@ test('without a final read, data loss is unknown', () => {
 
 test('acknowledged writes that did not survive count as data loss, not as availability', () => {
   const kept = [...acks('a', 0, 1000), ...acks('b', 5000, 6000)];
-  const stale = acks('a', 1000, 5000, { viaOld: true });
+  const stale = acks('a', 1000, 5000, { isToOldPrimary: true });
   const tallied = tallyWrites({ attempts: [...kept, ...stale], read: ids(kept), injectedAt: 990, from: 0, to: 6000 });
   expect(tallied).toMatchObject({ outageMs: 5000 - 950, writableAt: 5000 });
   expect(tallied.writes.lost).toBe(80);
@@ -82,7 +82,7 @@ test('there is no split brain if every member accepts writes', () => {
 });
 
 test('a late acknowledgement from the old primary, after the new one accepts writes, shows a split brain', () => {
-  const stale = attempt({ id: 'z', member: 'a', sentAt: 1000, endedAt: 4010, viaOld: true });
+  const stale = attempt({ id: 'z', member: 'a', sentAt: 1000, endedAt: 4010, isToOldPrimary: true });
   const kept = [...acks('a', 0, 1000), ...acks('b', 3000, 5000)];
   const tallied = tallyWrites({ attempts: [...kept, stale], read: ids(kept), injectedAt: 990, from: 0, to: 5000 });
   expect(tallied.twoPrimariesMs).toBe(1010);
@@ -145,7 +145,14 @@ test('for random histories, every attempt has one outcome and every acknowledged
       const outcome = ([null, 'acked', 'failed', 'indeterminate'] as const)[random(4)] ?? null;
       const sentAt = random(5000);
       const endedAt = outcome === null ? null : sentAt + random(1000);
-      return attempt({ id: `w${index}`, member: `m${random(3)}`, sentAt, endedAt, outcome, viaOld: random(4) === 0 });
+      return attempt({
+        id: `w${index}`,
+        member: `m${random(3)}`,
+        sentAt,
+        endedAt,
+        outcome,
+        isToOldPrimary: random(4) === 0,
+      });
     });
     const read = new Set(attempts.filter(() => random(2) === 0).map(({ id }) => id));
     const tallied = tallyWrites({ attempts, read, injectedAt: random(5000), from: 0, to: 6000 });
@@ -155,8 +162,8 @@ test('for random histories, every attempt has one outcome and every acknowledged
     expect(tallied.lost.every(({ id }) => !read.has(id))).toBe(true);
     expect(tallied.outageMs ?? 0).toBeGreaterThanOrEqual(0);
     expect(tallied.twoPrimariesMs).toBeGreaterThanOrEqual(0);
-    const lane = laneOf(
-      attempts.map((one) => ({ ...one, viaOld: false })),
+    const lane = buildWriteHistogram(
+      attempts.map((one) => ({ ...one, isToOldPrimary: false })),
       { from: 0, sliceMs: 250, injectedAt: 0 },
     );
     expect(lane.acked.reduce((sum, count) => sum + count, 0)).toBe(acked);
@@ -172,7 +179,7 @@ test('the write chart places acknowledgements at their arrival time, and other a
     attempt({ id: '3', sentAt: 390, endedAt: 391, outcome: 'failed' }),
     attempt({ id: '4', sentAt: 395, outcome: null }),
   ];
-  expect(laneOf(attempts, { from: 0, sliceMs: 100, injectedAt: 250 })).toEqual({
+  expect(buildWriteHistogram(attempts, { from: 0, sliceMs: 100, injectedAt: 250 })).toEqual({
     sliceMs: 100,
     fromMs: -250,
     acked: [0, 1, 0, 0],
@@ -182,17 +189,22 @@ test('the write chart places acknowledgements at their arrival time, and other a
 });
 
 test('the write chart extends to its end time even without attempts', () => {
-  const lane = laneOf([attempt({ id: '1', endedAt: 50 })], { from: 0, to: 350, sliceMs: 100, injectedAt: 40 });
+  const lane = buildWriteHistogram([attempt({ id: '1', endedAt: 50 })], {
+    from: 0,
+    to: 350,
+    sliceMs: 100,
+    injectedAt: 40,
+  });
   expect(lane).toMatchObject({ acked: [1, 0, 0, 0], failed: [0, 0, 0, 0], indeterminate: [0, 0, 0, 0] });
 });
 
 test('once another member acknowledges, attempts on the old primary are omitted from the write chart', () => {
   const attempts = [
     ...acks('a', 0, 100),
-    attempt({ id: 'x', sentAt: 150, endedAt: 150, outcome: 'failed', viaOld: true }),
+    attempt({ id: 'x', sentAt: 150, endedAt: 150, outcome: 'failed', isToOldPrimary: true }),
     ...acks('b', 200, 300),
-    attempt({ id: 'y', sentAt: 240, endedAt: 241, outcome: 'failed', viaOld: true }),
+    attempt({ id: 'y', sentAt: 240, endedAt: 241, outcome: 'failed', isToOldPrimary: true }),
   ];
-  const lane = laneOf(attempts, { from: 0, sliceMs: 100, injectedAt: 90 });
+  const lane = buildWriteHistogram(attempts, { from: 0, sliceMs: 100, injectedAt: 90 });
   expect(lane).toMatchObject({ acked: [2, 0, 2], failed: [0, 1, 0] });
 });

@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
-  baseKind,
+  baseImageCacheKey,
   ensureBaseImage,
   type RootfsBuild,
   startRootfsBuild,
 } from '../../../source/engine/compose/base-image.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
-import type { Machine } from '../../../source/engine/setup/setup-machine.ts';
+import type { MachineInfo } from '../../../source/engine/setup/setup-machine.ts';
 import { errorWith } from '../error-with.ts';
 
-const machine: Machine = {
+const machine: MachineInfo = {
   platform: 'linux',
   root: true,
   wsl: false,
@@ -49,23 +49,23 @@ function fakePrograms({ images = [], pull = 1, failing }: Scenario) {
   return { ran, run, cli: ((argv, options) => run(['docker', ...argv], options)) as RunSubprocess };
 }
 
-function ensure(situation: Scenario, change: { wanted?: string; machine?: Machine } = {}) {
+function ensure(situation: Scenario, change: { configuredImage?: string; machine?: MachineInfo } = {}) {
   const { ran, run, cli } = fakePrograms(situation);
   const printed: string[] = [];
   const options = {
-    wanted: undefined,
+    configuredImage: undefined,
     machine,
     ...change,
     run,
     cli,
     workFolder,
-    say: (line: string) => printed.push(line),
+    log: (line: string) => printed.push(line),
   };
   return { ran, printed, done: ensureBaseImage(options) };
 }
 
 test('an image configured by the user is used unchanged', async () => {
-  const { ran, done } = ensure({}, { wanted: 'registry.example/debian:13' });
+  const { ran, done } = ensure({}, { configuredImage: 'registry.example/debian:13' });
   expect(await done).toBe('registry.example/debian:13');
   expect(ran).toEqual([]);
 });
@@ -75,7 +75,7 @@ test.each([
   ['the locally built image', { images: ['paws-top/base:trixie'] }, 'paws-top/base:trixie'],
   ['the pulled Debian image', { pull: 0 }, 'debian:trixie-slim'],
 ])('%s is used, and nothing is built', async (_, situation, name) => {
-  const { ran, done } = ensure(situation, { wanted: 'debian:trixie-slim' });
+  const { ran, done } = ensure(situation, { configuredImage: 'debian:trixie-slim' });
   expect(await done).toBe(name);
   expect(ran.filter((line) => line.includes('mmdebstrap'))).toEqual([]);
 });
@@ -108,8 +108,16 @@ async function raceWithPull(pull: 'hangs' | 'works', archive: Promise<string>) {
       });
     });
   };
-  const tree: RootfsBuild = { archive, end: async () => {} };
-  const name = await ensureBaseImage({ wanted: undefined, machine, workFolder, say: () => {}, run, cli, tree });
+  const rootfsBuild: RootfsBuild = { archive, end: async () => {} };
+  const name = await ensureBaseImage({
+    configuredImage: undefined,
+    machine,
+    workFolder,
+    log: () => {},
+    run,
+    cli,
+    rootfsBuild,
+  });
   return { name, ends, ran };
 }
 
@@ -134,7 +142,7 @@ test('ending a build that is no longer needed aborts it and removes its files', 
       options?.signal?.addEventListener('abort', () => reject(options.signal?.reason));
     });
   };
-  const tree = startRootfsBuild({ machine, workFolder, say: () => {}, run });
+  const tree = startRootfsBuild({ machine, workFolder, log: () => {}, run });
   await began.promise;
   expect(readdirSync(workFolder)).toHaveLength(1);
   await tree.end();
@@ -159,7 +167,7 @@ test.each([
     if (argv[0] === 'pull') timeouts.push(options?.timeoutMs);
     return { exitCode: argv[0] === 'pull' ? 0 : 1, stdout: '', stderr: '' };
   };
-  const options = { wanted: undefined, machine: { ...machine, root }, workFolder, say: () => {} };
+  const options = { configuredImage: undefined, machine: { ...machine, root }, workFolder, log: () => {} };
   await ensureBaseImage({ ...options, run: fakePrograms({}).run, cli });
   expect(timeouts).toEqual([expected]);
 });
@@ -170,7 +178,7 @@ test.each([
   ['an unset image', undefined, ''],
   ['another image', 'debian:sid', 'debian:sid'],
 ])('%s is classified as the default base image or as a different one', (_, wanted, kind) => {
-  expect(baseKind(wanted)).toBe(kind);
+  expect(baseImageCacheKey(wanted)).toBe(kind);
 });
 
 test('a non-root user gets an error with the commands to run', async () => {

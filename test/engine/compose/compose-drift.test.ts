@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Compose } from '../../../source/engine/compose/compose.ts';
-import { affectsOtherContainers, wouldRecreate } from '../../../source/engine/compose/compose-drift.ts';
+import type { RunCompose } from '../../../source/engine/compose/compose.ts';
+import { affectsOtherContainers, findContainersToRecreate } from '../../../source/engine/compose/compose-drift.ts';
 import { errorWith } from '../error-with.ts';
 
 /** A fake Compose that prints dry-run lines in the format of Compose 2.26. */
 const composePrinting =
-  (...lines: readonly string[]): Compose =>
+  (...lines: readonly string[]): RunCompose =>
   async () => ({
     exitCode: 0,
     stdout: '',
@@ -14,7 +14,7 @@ const composePrinting =
 
 test('finds the containers that would be recreated from a Compose dry run', async () => {
   const compose = composePrinting('paws-b-1  Running', 'paws-a-1  Recreate', 'paws-a-1  Recreated');
-  expect(await wouldRecreate(compose, ['a', 'b'])).toEqual(['paws-a-1']);
+  expect(await findContainersToRecreate(compose, ['a', 'b'])).toEqual(['paws-a-1']);
 });
 
 test('detects when recreating a container would also start its dependencies', async () => {
@@ -26,8 +26,8 @@ test('detects when recreating a container would also start its dependencies', as
 });
 
 test('throws if Compose does not support --dry-run', async () => {
-  const old: Compose = async () => ({ exitCode: 1, stdout: '', stderr: 'unknown flag: --dry-run' });
-  await expect(wouldRecreate(old, ['a'])).rejects.toThrow(
+  const old: RunCompose = async () => ({ exitCode: 1, stdout: '', stderr: 'unknown flag: --dry-run' });
+  await expect(findContainersToRecreate(old, ['a'])).rejects.toThrow(
     errorWith('rejected.command-failed', 'unknown flag: --dry-run'),
   );
 });

@@ -5,10 +5,10 @@ import {
   type ComposeFile,
   parseComposeFile,
   profilesOf,
-  servicesOf,
+  servicesInProfile,
 } from '../../../source/engine/compose/compose-file.ts';
-import { requireProfile, rosterOf } from '../../../source/engine/compose/compose-roster.ts';
-import { interpolate } from '../../../source/engine/compose/compose-variables.ts';
+import { inferActiveProfile, requireProfile } from '../../../source/engine/compose/compose-roster.ts';
+import { interpolateVariables } from '../../../source/engine/compose/compose-variables.ts';
 import { errorWith } from '../error-with.ts';
 
 function read(text: string, variables: Record<string, string> = {}): ComposeFile {
@@ -24,15 +24,15 @@ test('variables are interpolated as in Compose', () => {
   const variables = { A: 'a', EMPTY: '' };
   expect(
     // biome-ignore lint/suspicious/noTemplateCurlyInString: Compose's own syntax
-    interpolate('$A ${A} ${B:-b} ${B-b} ${EMPTY:-e} ${EMPTY-e} $$A ${A:+yes} ${B:+no} ${B:?must}', variables),
+    interpolateVariables('$A ${A} ${B:-b} ${B-b} ${EMPTY:-e} ${EMPTY-e} $$A ${A:+yes} ${B:+no} ${B:?must}', variables),
   ).toBe('a a b b e  $A yes  ');
 });
 
 test('the shipped file has four profiles; full has thirteen services', () => {
   expect(profilesOf(shipped)).toEqual(['minimal', 'backend', 'full', 'proxy']);
-  expect(names(servicesOf(shipped, 'full'))).toHaveLength(13);
-  expect(names(servicesOf(shipped, 'minimal'))).toEqual(['etcd1', 'etcd2', 'etcd3', 'patroni1', 'redis1']);
-  expect(names(servicesOf(shipped, 'backend'))).toContain('backend');
+  expect(names(servicesInProfile(shipped, 'full'))).toHaveLength(13);
+  expect(names(servicesInProfile(shipped, 'minimal'))).toEqual(['etcd1', 'etcd2', 'etcd3', 'patroni1', 'redis1']);
+  expect(names(servicesInProfile(shipped, 'backend'))).toContain('backend');
 });
 
 test('the shipped file has a variable for each published port and for the subnet', () => {
@@ -120,23 +120,23 @@ test.each(['', 'just text', 'a: [1', '- list', 'services: 3', '\u0000'])('%j is 
 });
 
 test('the active profile is the smallest one that includes all existing services', () => {
-  expect(rosterOf(shipped, ['etcd1', 'patroni1']).profile).toBe('minimal');
-  expect(rosterOf(shipped, ['etcd1', 'backend']).profile).toBe('backend');
-  const full = rosterOf(shipped, ['etcd1', 'patroni2']);
+  expect(inferActiveProfile(shipped, ['etcd1', 'patroni1']).profile).toBe('minimal');
+  expect(inferActiveProfile(shipped, ['etcd1', 'backend']).profile).toBe('backend');
+  const full = inferActiveProfile(shipped, ['etcd1', 'patroni2']);
   expect(full.profile).toBe('full');
   expect(names(full.expected)).toContain('redis3');
 });
 
 test('no services are expected if none exists, and unknown services are ignored', () => {
-  expect(rosterOf(shipped, [])).toEqual({ profile: null, expected: [] });
-  expect(rosterOf(shipped, ['somebody-else', 'etcd1']).profile).toBe('minimal');
+  expect(inferActiveProfile(shipped, [])).toEqual({ profile: null, expected: [] });
+  expect(inferActiveProfile(shipped, ['somebody-else', 'etcd1']).profile).toBe('minimal');
 });
 
 test('all services are expected if there are no profiles, and only existing ones if no profile fits', () => {
   const plain = read('services: { a: {}, b: {} }');
-  expect(rosterOf(plain, ['a'])).toMatchObject({ profile: null, expected: [{ name: 'a' }, { name: 'b' }] });
+  expect(inferActiveProfile(plain, ['a'])).toMatchObject({ profile: null, expected: [{ name: 'a' }, { name: 'b' }] });
   const split = read('services: { a: { profiles: [x] }, b: { profiles: [y] }, c: {} }');
-  expect(names(rosterOf(split, ['a', 'b']).expected)).toEqual(['a', 'b']);
+  expect(names(inferActiveProfile(split, ['a', 'b']).expected)).toEqual(['a', 'b']);
 });
 
 test('an unknown profile is rejected with the list of allowed ones', () => {

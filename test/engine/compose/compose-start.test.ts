@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Compose } from '../../../source/engine/compose/compose.ts';
+import type { RunCompose } from '../../../source/engine/compose/compose.ts';
 import { startContainers } from '../../../source/engine/compose/compose-start.ts';
 
 /** A fake Compose that fails with each of these errors in turn and then succeeds. */
 function composeWith(...errors: string[]) {
   const requests: string[] = [];
-  const compose: Compose = async (argv) => {
+  const compose: RunCompose = async (argv) => {
     requests.push(argv.join(' '));
     const stderr = errors.shift();
     return stderr === undefined

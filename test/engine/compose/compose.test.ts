@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
-  composeStep,
   createComposeRunner,
   findCompose,
   openComposeProject,
+  parseComposeProgressLine,
   requireSuccess,
 } from '../../../source/engine/compose/compose.ts';
 import { composeDir } from '../../../source/engine/compose/compose-dir.ts';
@@ -47,7 +47,7 @@ test('the shipped folder is found from the source and from the bundle', () => {
 
 test('the shipped project is named by the flag, then the environment, then .env, and defaults to paws', async () => {
   put('compose/compose.yaml', stack);
-  expect(await open({})).toMatchObject({ name: 'paws', own: true });
+  expect(await open({})).toMatchObject({ name: 'paws', isShipped: true });
   put('compose/.env', 'PAWS_PROJECT=from-file\nPORT=7\n');
   const project = await open({});
   expect(project.name).toBe('from-file');
@@ -60,7 +60,7 @@ test('a third-party project is named by its `name` or its folder, normalized as 
   put('compose/compose.yaml', stack);
   const named = put('theirs.yaml', 'name: theirs\nservices: { a: {} }');
   const nameless = put('plain.yaml', 'services: { a: {} }');
-  expect(await open({ composeFile: named })).toMatchObject({ name: 'theirs', own: false });
+  expect(await open({ composeFile: named })).toMatchObject({ name: 'theirs', isShipped: false });
   expect((await open({ composeFile: nameless })).name).toMatch(/^paws_topcompose-[a-z0-9]+$/);
   expect((await open({ composeFile: named, env: { COMPOSE_PROJECT_NAME: 'other' } })).name).toBe('other');
   put('.env', 'COMPOSE_PROJECT_NAME=of-the-folder\n');
@@ -196,9 +196,9 @@ test.each([
 });
 
 test('Compose progress lines are summarized', () => {
-  expect(composeStep(' Container paws-etcd1-1  Started', 'paws')).toBe('etcd1 started');
-  expect(composeStep(' Network paws  Creating', 'paws')).toBe('paws creating');
-  expect(composeStep('time="…" level=warning', 'paws')).toBeNull();
+  expect(parseComposeProgressLine(' Container paws-etcd1-1  Started', 'paws')).toBe('etcd1 started');
+  expect(parseComposeProgressLine(' Network paws  Creating', 'paws')).toBe('paws creating');
+  expect(parseComposeProgressLine('time="…" level=warning', 'paws')).toBeNull();
 });
 
 test('the error of a failed command includes its last twenty lines', () => {

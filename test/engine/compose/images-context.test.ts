@@ -3,7 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { pruneReplacedImages } from '../../../source/engine/compose/images.ts';
-import { contextHash, onlyStages, parseDockerfile, stagesFor } from '../../../source/engine/compose/images-context.ts';
+import {
+  hashBuildContext,
+  parseDockerfile,
+  stagesRequiredByTarget,
+  stripUnusedStages,
+} from '../../../source/engine/compose/images-context.ts';
 import { createBuildProgressParser, parseBuildStep } from '../../../source/engine/compose/images-progress.ts';
 
 let folder: string;
@@ -28,22 +33,25 @@ COPY --chown=1:1 two /etc/two
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const both = async () => ({ one: await contextHash(folder, 'one', ''), two: await contextHash(folder, 'two', '') });
+const both = async () => ({
+  one: await hashBuildContext(folder, 'one', ''),
+  two: await hashBuildContext(folder, 'two', ''),
+});
 const edit = (name: string, text: string) => writeFileSync(join(folder, name), text);
 
 test('a target consists of its own stage and the stages it depends on', () => {
   const stages = parseDockerfile(readFileSync(join(folder, 'Dockerfile'), 'utf8'));
-  expect(stagesFor(stages, 'one').map(({ name }) => name)).toEqual(['debian', 'one-files', 'one']);
-  expect(stagesFor(stages, '').map(({ name }) => name)).toEqual(['debian', 'two']);
+  expect(stagesRequiredByTarget(stages, 'one').map(({ name }) => name)).toEqual(['debian', 'one-files', 'one']);
+  expect(stagesRequiredByTarget(stages, '').map(({ name }) => name)).toEqual(['debian', 'two']);
   expect(stages.find(({ name }) => name === 'two')?.copies).toEqual(['two']);
 });
 
 test('removing unneeded stages from a Dockerfile keeps the others verbatim', () => {
   const text = readFileSync(join(folder, 'Dockerfile'), 'utf8');
-  const only = onlyStages(text, 'two');
-  expect(parseDockerfile(only)).toEqual(stagesFor(parseDockerfile(text), 'two'));
+  const only = stripUnusedStages(text, 'two');
+  expect(parseDockerfile(only)).toEqual(stagesRequiredByTarget(parseDockerfile(text), 'two'));
   expect(text.split('\n')).toEqual(expect.arrayContaining(only.split('\n')));
-  expect(onlyStages(text, 'one')).toContain('AS one-files');
+  expect(stripUnusedStages(text, 'one')).toContain('AS one-files');
 });
 
 test('the same files give the same hash', async () => {
@@ -51,7 +59,7 @@ test('the same files give the same hash', async () => {
 });
 
 test('a different base image changes the hash', async () => {
-  expect(await contextHash(folder, 'one', 'debian:sid')).not.toBe((await both()).one);
+  expect(await hashBuildContext(folder, 'one', 'debian:sid')).not.toBe((await both()).one);
 });
 
 test("changing a file that only one target copies changes only that target's hash", async () => {

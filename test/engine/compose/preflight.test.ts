@@ -1,15 +1,15 @@
 import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import type { ComposeProject } from '../../../source/engine/compose/compose.ts';
-import { parseComposeFile, servicesOf } from '../../../source/engine/compose/compose-file.ts';
+import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import {
   checkFreeDisk,
   checkFreeMemory,
   findSubnetConflicts,
   type PreflightInput,
-  preflight,
+  runPreflightChecks,
 } from '../../../source/engine/compose/preflight.ts';
-import { listenerOn, listeningInodes } from '../../../source/engine/compose/preflight-listener.ts';
+import { findProcessListeningOn, listeningInodes } from '../../../source/engine/compose/preflight-listener.ts';
 import { cidrsOverlap, parseNetworks, parseRoutes } from '../../../source/engine/compose/preflight-network.ts';
 import { containerWith } from '../containers.ts';
 import { errorWith } from '../error-with.ts';
@@ -18,7 +18,7 @@ function project(text: string): ComposeProject {
   const file = parseComposeFile(text, { PORT: '0' });
   if (file === null) throw new Error('not a compose file');
   const files = { path: '/c/compose.yaml', overrides: [], folder: '/c', envFiles: [] };
-  return { name: 'paws', ...files, own: true, file, variables: {} };
+  return { name: 'paws', ...files, isShipped: true, file, variables: {} };
 }
 
 const withMemory = project(`
@@ -33,7 +33,7 @@ function facts(change: Partial<PreflightInput> = {}): PreflightInput {
   const base = {
     project: withMemory,
     profile: 'full',
-    services: servicesOf(file, 'full'),
+    services: servicesInProfile(file, 'full'),
     containers: [],
     networks: [],
   };
@@ -56,7 +56,7 @@ function onPort(port: number): Partial<PreflightInput> {
 
 test('a port conflict names the process that holds the port and the variable that changes it', async () => {
   const { port, close } = await listening();
-  const [finding, ...others] = await preflight(facts(onPort(port)));
+  const [finding, ...others] = await runPreflightChecks(facts(onPort(port)));
   await close();
   expect(others).toEqual([]);
   expect(finding).toMatchObject({ id: 'port', code: 'precondition.port-in-use' });
@@ -68,14 +68,14 @@ test('a port conflict names the process that holds the port and the variable tha
 test('a free port causes no problem', async () => {
   const { port, close } = await listening();
   await close();
-  expect(await preflight(facts(onPort(port)))).toEqual([]);
+  expect(await runPreflightChecks(facts(onPort(port)))).toEqual([]);
 });
 
 test("ports held by the project's own containers are not conflicts, even if they are paused", async () => {
   const { port, close } = await listening();
   const ports = [{ port: 6379, hostIp: '127.0.0.1', hostPort: port }];
   const own = containerWith({ ports, container: { project: 'paws', state: 'paused' } });
-  const findings = await preflight(facts({ ...onPort(port), containers: [own] }));
+  const findings = await runPreflightChecks(facts({ ...onPort(port), containers: [own] }));
   await close();
   expect(findings).toEqual([]);
 });
@@ -84,17 +84,17 @@ test('if Docker holds a port for an unlisted container, the advice is to restart
   const { title } = process;
   const { port, close } = await listening();
   process.title = 'docker-proxy';
-  const [finding] = await preflight(facts(onPort(port)));
+  const [finding] = await runPreflightChecks(facts(onPort(port)));
   process.title = title;
   await close();
-  expect(finding).toMatchObject({ id: 'port', proxied: true });
+  expect(finding).toMatchObject({ id: 'port', isHeldByDockerProxy: true });
   expect(finding?.message).toMatch(/docker-proxy \(pid \d+\).*restart the engine.*PAWS_REDIS1_PORT=/);
 });
 
 test('a port published by another container is detected on a remote engine too', async () => {
   const ports = [{ port: 1, hostIp: '0.0.0.0', hostPort: 4711 }];
   const other = containerWith({ ports, container: { name: 'their-redis', project: 'theirs' } });
-  const [finding] = await preflight(facts({ ...onPort(4711), containers: [other], local: false }));
+  const [finding] = await runPreflightChecks(facts({ ...onPort(4711), containers: [other], local: false }));
   expect(finding).toEqual(errorWith('precondition.port-in-use', 'container their-redis'));
 });
 
@@ -106,9 +106,9 @@ test('a listening socket and its process are found through /proc', async () => {
   expect(listeningInodes(table, 6379)).toEqual(['4455']);
   expect(listeningInodes(table, 6380)).toEqual([]);
   const { port, close } = await listening();
-  expect(listenerOn(port)).toContain(`(pid ${process.pid})`);
+  expect(findProcessListeningOn(port)).toContain(`(pid ${process.pid})`);
   await close();
-  expect(listenerOn(port)).toBeNull();
+  expect(findProcessListeningOn(port)).toBeNull();
 });
 
 test('networks overlap when they share an address', () => {

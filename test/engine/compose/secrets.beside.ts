@@ -6,21 +6,23 @@ import { expect, onTestFinished, test } from 'vitest';
 import { parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import { ensureSecrets, secretsFile } from '../../../source/engine/compose/secrets.ts';
 import { containerWith } from '../containers.ts';
-import { oddPasswords } from '../odd-passwords.ts';
+import { passwordsWithSpecialCharacters } from '../odd-passwords.ts';
 
 test('Compose reads passwords with special characters back unchanged', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-secrets-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const env = { XDG_STATE_HOME: folder };
-  const containers = oddPasswords.map((password, at) =>
+  const containers = passwordsWithSpecialCharacters.map((password, at) =>
     containerWith({ container: { service: `s${at}`, project: 'odd' }, env: { KEY: password } }),
   );
-  const services = oddPasswords.map((_, at) => `  s${at}: { image: x, environment: { KEY: "\${P${at}:?up}" } }`);
+  const services = passwordsWithSpecialCharacters.map(
+    (_, at) => `  s${at}: { image: x, environment: { KEY: "\${P${at}:?up}" } }`,
+  );
   const text = `services:\n${services.join('\n')}\n`;
   const file = parseComposeFile(text, {});
   if (file === null) throw new Error('the test’s compose file is invalid');
   const engine = { address: 'unix:///run/docker.sock', local: true, machine: { name: 'desk' } };
-  await ensureSecrets({ file, project: 'odd', env, engine, given: {}, containers, volumes: async () => [] });
+  await ensureSecrets({ file, project: 'odd', env, engine, userVariables: {}, containers, volumes: async () => [] });
 
   const composeFile = join(folder, 'compose.yaml');
   writeFileSync(composeFile, text);
@@ -28,5 +30,7 @@ test('Compose reads passwords with special characters back unchanged', async () 
   const { stdout } = spawnSync('docker', ['compose', ...args], { encoding: 'utf8' });
   const read = JSON.parse(stdout).services as Record<string, { environment: { KEY: string } }>;
   // `config` prints a compose file, in which dollar signs are doubled.
-  expect(oddPasswords.map((_, at) => read[`s${at}`]?.environment.KEY.replaceAll('$$', '$'))).toEqual(oddPasswords);
+  expect(passwordsWithSpecialCharacters.map((_, at) => read[`s${at}`]?.environment.KEY.replaceAll('$$', '$'))).toEqual(
+    passwordsWithSpecialCharacters,
+  );
 });

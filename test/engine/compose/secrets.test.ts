@@ -5,10 +5,10 @@ import { parseEnv } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import { ensureSecrets, removeSecrets, secretsFile } from '../../../source/engine/compose/secrets.ts';
-import { writePrivately } from '../../../source/engine/state-dir.ts';
+import { writePrivateFile } from '../../../source/engine/state-dir.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
 import { containerWith } from '../containers.ts';
-import { oddPasswords } from '../odd-passwords.ts';
+import { passwordsWithSpecialCharacters } from '../odd-passwords.ts';
 
 const file = parseComposeFile(
   `
@@ -41,7 +41,7 @@ function ensure({ containers = [], volumes = [], given = {} }: Situation = {}, e
     project: 'paws',
     env: env(),
     engine,
-    given,
+    userVariables: given,
     containers,
     volumes: async () => volumes,
   });
@@ -84,7 +84,7 @@ test('if the secrets are lost but volumes remain, it fails before writing anythi
 });
 
 test('a variable that a newer version requires is added to the stored secrets', async () => {
-  await writePrivately(path(), 'PAWS_DB_PASSWORD=mine\n');
+  await writePrivateFile(path(), 'PAWS_DB_PASSWORD=mine\n');
   expect(await ensure({ volumes: ['paws_db'] })).toBe('completed');
   expect(storedSecrets().PAWS_DB_PASSWORD).toBe('mine');
   expect(storedSecrets().PAWS_CACHE_PASSWORD).toMatch(/^[0-9a-f]{32}$/);
@@ -116,7 +116,7 @@ test.each([
   expect(readdirSync(dirname(path()))).toEqual([]);
 });
 
-test.each(oddPasswords)('the password %j is read back unchanged', async (password) => {
+test.each(passwordsWithSpecialCharacters)('the password %j is read back unchanged', async (password) => {
   await ensure({ containers: [db('running', password), cache] });
   expect(storedSecrets().PAWS_DB_PASSWORD).toBe(password);
 });

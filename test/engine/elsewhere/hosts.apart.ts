@@ -10,10 +10,10 @@ type Name = 'a' | 'b' | 'c';
 let site: Site<Name>;
 const cwd = mkdtempSync('/tmp/paws-top-hosts-');
 const longTimeout = { timeout: 400_000 };
-const run = (...args: readonly string[]) => site.desk.cli(args, { cwd, timeoutMs: 300_000 });
+const run = (...args: readonly string[]) => site.workstation.cli(args, { cwd, timeoutMs: 300_000 });
 const report = async (...args: readonly string[]) =>
   JSON.parse((await run('status', '--json', ...args)).stdout) as Report;
-const killPawsTop = (which = '') => site.desk.sh(`pkill -9 ${which} -f '^paws-top|dist/cli[.]js' || true`);
+const killPawsTop = (which = '') => site.workstation.sh(`pkill -9 ${which} -f '^paws-top|dist/cli[.]js' || true`);
 
 beforeAll(async () => {
   site = await createSite('10.211.3', ['a', 'b', 'c']);
@@ -56,18 +56,18 @@ test(
   longTimeout,
   async () => {
     const { b, c } = site.servers;
-    const terminal = terminalOn(site.desk, [], { cwd });
+    const terminal = terminalOn(site.workstation, [], { cwd });
     onTestFinished(async () => {
-      b.wire.set('up');
+      b.link.set('up');
       await b.run('docker', 'start', 'shop-sentinel-1');
       await killPawsTop();
       await terminal.close();
     });
     await terminal.waitFor(/● OK[^$]*can lose any one host[^$]*HOST/, 90_000);
-    b.wire.set('reset');
+    b.link.set('reset');
     await terminal.waitFor(/host b (did not answer|has not answered)[^$]*etcd@b +running +as of/, 60_000);
     await b.run('docker', 'pause', 'shop-sentinel-1');
-    b.wire.set('up');
+    b.link.set('up');
     await terminal.waitFor(/sentinel@b is paused/, 60_000);
     await b.run('docker', 'unpause', 'shop-sentinel-1');
     await terminal.waitFor(/● OK/, 120_000);
@@ -87,8 +87,8 @@ test(
   'a host that is unresponsive from the start is reported, and the others are still monitored',
   longTimeout,
   async () => {
-    site.servers.c.wire.set('silent');
-    onTestFinished(() => site.servers.c.wire.set('up'));
+    site.servers.c.link.set('silent');
+    onTestFinished(() => site.servers.c.link.set('up'));
     const { verdict, containers } = await report();
     expect(containers).toHaveLength(8);
     expect(verdict.reasons).toContainEqual(

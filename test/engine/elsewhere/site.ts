@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { openComposeProject } from '../../../source/engine/compose/compose.ts';
-import { servicesOf } from '../../../source/engine/compose/compose-file.ts';
+import { servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import { imageStates } from '../../../source/engine/compose/images.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { ensureNettools } from '../../../source/engine/nettools.ts';
@@ -13,29 +13,29 @@ import { cli, openTerminal, type PtyTerminal, type TerminalOptions } from '../..
 
 const images = ['etcd', 'patroni', 'redis', 'backend', 'nettools'].map((name) => `paws-top/${name}:latest`);
 
-/** A controllable network link from the workstation (`desk`) to a server's sshd. */
-export type Wire = {
+/** A controllable network link from the workstation (`workstation`) to a server's sshd. */
+export type NetworkLink = {
   roundTripMs: number;
   /** `silent` delivers nothing, like a pulled cable; `reset` closes all connections. */
   set(state: 'up' | 'silent' | 'reset'): void;
 };
 
-export type Server = Machine & { readonly address: string; readonly wire: Wire };
+export type Server = Machine & { readonly address: string; readonly link: NetworkLink };
 
 /** A workstation without an engine, and Docker servers reachable as `ssh NAME` or, bypassing the link, `ssh NAME-direct`. */
 export type Site<Name extends string> = {
-  readonly desk: Machine;
+  readonly workstation: Machine;
   readonly servers: Readonly<Record<Name, Server>>;
   end(): Promise<void>;
 };
 
 export async function createSite<Name extends string>(prefix: string, names: readonly Name[]): Promise<Site<Name>> {
   await buildImages();
-  const [lan, desk] = await Promise.all([createLan(prefix), createMachine('desk')]);
-  await lan.join(desk);
-  if ((await desk.sh('command -v ssh || true')) === '') await desk.install('openssh-client');
+  const [lan, workstation] = await Promise.all([createLan(prefix), createMachine('desk')]);
+  await lan.join(workstation);
+  if ((await workstation.sh('command -v ssh || true')) === '') await workstation.install('openssh-client');
   const key =
-    await desk.sh(`for own in ~/.ssh ${stateDir(process.env, '')}; do mount --mkdir -t tmpfs -o mode=700 tmpfs $own; done
+    await workstation.sh(`for own in ~/.ssh ${stateDir(process.env, '')}; do mount --mkdir -t tmpfs -o mode=700 tmpfs $own; done
     ssh-keygen -qt ed25519 -N '' -f ~/.ssh/id_ed25519; cat ~/.ssh/id_ed25519.pub`);
   const servers = await Promise.all(
     names.map(async (name): Promise<Server> => {
@@ -46,19 +46,19 @@ export async function createSite<Name extends string>(prefix: string, names: rea
       const hostKey =
         await machine.sh(`useradd -m -G docker ann; mkdir ~ann/.ssh; echo '${key}' >~ann/.ssh/authorized_keys
         /usr/sbin/sshd; cat /etc/ssh/ssh_host_ed25519_key.pub`);
-      const { wire, port } = await wireTo(address, lan.hostAddress);
+      const { link, port } = await wireTo(address, lan.hostAddress);
       const entry = (alias: string, at: string, on: number) =>
         `Host ${alias}\n User ann\n HostName ${at}\n Port ${on}\n HostKeyAlias ${name}\n`;
-      await desk.sh(`echo '${name} ${hostKey}' >>~/.ssh/known_hosts
+      await workstation.sh(`echo '${name} ${hostKey}' >>~/.ssh/known_hosts
         echo '${entry(name, lan.hostAddress, port)}${entry(`${name}-direct`, address, 22)}' >>~/.ssh/config`);
-      return { ...machine, address, wire };
+      return { ...machine, address, link };
     }),
   );
   return {
-    desk,
+    workstation,
     servers: Object.fromEntries(servers.map((server) => [server.name, server])) as Record<Name, Server>,
     async end() {
-      await Promise.all([desk, ...servers].map((machine) => machine.end()));
+      await Promise.all([workstation, ...servers].map((machine) => machine.end()));
       await lan.end();
     },
   };
@@ -67,9 +67,9 @@ export async function createSite<Name extends string>(prefix: string, names: rea
 /** Builds the images on the host, because the test machines cannot download packages. */
 async function buildImages(): Promise<void> {
   const { env } = process;
-  const { engine, cli } = await ensureEngine({ host: null, env, install: true, say: () => {}, connect: connectEngine });
+  const { engine, cli } = await ensureEngine({ host: null, env, install: true, log: () => {}, connect: connectEngine });
   const project = await openComposeProject({ project: null, composeFile: null, env });
-  const states = await imageStates({ project, services: servicesOf(project.file, 'full'), cli });
+  const states = await imageStates({ project, services: servicesInProfile(project.file, 'full'), cli });
   if (states.some(({ state }) => state !== 'current')) {
     const { code, stderr } = await runCli(['up', 'full', '--install'], { timeoutMs: 590_000 });
     if (code !== 0) throw new Error(stderr);
@@ -79,12 +79,12 @@ async function buildImages(): Promise<void> {
 }
 
 /** Simulates the link with a TCP relay, because not every kernel has netem. */
-async function wireTo(address: string, at: string): Promise<{ wire: Wire; port: number }> {
+async function wireTo(address: string, at: string): Promise<{ link: NetworkLink; port: number }> {
   const sockets = new Set<Socket>();
   let state = 'up';
   const applyState = (socket: Socket) =>
     state === 'up' ? socket.resume() : state === 'silent' ? socket.pause() : socket.destroy();
-  const wire: Wire = {
+  const link: NetworkLink = {
     roundTripMs: 0,
     set(next) {
       state = next;
@@ -92,7 +92,7 @@ async function wireTo(address: string, at: string): Promise<{ wire: Wire; port: 
     },
   };
   function pass(from: Socket, to: Socket): void {
-    const delayMs = wire.roundTripMs / 2;
+    const delayMs = link.roundTripMs / 2;
     const later = (work: () => void) => (delayMs === 0 ? work() : setTimeout(work, delayMs));
     sockets.add(from.setNoDelay().unref());
     from.on('data', (data) => later(() => to.write(data)));
@@ -106,7 +106,7 @@ async function wireTo(address: string, at: string): Promise<{ wire: Wire; port: 
     pass(upstream, client);
   });
   await once(server.listen(0, at).unref(), 'listening');
-  return { wire, port: (server.address() as AddressInfo).port };
+  return { link, port: (server.address() as AddressInfo).port };
 }
 
 /** Runs paws-top in a terminal on the given machine. */

@@ -18,7 +18,7 @@ const longTimeout = { timeout: 300_000 };
 
 beforeAll(async () => {
   site = await createSite('10.211.2', ['far']);
-  [desk, remote] = [site.desk, site.servers.far];
+  [desk, remote] = [site.workstation, site.servers.far];
   const { code, stderr } = await desk.cli(['up', 'full', ...overSsh], slow);
   expect(code, stderr).toBe(0);
   // Set up a passphrase-protected key, and a host whose host key is not known yet.
@@ -38,7 +38,7 @@ async function expectHealthy(args: readonly string[], options: CliOptions = {}):
 function opened(args: readonly string[]): PtyTerminal {
   const terminal = terminalOn(desk, args);
   onTestFinished(async () => {
-    remote.wire.set('up');
+    remote.link.set('up');
     await desk.sh(`pkill -9 -f '^paws-top|dist/cli[.]js' || true`);
     await terminal.close();
   });
@@ -116,10 +116,10 @@ test.each(['silent', 'reset', 'killed'] as const)(
       for (const line of terminal.screen().match(/.*(DOWN|→ down|not acknowledged).*/g) ?? []) down.add(line);
     });
     if (how === 'killed') await remote.sh('pkill -9 -u ann sshd');
-    else remote.wire.set(how);
+    else remote.link.set(how);
     const lost = how === 'killed' ? /lost the engine/ : /lost the engine connection \d+ s ago[^$]*as of ([5-9]|\d\d) s/;
     await terminal.waitFor(lost, 60_000);
-    remote.wire.set('up');
+    remote.link.set('up');
     await terminal.waitFor(healthyScreen, 90_000);
     expect([...down]).toEqual([]);
     if (how !== 'silent') await desk.until(`[ ! -e ${folder} ]`, 20);
@@ -127,9 +127,9 @@ test.each(['silent', 'reset', 'killed'] as const)(
 );
 
 test('with 200 ms of latency, a healthy stack is reported as ok on the first check', async () => {
-  remote.wire.roundTripMs = 200;
+  remote.link.roundTripMs = 200;
   onTestFinished(() => {
-    remote.wire.roundTripMs = 0;
+    remote.link.roundTripMs = 0;
   });
   const { stdout } = await desk.cli(['status', '--json', ...overSsh]);
   expect((JSON.parse(stdout) as Report).verdict).toEqual({ level: 'ok', reasons: [] });

@@ -3,9 +3,9 @@ import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { imageLabelsOf } from '../../../source/engine/compose/images.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
-import { type RawInspect, toDetails } from '../../../source/engine/details.ts';
+import { type InspectResponse, toContainerDetails } from '../../../source/engine/details.ts';
 import { parseEngineEvent } from '../../../source/engine/events.ts';
-import { httpEngine, standardEngineRoutes } from '../http-engine.ts';
+import { standardEngineRoutes, startFakeHttpEngine } from '../http-engine.ts';
 // Recorded from Podman without systemd. `restarted` is from 4.3, with one manual health check before its restart.
 import answers from './answers.json' with { type: 'json' };
 
@@ -15,9 +15,9 @@ const read = (event: object) => parseEngineEvent(JSON.stringify(event), () => 'r
 test('a container whose health checks never run has no health status instead of starting forever', () => {
   const now = vi.spyOn(Date, 'now');
   onTestFinished(() => now.mockRestore());
-  const healthAfter = (ms: number, raw: RawInspect) => {
+  const healthAfter = (ms: number, raw: InspectResponse) => {
     now.mockReturnValue(Date.parse(restarted.State.StartedAt) + ms);
-    return toDetails(raw).container.health;
+    return toContainerDetails(raw).container.health;
   };
   expect(healthAfter(3_000, restarted)).toBe('starting');
   expect(healthAfter(13_000, restarted)).toBe('none');
@@ -28,7 +28,7 @@ test('a container whose health checks never run has no health status instead of 
 
 test('a container is reconnected to its network with its previous address', async () => {
   let requestBody: unknown;
-  const { address } = await httpEngine({
+  const { address } = await startFakeHttpEngine({
     ...standardEngineRoutes,
     '/containers/a/json': restarted,
     '/networks/paws/connect': async (request: IncomingMessage, response: ServerResponse) => {
@@ -47,7 +47,7 @@ test('a container is reconnected to its network with its previous address', asyn
 test('Podman 4.3 is detected as rootless although its security options omit it', async () => {
   const info = { Name: 'box', Rootless: true, SecurityOptions: ['name=seccomp,profile=default'] };
   const engine = await connectEngine({
-    host: (await httpEngine({ ...standardEngineRoutes, '/info': info })).address,
+    host: (await startFakeHttpEngine({ ...standardEngineRoutes, '/info': info })).address,
     env: {},
   });
   onTestFinished(engine.close);

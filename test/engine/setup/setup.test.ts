@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { clientEnvironment } from '../../../source/engine/client.ts';
+import { dockerCliEnvironment } from '../../../source/engine/client.ts';
 import { createRun, type RunSubprocess } from '../../../source/engine/run.ts';
 import { ensureEngine } from '../../../source/engine/setup/setup.ts';
 import { installInstructions } from '../../../source/engine/setup/setup-advice.ts';
-import { debianMirror, trixieSource } from '../../../source/engine/setup/setup-apt.ts';
+import { debianMirror, deriveTrixieAptSource } from '../../../source/engine/setup/setup-apt.ts';
 import { startDaemon } from '../../../source/engine/setup/setup-daemon.ts';
-import { clearLeftovers } from '../../../source/engine/setup/setup-leftovers.ts';
-import { type Machine, readMachine, withSystemPath } from '../../../source/engine/setup/setup-machine.ts';
+import { removeStaleDaemonFiles } from '../../../source/engine/setup/setup-leftovers.ts';
+import { type MachineInfo, readMachineInfo, withSystemPath } from '../../../source/engine/setup/setup-machine.ts';
 import { planInstall } from '../../../source/engine/setup/setup-plan.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import { expectWithinMs } from '../../helpers/within.ts';
@@ -29,7 +29,7 @@ Suites: bookworm-security
 Components: main
 `;
 
-const bookworm: Machine = {
+const bookworm: MachineInfo = {
   platform: 'linux',
   root: true,
   wsl: false,
@@ -44,7 +44,7 @@ const everything = { engine: true, compose: true };
 const onlyCompose = { engine: false, compose: true };
 
 /** The packages that a plan installs. */
-function packagesOf(machine: Machine, missing = everything): readonly string[] | undefined {
+function packagesOf(machine: MachineInfo, missing = everything): readonly string[] | undefined {
   const actions = planInstall(machine, missing)?.flatMap((step) => step.actions) ?? [];
   const install = actions.find((action) => 'run' in action && action.run[1] === 'install');
   return install !== undefined && 'run' in install
@@ -87,7 +87,7 @@ test('early packages are installed first, after a single update, and may fail', 
     ['install'],
   ]);
   expect(commands.map((some) => some.at(-1)?.run.at(-1))).toEqual(['debootstrap', 'docker-compose/trixie']);
-  expect(commands.map((some) => some.at(-1)?.preparing === true)).toEqual([true, false]);
+  expect(commands.map((some) => some.at(-1)?.mayFail === true)).toEqual([true, false]);
 });
 
 test('Debian 13 and later provide all packages, with the CLI as a separate one', () => {
@@ -129,12 +129,12 @@ test('one-line sources are parsed, and disabled or deb-src entries are not used 
 deb-src http://mirror.example/debian bookworm main
 deb [signed-by=/k.gpg] https://mirror.example/debian bookworm main non-free # ours
 `;
-  expect(trixieSource([{ path: '/etc/apt/sources.list', text }])).toEqual({
+  expect(deriveTrixieAptSource([{ path: '/etc/apt/sources.list', text }])).toEqual({
     path: '/etc/apt/sources.list.d/paws-top-trixie.list',
     text: 'deb [signed-by=/k.gpg] https://mirror.example/debian trixie main\n',
   });
   const disabled = { path: '/etc/apt/sources.list.d/a.sources', text: `Enabled: no\n${sources.split('\n\n')[0]}` };
-  expect(trixieSource([disabled])).toBeNull();
+  expect(deriveTrixieAptSource([disabled])).toBeNull();
 });
 
 test('the mirror is taken from the main archive, not from security updates', () => {
@@ -174,7 +174,7 @@ test("the machine's properties are read from its files", () => {
   put('etc/apt/sources.list.d/notes.txt', 'no source');
   put('usr/sbin/dockerd', '', 0o755);
   put('proc/sys/kernel/osrelease', '5.15.90.1-microsoft-standard-WSL2\n');
-  const machine = readMachine({ PATH: '/opt' }, root);
+  const machine = readMachineInfo({ PATH: '/opt' }, root);
   expect(machine).toMatchObject({ os: bookworm.os, wsl: true, systemd: false, has: { dockerd: true, docker: false } });
   expect(machine.aptSources).toEqual([{ path: '/etc/apt/sources.list.d/debian.sources', text: sources }]);
 });
@@ -184,14 +184,14 @@ test('files left by a killed engine are removed, but those of a running process 
   put('proc/42/stat', '42 (containerd) S 1 42 42 0 -1\n');
   const foreign = put('var/run/docker.pid', '41');
   const living = put('var/run/docker/containerd/containerd.pid', '42');
-  expect(await clearLeftovers(root)).toEqual([foreign]);
+  expect(await removeStaleDaemonFiles(root)).toEqual([foreign]);
   expect(existsSync(living)).toBe(true);
 });
 
 test('a zombie dockerd does not count as running', async () => {
   put('proc/42/stat', '42 (dockerd) Z 1 42 42 0 -1\n');
   const path = put('var/run/docker.pid', '42');
-  expect(await clearLeftovers(root)).toEqual([path]);
+  expect(await removeStaleDaemonFiles(root)).toEqual([path]);
 });
 
 test('a containerd socket is removed only if nothing listens on it', async () => {
@@ -199,10 +199,10 @@ test('a containerd socket is removed only if nothing listens on it', async () =>
   mkdirSync(dirname(path), { recursive: true });
   const server = createServer().listen(path);
   await new Promise((resolve) => server.once('listening', resolve));
-  expect(await clearLeftovers(root)).toEqual([]);
+  expect(await removeStaleDaemonFiles(root)).toEqual([]);
   await new Promise((resolve) => server.close(resolve));
   put('run/containerd/containerd.sock', '');
-  expect(await clearLeftovers(root)).toEqual([path]);
+  expect(await removeStaleDaemonFiles(root)).toEqual([path]);
 });
 
 test('only the task folder of a container that had no process yet is removed', async () => {
@@ -212,7 +212,7 @@ test('only the task folder of a container that had no process yet is removed', a
   put(`${tasks}/running/init.pid`, '77');
   put(`${tasks}/ending/runtime`, 'runc');
   put(`${tasks}/mounted/rootfs/data`, '');
-  expect(await clearLeftovers(root)).toEqual([join(root, tasks, 'starting')]);
+  expect(await removeStaleDaemonFiles(root)).toEqual([join(root, tasks, 'starting')]);
   expect(readdirSync(join(root, tasks))).toEqual(['ending', 'mounted', 'running']);
 });
 
@@ -220,12 +220,12 @@ const daemon = (script: string) => {
   put('bin/dockerd', `#!/bin/sh\n${script}\n`, 0o755);
   mkdirSync(join(root, 'var/log'), { recursive: true });
   const env = { ...process.env, PATH: `${join(root, 'bin')}:${process.env.PATH}` };
-  return { run: createRun(env), env, systemd: false, root, say: () => {} };
+  return { run: createRun(env), env, systemd: false, root, log: () => {} };
 };
 
 test('dockerd is spawned directly and awaited', async () => {
   const mark = join(root, 'started');
-  await startDaemon({ ...daemon(`touch ${mark}`), answers: async () => existsSync(mark) });
+  await startDaemon({ ...daemon(`touch ${mark}`), isResponding: async () => existsSync(mark) });
   expect(existsSync(mark)).toBe(true);
 });
 
@@ -234,7 +234,7 @@ test('a dockerd that holds the ports of a stale container is restarted exactly o
   const pids = () => (existsSync(started) ? readFileSync(started, 'utf8').trim().split('\n').map(Number) : []);
   const lives = (pid: number) => existsSync(`/proc/${pid}`);
   const options = daemon(`echo "msg=\\"Removing stale endpoint x\\""; echo $$ >> ${started}; exec sleep 60`);
-  await startDaemon({ ...options, answers: async () => pids().some(lives) });
+  await startDaemon({ ...options, isResponding: async () => pids().some(lives) });
   const [first = 0, second = 0, ...more] = pids();
   expect([lives(first), lives(second), more]).toEqual([false, true, []]);
   process.kill(second);
@@ -245,8 +245,8 @@ test('the restart times out if dockerd does not exit', async () => {
   const options = daemon(
     `trap '' TERM; echo "Removing stale endpoint x"; echo $$ > ${started}; while :; do sleep 0.1; done`,
   );
-  const answers = async () => existsSync(started);
-  await expect(startDaemon({ ...options, answers, deadlineMs: 1_000 })).rejects.toThrow(
+  const isResponding = async () => existsSync(started);
+  await expect(startDaemon({ ...options, isResponding, timeoutMs: 1_000 })).rejects.toThrow(
     errorWith('no-engine.start-failed', /exit.* 1 s/),
   );
   process.kill(Number(readFileSync(started, 'utf8')), 'SIGKILL');
@@ -254,22 +254,22 @@ test('the restart times out if dockerd does not exit', async () => {
 
 test('if dockerd exits immediately, the error includes its last log lines', async () => {
   const options = daemon('echo "no space left on device" >&2; exit 1');
-  const failure = await startDaemon({ ...options, answers: async () => false }).catch((error: unknown) => error);
+  const failure = await startDaemon({ ...options, isResponding: async () => false }).catch((error: unknown) => error);
   expect(failure).toEqual(errorWith('no-engine.start-failed', /not start.*\n.*no space left on device/));
 });
 
 test('waiting for a dockerd that never responds times out', async () => {
   put('proc/77/stat', '77 (dockerd) S 1 77 77 0 -1\n');
   const printed: string[] = [];
-  const options = { ...daemon('exit 0'), say: (line: string) => printed.push(line), deadlineMs: 50 };
-  await expect(startDaemon({ ...options, answers: async () => false })).rejects.toThrow(
+  const options = { ...daemon('exit 0'), log: (line: string) => printed.push(line), timeoutMs: 50 };
+  await expect(startDaemon({ ...options, isResponding: async () => false })).rejects.toThrow(
     errorWith('no-engine.start-failed', /did not answer/),
   );
   expect(printed).toEqual([expect.stringContaining('already starting')]);
 });
 
 const candidate = { address: 'unix:///x.sock', source: 'default', certificates: null };
-const engine = { clientEnvironment: () => clientEnvironment(candidate, null), close: () => {} } as Engine;
+const engine = { clientEnvironment: () => dockerCliEnvironment(candidate, null), close: () => {} } as Engine;
 const unanswered = async (): Promise<Engine> => {
   throw new StackError('no-engine', 'connection refused');
 };
@@ -284,7 +284,7 @@ function programs(): { run: RunSubprocess; ran: string[] } {
   };
   return { run, ran };
 }
-const trixie: Machine = { ...bookworm, os: os('debian', '13', 'trixie') };
+const trixie: MachineInfo = { ...bookworm, os: os('debian', '13', 'trixie') };
 
 test('on a machine without an engine, packages are installed, the daemon is started, and progress is printed', async () => {
   const { run, ran } = programs();
@@ -293,7 +293,7 @@ test('on a machine without an engine, packages are installed, the daemon is star
   const setup = await ensureEngine({
     host: null,
     env: { HOME: root },
-    say: (line) => printed.push(line),
+    log: (line) => printed.push(line),
     install: true,
     machine: trixie,
     run,
@@ -319,7 +319,7 @@ test.each([
   const setup = ensureEngine({
     host: null,
     env: { HOME: root },
-    say: (line) => printed.push(line),
+    log: (line) => printed.push(line),
     install: true,
     machine: trixie,
     run: async (argv) => {
@@ -343,7 +343,7 @@ test.each([
   const start = async () => {
     ran.push('started');
   };
-  const base = { host: null, env: { HOME: root }, say: () => {}, install: true, machine: trixie, run, start };
+  const base = { host: null, env: { HOME: root }, log: () => {}, install: true, machine: trixie, run, start };
   const failure = await ensureEngine({ ...base, connect: unanswered, ...change }).catch((error: unknown) => error);
   expect(failure).toEqual(errorWith(code, message));
   expect(ran.filter((line) => !line.includes('version'))).toEqual([]);
@@ -355,7 +355,7 @@ test('subprocesses are pointed at the engine that was found', async () => {
     calls.push([argv[0], options?.env?.DOCKER_HOST]);
     return { exitCode: 0, stdout: '2.26.1', stderr: '' };
   };
-  const options = { host: null, env: { HOME: root }, say: () => {}, install: false, machine: trixie, run };
+  const options = { host: null, env: { HOME: root }, log: () => {}, install: false, machine: trixie, run };
   const setup = await ensureEngine({ ...options, connect: async () => engine });
   await setup.cli(['ps']);
   expect(calls).toEqual([

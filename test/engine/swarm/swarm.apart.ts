@@ -9,7 +9,7 @@ import { createSite, type Server, type Site } from '../elsewhere/site.ts';
 let site: Site<'a' | 'b'>;
 let a: Server;
 let b: Server;
-let desk: Machine;
+let workstation: Machine;
 const both = '--host ssh://a-direct --host ssh://b-direct';
 const ok = { level: 'ok', reasons: [] };
 const pollOptions = { timeout: 120_000, interval: 1_000 };
@@ -33,7 +33,7 @@ function onManager(args: string) {
 
 beforeAll(async () => {
   site = await createSite('10.244.1', ['a', 'b']);
-  ({ desk } = site);
+  ({ workstation } = site);
   ({ a, b } = site.servers);
   // Like a real network, provide a resolver that immediately rejects the name of a dead member.
   await a.install('dnsmasq-base');
@@ -47,7 +47,7 @@ afterAll(() => site.end());
 describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
   test('up --swarm copies a missing image to a node and finishes when the stack is healthy', async () => {
     await b.sh('docker image rm paws-top/redis');
-    const output = await sh(desk, `paws-top up --swarm ${both} 2>&1`);
+    const output = await sh(workstation, `paws-top up --swarm ${both} 2>&1`);
     expect(output).toMatch(/1 image to b.*nodes: a, b, a.*the stack is ok/s);
   });
 
@@ -90,7 +90,7 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
     async (drill) => {
       await status(a, '--wait');
       const report: DrillReport = JSON.parse(
-        await sh(desk, `paws-top drill ${drill} ${both} --yes --yes-remote --json`),
+        await sh(workstation, `paws-top drill ${drill} ${both} --yes --yes-remote --json`),
       );
       expect(report).toMatchObject({ verdict: 'passed', healed: true });
       expect(await Promise.all([a, b].map((node) => node.sh('docker ps --quiet | wc -l')))).toEqual(['9', '4']);
@@ -126,7 +126,7 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
   });
 
   test('down --swarm --volumes leaves nothing on either node', async () => {
-    await sh(desk, `paws-top down --swarm --volumes ${both}`);
+    await sh(workstation, `paws-top down --swarm --volumes ${both}`);
     for (const node of [a, b]) expect(await node.sh('docker ps -aq; docker volume ls -q')).toBe('');
   });
 });

@@ -2,23 +2,27 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { slotChangeEvents } from '../../../source/engine/swarm/events.ts';
-import type { SwarmNode, Task } from '../../../source/engine/swarm/manager.ts';
-import { slotsOf } from '../../../source/engine/swarm/slots.ts';
+import type { SwarmNode, SwarmTask } from '../../../source/engine/swarm/manager.ts';
+import { buildSwarmSlots } from '../../../source/engine/swarm/slots.ts';
 import { errorWith } from '../error-with.ts';
-import { httpEngine, standardEngineRoutes } from '../http-engine.ts';
+import { standardEngineRoutes, startFakeHttpEngine } from '../http-engine.ts';
 // Recorded from Docker 20.10 and shortened: a killed task and its replacement.
 import answers from './answers.json' with { type: 'json' };
 
-const [killed, successor] = answers.tasks as unknown as [Task, Task];
+const [killed, successor] = answers.tasks as unknown as [SwarmTask, SwarmTask];
 const [node] = answers.nodes as unknown as [SwarmNode];
 const name = 'paws_redis1.1';
-const idOf = (task: Task): string => task.Status.ContainerStatus?.ContainerID ?? '';
-const as = (task: Task, status: Partial<Task['Status']>): Task => ({ ...task, Status: { ...task.Status, ...status } });
-const slots = (tasks: readonly Task[], on = node) => slotsOf([], { ...answers, tasks, nodes: [on], images: {} }, null);
+const idOf = (task: SwarmTask): string => task.Status.ContainerStatus?.ContainerID ?? '';
+const as = (task: SwarmTask, status: Partial<SwarmTask['Status']>): SwarmTask => ({
+  ...task,
+  Status: { ...task.Status, ...status },
+});
+const slots = (tasks: readonly SwarmTask[], on = node) =>
+  buildSwarmSlots([], { ...answers, tasks, nodes: [on], images: {} }, null);
 const containers = (...given: Parameters<typeof slots>) => slots(...given).map(({ details }) => details.container);
 
 /** Connects to a fake manager whose node runs the containers of `own`. `posts` records its POST requests. */
-async function connected(tasks: readonly Task[], own: readonly Task[] = []) {
+async function connected(tasks: readonly SwarmTask[], own: readonly SwarmTask[] = []) {
   const inspected = own.map((task) => ({
     Id: idOf(task),
     State: { Status: task.Status.State === 'running' ? 'running' : 'exited' },
@@ -36,7 +40,7 @@ async function connected(tasks: readonly Task[], own: readonly Task[] = []) {
     ...Object.fromEntries(inspected.map((one) => [`/containers/${one.Id}/json`, one])),
     [`/containers/${idOf(successor)}/stop`]: {},
   };
-  const { address, server } = await httpEngine(routes);
+  const { address, server } = await startFakeHttpEngine(routes);
   const posts: unknown[] = [];
   server.on('request', ({ method, url }: IncomingMessage) => method === 'POST' && posts.push(url));
   const engine = await connectEngine({ host: address, env: {} });

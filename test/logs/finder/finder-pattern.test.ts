@@ -3,7 +3,7 @@ import { parseSearchPattern } from '../../../source/logs/finder/finder-pattern.t
 
 const flagsOf = (pattern: string) => {
   const parsed = parseSearchPattern(pattern);
-  return 'flags' in parsed ? parsed.flags : parsed.trouble;
+  return 'flags' in parsed ? parsed.flags : parsed.error;
 };
 
 test('an all-lowercase pattern is case-insensitive', () => {

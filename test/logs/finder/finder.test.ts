@@ -2,7 +2,7 @@ import { afterEach, expect, test } from 'vitest';
 import { createLogBuffer } from '../../../source/logs/buffer.ts';
 import { createLogFinder } from '../../../source/logs/finder/finder.ts';
 import { searchFailureMessages } from '../../../source/logs/finder/finder-jobs.ts';
-import type { LogBuffer, LogFinder, SharedLines } from '../../../source/logs/types.ts';
+import type { LogBuffer, LogFinder, SharedLogMemory } from '../../../source/logs/types.ts';
 import { expectWithinMs } from '../../helpers/within.ts';
 
 const open: LogFinder[] = [];
@@ -48,7 +48,7 @@ function until(finder: LogFinder, condition: () => boolean): Promise<void> {
 const done = (finder: LogFinder) =>
   until(
     finder,
-    () => finder.state === null || finder.state.trouble !== null || finder.state.tested === finder.state.total,
+    () => finder.state === null || finder.state.error !== null || finder.state.tested === finder.state.total,
   );
 
 /** Returns the matching lines in buffer order. */
@@ -64,9 +64,9 @@ function found(buffer: LogBuffer, finder: LogFinder): string[] {
 test('the search finds matching lines, ignoring case if the pattern is all lowercase', async () => {
   const { buffer, finder } = bufferOf(10, 'one ERROR', 'two', 'Error three', 'four');
   finder.search('error');
-  expect(finder.state).toEqual({ pattern: 'error', hits: 0, tested: 0, total: 4, caughtUp: false, trouble: null });
+  expect(finder.state).toEqual({ pattern: 'error', hits: 0, tested: 0, total: 4, caughtUp: false, error: null });
   await done(finder);
-  expect(finder.state).toEqual({ pattern: 'error', hits: 2, tested: 4, total: 4, caughtUp: true, trouble: null });
+  expect(finder.state).toEqual({ pattern: 'error', hits: 2, tested: 4, total: 4, caughtUp: true, error: null });
   expect(found(buffer, finder)).toEqual(['one ERROR', 'Error three']);
   finder.search('Error');
   await done(finder);
@@ -180,10 +180,10 @@ test('an invalid regular expression is reported immediately and matches nothing'
     tested: 0,
     total: 2,
     caughtUp: false,
-    trouble: expect.stringContaining('unterminated group'),
+    error: expect.stringContaining('unterminated group'),
   });
   finder.test(add(buffer, 'a( again'));
-  expect(finder.marks('a(b')).toEqual([]);
+  expect(finder.matchRanges('a(b')).toEqual([]);
   expect(found(buffer, finder)).toEqual([]);
   finder.search('a\\(');
   await done(finder);
@@ -204,7 +204,7 @@ test('a catastrophically slow expression times out without blocking the event lo
   finder.search('(a+)+$');
   await done(finder);
   clearInterval(ticking);
-  expect(finder.state).toMatchObject({ trouble: searchFailureMessages.slow, hits: 0, tested: 0 });
+  expect(finder.state).toMatchObject({ error: searchFailureMessages.slow, hits: 0, tested: 0 });
   expect(found(buffer, finder)).toEqual([]);
   expectWithinMs(performance.now() - begun, 3_000);
   expect(longest).toBeLessThan(500);
@@ -212,13 +212,13 @@ test('a catastrophically slow expression times out without blocking the event lo
   finder.test(add(buffer, 'aab'));
   finder.search('a+b');
   await done(finder);
-  expect(finder.state).toMatchObject({ hits: 2, tested: 4, trouble: null });
+  expect(finder.state).toMatchObject({ hits: 2, tested: 4, error: null });
 });
 
 test('a hung search that is superseded ends without an error', async () => {
   const { finder } = bufferOf(10, `${'a'.repeat(40)}b`, 'x');
   const errors: unknown[] = [];
-  finder.subscribe(() => errors.push(finder.state?.trouble));
+  finder.subscribe(() => errors.push(finder.state?.error));
   finder.search('x');
   await done(finder);
   const used = process.cpuUsage();
@@ -235,7 +235,7 @@ test('an expression too large to compile is reported as needing too much memory'
   const { finder } = bufferOf(10, 'abc');
   finder.search('a'.repeat(2_000_000));
   await done(finder);
-  expect(finder.state?.trouble).toBe(searchFailureMessages['too-complex']);
+  expect(finder.state?.error).toBe(searchFailureMessages['too-complex']);
   finder.search('b');
   await done(finder);
   expect(finder.state?.hits).toBe(1);
@@ -243,35 +243,35 @@ test('an expression too large to compile is reported as needing too much memory'
 
 test('marks returns the match ranges in a displayed text once they are computed', async () => {
   const { finder } = bufferOf(10, 'abc');
-  expect(finder.marks('abc')).toEqual([]);
+  expect(finder.matchRanges('abc')).toEqual([]);
   finder.search('b+|x*');
   const notified = new Promise<void>((resolve) => {
     finder.subscribe(resolve);
   });
-  expect(finder.marks('a bb 漢b')).toBeNull();
-  expect(finder.marks('none')).toBeNull();
+  expect(finder.matchRanges('a bb 漢b')).toBeNull();
+  expect(finder.matchRanges('none')).toBeNull();
   await notified;
-  await until(finder, () => finder.marks('none') !== null);
-  expect(finder.marks('a bb 漢b')).toEqual([
+  await until(finder, () => finder.matchRanges('none') !== null);
+  expect(finder.matchRanges('a bb 漢b')).toEqual([
     [2, 4],
     [6, 7],
   ]);
-  expect(finder.marks('none')).toEqual([]);
+  expect(finder.matchRanges('none')).toEqual([]);
   finder.search('a');
-  expect(finder.marks('a bb 漢b')).toBeNull();
-  await until(finder, () => finder.marks('a bb 漢b') !== null);
-  expect(finder.marks('a bb 漢b')).toEqual([[0, 1]]);
+  expect(finder.matchRanges('a bb 漢b')).toBeNull();
+  await until(finder, () => finder.matchRanges('a bb 漢b') !== null);
+  expect(finder.matchRanges('a bb 漢b')).toEqual([[0, 1]]);
 });
 
 test('a timeout while highlighting a text is reported like a timeout on a line', async () => {
   const { finder } = bufferOf(10, 'x');
   finder.search('(a+)+$');
   await done(finder);
-  expect(finder.state?.trouble).toBeNull();
-  expect(finder.marks(`${'a'.repeat(40)}b`)).toBeNull();
-  await until(finder, () => finder.state?.trouble !== null);
-  expect(finder.state?.trouble).toBe(searchFailureMessages.slow);
-  expect(finder.marks('aa')).toEqual([]);
+  expect(finder.state?.error).toBeNull();
+  expect(finder.matchRanges(`${'a'.repeat(40)}b`)).toBeNull();
+  await until(finder, () => finder.state?.error !== null);
+  expect(finder.state?.error).toBe(searchFailureMessages.slow);
+  expect(finder.matchRanges('aa')).toEqual([]);
 });
 
 test('a closed finder ignores further input', async () => {
@@ -299,7 +299,7 @@ function tinyLines(...texts: string[]) {
     write(slot, text);
     seq[slot] = slot + 1;
   }
-  const shared: SharedLines = { chunk, offset, length, seq, chunks };
+  const shared: SharedLogMemory = { chunk, offset, length, seq, chunks };
   const lines = { shared, size: texts.length, slotAt: (position: number) => position, version: 1 };
   return { lines, write, chunks, chunk, seq };
 }

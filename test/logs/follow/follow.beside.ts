@@ -5,7 +5,7 @@ import {
   countingScript,
   countLoggedLines,
   findSequenceGaps,
-  follow,
+  followService,
   project,
   startBreakableEngineProxy,
   startScriptContainer,
@@ -17,7 +17,7 @@ const timeoutMs = 10_000;
 
 test('a container killed and restarted ten times yields one continuous log with correctly placed notes', async () => {
   const container = await startScriptContainer('killed', countingScript(2_000, 600));
-  const { heard, texts, notes } = follow('killed');
+  const { received, texts, notes } = followService('killed');
   const ran = (run: number) => texts().filter((text) => text.startsWith(`${run} `)).length;
   for (let run = 0; run < 10; run++) {
     await eventually(() => expect(ran(run)).toBeGreaterThan(100), timeoutMs);
@@ -32,7 +32,7 @@ test('a container killed and restarted ten times yields one continuous log with 
   await eventually(() => expect(texts()).toHaveLength(all), timeoutMs);
   expect(findSequenceGaps(texts())).toEqual([]);
   // Sorted by timestamp, as in a buffer, each run lies between its start note and its exit note.
-  const shown = heard
+  const shown = received
     .toSorted((a, b) => a.at - b.at)
     .map(({ kind, text }) => (kind === 'note' ? text : text.split(' ')[0]));
   const changes = shown.filter((text, at) => text !== shown[at - 1]);
@@ -43,14 +43,14 @@ test('a container killed and restarted ten times yields one continuous log with 
 test('a container recreated under the same name remains the same source, with a note in between', async () => {
   const printScript = (text: string) => `import time; print('${text}'); time.sleep(600)`;
   const old = await startScriptContainer('again', printScript('old'));
-  const { following, heard, texts, state } = follow('again');
+  const { following, received, texts, state } = followService('again');
   await eventually(() => expect(texts()).toEqual(['old']), timeoutMs);
   const sources = () => following.sources.map(({ source }) => source).filter(({ service }) => service === 'again');
   const before = sources();
   await old.remove({ force: true, v: true });
   await startScriptContainer('again', printScript('new'));
   await eventually(() => expect(texts()).toEqual(['old', 'new']), timeoutMs);
-  expect(heard.map(({ text }) => text)).toEqual(['old', 'killed', 'recreated', 'new']);
+  expect(received.map(({ text }) => text)).toEqual(['old', 'killed', 'recreated', 'new']);
   expect(before).toMatchObject([{ container: `${project}-again-1` }]);
   expect(sources()).toEqual(before);
   await eventually(() => expect(state()).toBe('following'), timeoutMs);
@@ -74,17 +74,17 @@ test.each([
   'lines of up to 1 MB are intact up to the limit, and an unterminated line is delivered: %o',
   async ({ tty, name }) => {
     const container = await startScriptContainer(name, long, { tty });
-    const { heard, texts, state } = follow(name);
+    const { received, texts, state } = followService(name);
     await eventually(() => expect(state()).toBe('waiting'), timeoutMs);
     expect(texts().map((text) => text.length)).toEqual([...kept.map((text) => text.length), 6]);
     expect(texts()).toEqual([...kept, 'no end']);
-    const cuts = heard.filter(({ kind }) => kind === 'out').map(({ cut }) => cut);
+    const cuts = received.filter(({ kind }) => kind === 'out').map(({ cut }) => cut);
     expect(cuts).toEqual([...sizes.map((size) => Math.max(0, size - maxLogLineBytes)), 0]);
     // First resume after the unterminated line, then read again from the beginning.
     await container.start();
     await eventually(() => expect(texts()).toHaveLength(2 * (sizes.length + 1)), timeoutMs);
     expect(texts()).toEqual([...kept, 'no end', ...kept, 'no end']);
-    const secondFollower = follow(name);
+    const secondFollower = followService(name);
     await eventually(() => expect(secondFollower.texts()).toHaveLength(2 * (sizes.length + 1)), timeoutMs);
     expect(secondFollower.texts()).toEqual(texts());
   },
@@ -94,7 +94,7 @@ test('no line is lost or duplicated between history and live output at 5 000 lin
   await startScriptContainer('handover', countingScript(5_000, 2));
   const followers = [];
   for (let count = 0; count < 4; count++) {
-    const follower = follow('handover');
+    const follower = followService('handover');
     followers.push(follower);
     await eventually(() => expect(follower.texts().length).toBeGreaterThan(0), timeoutMs);
   }
@@ -107,17 +107,17 @@ test('no line is lost or duplicated between history and live output at 5 000 lin
 test('no line is lost when the engine connection drops or the service is temporarily deselected', async () => {
   const proxy = await startBreakableEngineProxy();
   await startScriptContainer('lost', countingScript(5_000, 3));
-  const { following, texts, state } = follow('lost', { host: proxy.host });
+  const { following, texts, state } = followService('lost', { host: proxy.host });
   await eventually(() => expect(state()).toBe('following'), timeoutMs);
   await proxy.cut();
-  await eventually(() => expect(following.trouble).toBeTypeOf('string'), timeoutMs);
+  await eventually(() => expect(following.error).toBeTypeOf('string'), timeoutMs);
   expect(state()).toBe('lost');
-  await proxy.mend();
+  await proxy.restore();
   await eventually(() => expect(state()).toBe('following'), timeoutMs);
-  expect(following.trouble).toBe(null);
+  expect(following.error).toBe(null);
   for (const services of [[], ['lost'], [], null] as const) {
     const before = texts().length;
-    following.choose(services);
+    following.select(services);
     if (services?.length !== 0)
       await eventually(() => expect(texts().length).toBeGreaterThan(Math.min(before, 14_999)), timeoutMs);
   }
@@ -141,7 +141,7 @@ test('each line of a constantly rotated log is delivered once, although the engi
   const container = await startScriptContainer('rotated', batchedScript(4_000), {
     log: { 'max-size': '500k', 'max-file': '3' },
   });
-  const { texts } = follow('rotated');
+  const { texts } = followService('rotated');
   for (let lines = 4_000; lines <= 32_000; lines += 4_000) {
     await eventually(() => expect(new Set(texts()).size).toBe(lines), timeoutMs);
     if (lines < 32_000) await container.kill({ signal: 'SIGUSR1' });

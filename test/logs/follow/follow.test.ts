@@ -4,24 +4,24 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toProblem } from '../../../source/base/errors.ts';
 import type { Engine } from '../../../source/engine/types.ts';
-import { followContainer, type InitialLogRange } from '../../../source/logs/follow/follow.ts';
+import { followContainerLog, type InitialLogRange } from '../../../source/logs/follow/follow.ts';
 import { createReadThrottle } from '../../../source/logs/follow/follow-throttle.ts';
 import { createFakeLogStore } from '../fake-log-store.ts';
-import { frame } from '../frame.ts';
+import { buildLogFrame } from '../frame.ts';
 
 function followed(
   engine: Pick<Engine, 'logs'>,
-  first: InitialLogRange = {},
+  initialRange: InitialLogRange = {},
   onLine: (count: number) => void = () => {},
 ) {
   const texts: string[] = [];
-  const follower = followContainer({
+  const follower = followContainerLog({
     id: 'a',
     source: 0,
-    first,
+    initialRange,
     sink: ({ text }) => onLine(texts.push(Buffer.from(text).toString())),
     tracker: () => (_, at) => at,
-    turns: createReadThrottle(),
+    throttle: createReadThrottle(),
     now: () => 0,
   });
   /** Follows the log until `leave` is called. `ended` resolves with how the read ended. */
@@ -39,8 +39,10 @@ function followed(
 test('a tail that starts within a second is not duplicated when timestamps are whole seconds', async () => {
   const wrote = ['a', 'b', 'c', 'd'];
   const logs: Engine['logs'] = async (_, { tail = wrote.length }) => {
-    const frames = wrote.slice(-tail).map((text) => frame('out', Buffer.from(`2026-12-25T00:18:22Z ${text}\n`)));
-    return { stream: new PassThrough().end(Buffer.concat(frames)), framed: true, stampsParts: true };
+    const frames = wrote
+      .slice(-tail)
+      .map((text) => buildLogFrame('out', Buffer.from(`2026-12-25T00:18:22Z ${text}\n`)));
+    return { stream: new PassThrough().end(Buffer.concat(frames)), framed: true, timestampsEachPart: true };
   };
   const { texts, attach } = followed({ logs }, { tail: 2 });
   await attach().ended;
@@ -106,9 +108,9 @@ test('later reads resume shortly before the last line, however long the log is',
   store.write('a', '100', 1_040_000);
   await attach(false).ended;
   expect(texts).toEqual(Array.from({ length: 51 }, (_, at) => `${at + 50}`));
-  expect(store.asked).toEqual([
-    { id: 'a', follow: false, tail: 50 },
-    { id: 'a', follow: false, since: '1038.000000000' },
+  expect(store.requests).toEqual([
+    { id: 'a', afterIntent: false, tail: 50 },
+    { id: 'a', afterIntent: false, since: '1038.000000000' },
   ]);
 });
 
@@ -128,10 +130,10 @@ test('lines that the engine repeats within a stream after a log rotation are dro
   const stream = new PassThrough();
   const stamped = (number: number): string => `2026-11-23T21:24:36.${String(number).padStart(9, '0')}Z ${number}\n`;
   for (const number of [0, 1, 2, 3, 2, 3, 4, 4, 5]) {
-    stream.write(frame(number === 1 ? 'err' : 'out', Buffer.from(stamped(number))));
+    stream.write(buildLogFrame(number === 1 ? 'err' : 'out', Buffer.from(stamped(number))));
   }
   stream.end();
-  const { texts, attach } = followed({ logs: async () => ({ stream, framed: true, stampsParts: false }) });
+  const { texts, attach } = followed({ logs: async () => ({ stream, framed: true, timestampsEachPart: false }) });
   await attach().ended;
   expect(texts).toEqual(['0', '1', '2', '3', '4', '5']);
 });
@@ -171,12 +173,12 @@ test('a broken stream rejects with an error, but an aborted one does not', async
 
 test('a stream that opens after the read was aborted is closed', async () => {
   const { promise, resolve } = Promise.withResolvers<PassThrough>();
-  const logs = async () => ({ stream: await promise, framed: true, stampsParts: false });
+  const logs = async () => ({ stream: await promise, framed: true, timestampsEachPart: false });
   const { texts, attach } = followed({ logs });
   const { ended, leave } = attach();
   leave();
   const stream = new PassThrough();
-  stream.write(frame('out', Buffer.from('2026-11-23T21:24:36.000000000Z late\n')));
+  stream.write(buildLogFrame('out', Buffer.from('2026-11-23T21:24:36.000000000Z late\n')));
   resolve(stream);
   expect(await ended).toBe('ended');
   expect(stream.destroyed).toBe(true);
@@ -184,13 +186,13 @@ test('a stream that opens after the read was aborted is closed', async () => {
 });
 
 const long = (number: number): Buffer =>
-  frame('out', Buffer.from(`2026-11-23T21:24:36.${String(number).padStart(9, '0')}Z ${'x'.repeat(1000)}\n`));
+  buildLogFrame('out', Buffer.from(`2026-11-23T21:24:36.${String(number).padStart(9, '0')}Z ${'x'.repeat(1000)}\n`));
 
 test('during a flood, the event loop runs after every 64 KB', async () => {
   const stream = new PassThrough({ highWaterMark: 64 * 1024 * 1024 });
   for (let sent = 0; sent < 5000; sent++) stream.write(long(sent));
   stream.end();
-  const { texts, attach } = followed({ logs: async () => ({ stream, framed: true, stampsParts: false }) });
+  const { texts, attach } = followed({ logs: async () => ({ stream, framed: true, timestampsEachPart: false }) });
   const { ended } = attach();
   const countsPerTurn: number[] = [];
   while (texts.length < 5000) {
@@ -203,17 +205,17 @@ test('during a flood, the event loop runs after every 64 KB', async () => {
 });
 
 test('several flooding streams take turns', async () => {
-  const turns = createReadThrottle(10_000);
+  const throttle = createReadThrottle(10_000);
   const order: number[] = [];
   await Promise.all(
     [0, 1, 2].map((source) => {
       const stream = new PassThrough({ highWaterMark: 1024 * 1024 });
       for (let sent = 0; sent < 100; sent++) stream.write(long(sent));
       stream.end();
-      const logs: Engine['logs'] = async () => ({ stream, framed: true, stampsParts: false });
+      const logs: Engine['logs'] = async () => ({ stream, framed: true, timestampsEachPart: false });
       const sink = () => void order.push(source);
       const tracker = () => (_: Uint8Array, at: { ms: number; ns: number }) => at;
-      const follower = followContainer({ id: 'a', source, first: {}, sink, tracker, turns, now: () => 0 });
+      const follower = followContainerLog({ id: 'a', source, initialRange: {}, sink, tracker, throttle, now: () => 0 });
       return follower.attach({ logs } as Engine, { follow: true, signal: new AbortController().signal });
     }),
   );
@@ -228,11 +230,11 @@ test('a paused follower delivers nothing, and delivers everything once resumed',
   const { leave, ended } = attach();
   store.write('a', 'one', 1_000_000);
   await expect.poll(() => texts).toEqual(['one']);
-  follower.hold(true);
+  follower.setPaused(true);
   for (let line = 0; line < 5; line++) store.write('a', `${line}`, 1_000_001 + line);
   for (let round = 0; round < 5; round++) await turn();
   expect(texts).toEqual(['one']);
-  follower.hold(false);
+  follower.setPaused(false);
   await expect.poll(() => texts).toEqual(['one', '0', '1', '2', '3', '4']);
   leave();
   await ended;

@@ -36,7 +36,7 @@ function open(
   const following = createStackLogFollower({
     connect: engine.connect,
     project: () => 'paws',
-    bound: 100_000,
+    maxLines: 100_000,
     now: Date.now,
     after(ms, callback) {
       const timer = setTimeout(() => {
@@ -61,7 +61,7 @@ function open(
   });
   onTestFinished(() => following.stop());
   for (const { container: each } of containers) store.write(each.id, 'first', began);
-  following.choose(chosen);
+  following.select(chosen);
   return {
     engine,
     store,
@@ -81,7 +81,7 @@ test('all containers of the project are followed, and stopped ones are read once
   await expect.poll(() => states()).toEqual({ a: 'waiting', b: 'following' });
   store.write('b', 'second', began + 1);
   await expect.poll(() => shown().toSorted()).toEqual(['a first', 'b first', 'b second']);
-  expect(store.asked.map(({ id, follow, tail }) => [id, follow, tail])).toEqual([
+  expect(store.requests.map(({ id, afterIntent, tail }) => [id, afterIntent, tail])).toEqual([
     ['a', false, 100_000],
     ['b', true, 100_000],
   ]);
@@ -94,13 +94,13 @@ test.each([
   [13, 100_000, 15_385],
   [300, 100_000, 1_000],
   [2, 500, 500],
-])('with %i containers and a bound of %i lines, %i lines of each are read', async (count, bound, tail) => {
+])('with %i containers and a bound of %i lines, %i lines of each are read', async (count, maxLines, tail) => {
   const { store } = open(
     Array.from({ length: count }, (_, at) => container(`c${at}`)),
-    { bound },
+    { maxLines },
   );
-  await expect.poll(() => store.asked).toHaveLength(count);
-  expect(new Set(store.asked.map((range) => range.tail))).toEqual(new Set([tail]));
+  await expect.poll(() => store.requests).toHaveLength(count);
+  expect(new Set(store.requests.map((range) => range.tail))).toEqual(new Set([tail]));
 });
 
 test('a kill and restart add an exit note, and a restart note before the first new line even if that predates the event', async () => {
@@ -183,7 +183,7 @@ test('a new container is followed if all services are selected, and otherwise on
 test('a deselected service stops, and later resumes where it was, with notes for what happened meanwhile', async () => {
   const { engine, store, following, shown, states } = open([container('a'), container('b')]);
   await expect.poll(() => states()).toEqual({ a: 'following', b: 'following' });
-  following.choose(['b']);
+  following.select(['b']);
   await expect.poll(() => store.open).toBe(1);
   store.write('a', 'missed', began + 1);
   engine.emit({ containerId: 'a', action: 'die', at: began + 2, attributes: { exitCode: '1' } });
@@ -193,7 +193,7 @@ test('a deselected service stops, and later resumes where it was, with notes for
   await expect.poll(() => shown()).toContain('b second');
   expect(shown().toSorted()).toEqual(['a first', 'b first', 'b second']);
   expect(states()).toEqual({ a: 'waiting', b: 'following' });
-  following.choose(['a', 'b']);
+  following.select(['a', 'b']);
   await expect.poll(() => shown()).toContain('a again');
   expect(shown().filter((line) => !line.includes('b '))).toEqual([
     'a first',
@@ -211,7 +211,7 @@ test('a lost engine connection is reported, and missed lines and events are reco
   following.subscribe(() => notifications++);
   engine.lose();
   store.cut();
-  await expect.poll(() => following.trouble).toMatch(/socket closed|connection refused/);
+  await expect.poll(() => following.error).toMatch(/socket closed|connection refused/);
   expect(states()).toEqual({ a: 'lost', b: 'lost' });
   expect(notifications).toBeGreaterThan(0);
   store.write('a', 'missed', began + 1);
@@ -220,7 +220,7 @@ test('a lost engine connection is reported, and missed lines and events are reco
   engine.put(container('b', { state: 'exited', exitCode: 2, finishedAt: began + 7 }));
   engine.restore();
   await expect.poll(() => states()).toEqual({ a: 'following', b: 'waiting' });
-  expect(following.trouble).toBe(null);
+  expect(following.error).toBe(null);
   expect(shown().toSorted()).toEqual(
     ['a first', 'a missed', '[a restarted]', 'a again', 'b first', '[b exited (2)]'].toSorted(),
   );
@@ -230,20 +230,20 @@ test('an unreadable log is reported and retried without blocking other logs', as
   const refused = new StackError('rejected', 'the engine refused (read logs)');
   const { store, following, shown, states } = open([container('a'), container('b')], { chosen: [] });
   store.refuse('a', refused);
-  following.choose(null);
+  following.select(null);
   await expect.poll(() => states()).toEqual({ a: 'lost', b: 'following' });
-  expect(following.trouble).toContain(` a: ${refused.message}`);
+  expect(following.error).toContain(` a: ${refused.message}`);
   // Retries do not change the state.
   const observedStates = new Set<string | undefined>();
   const unsubscribe = following.subscribe(() => observedStates.add(states().a));
-  const attempts = () => store.asked.filter(({ id }) => id === 'a').length;
+  const attempts = () => store.requests.filter(({ id }) => id === 'a').length;
   const before = attempts();
   await expect.poll(() => attempts()).toBeGreaterThan(before);
   unsubscribe();
   expect([...observedStates]).toEqual([]);
   store.refuse('a', null);
   await expect.poll(() => states()).toEqual({ a: 'following', b: 'following' });
-  expect(following.trouble).toBe(null);
+  expect(following.error).toBe(null);
   expect(shown().toSorted()).toEqual(['a first', 'b first']);
 });
 
@@ -258,7 +258,7 @@ test('a stream that ends while its container runs is reopened after a delay', as
   }
   expect(shown()).toEqual(['a first', 'a 0', 'a 1', 'a 2']);
   // The delays are 50 ms, then 100 ms; the first stream had lasted long enough to need none.
-  expect(store.asked.length).toBeLessThanOrEqual(2 + (Date.now() - since) / 50);
+  expect(store.requests.length).toBeLessThanOrEqual(2 + (Date.now() - since) / 50);
 });
 
 test('without follow, each source is read once and done resolves', async () => {
@@ -268,7 +268,7 @@ test('without follow, each source is read once and done resolves', async () => {
   });
   await following.done;
   expect(shown().toSorted()).toEqual(['a first', 'b first']);
-  expect(store.asked.map(({ follow, since, tail }) => ({ follow, since, tail }))).toEqual([
+  expect(store.requests.map(({ afterIntent, since, tail }) => ({ follow: afterIntent, since, tail }))).toEqual([
     { follow: false, since: '1700000000.000000000', tail: undefined },
     { follow: false, since: '1700000000.000000000', tail: undefined },
   ]);
@@ -282,7 +282,7 @@ test('nothing connects before services are selected, and after stop no lines arr
   const unused = createStackLogFollower({
     connect: engine.connect,
     project: () => null,
-    bound: 1,
+    maxLines: 1,
     now: Date.now,
     after: () => expect.fail('no timer should be set'),
     sink: () => expect.fail('no service was selected'),

@@ -1,10 +1,10 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { createSnapshotHistory } from '../../../source/monitor/recording/past.ts';
-import { report as assess } from '../../../source/stack/assess.ts';
+import { assessSnapshot as assess } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { simulatedSnapshot } from '../../helpers/simulated.ts';
-import { having, stopped } from '../../helpers/snapshots.ts';
+import { stopped, withChanges } from '../../helpers/snapshots.ts';
 
 const [second, minute, hour] = [1_000, 60_000, 3_600_000];
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
@@ -15,7 +15,7 @@ const start = some[0]?.at ?? 0;
 /** Returns one of two minutes of prebuilt snapshots, with its time set to `ms` after the start. */
 const taken = (ms: number): Snapshot => ({ ...(some[Math.floor(ms / second) % 120] as Snapshot), at: start + ms });
 const reportOf = (ms: number) => reports[Math.floor(ms / second) % 120] as (typeof reports)[number];
-const downReport = assess(having(simulatedSnapshot(0), stopped('etcd1'), stopped('etcd2')));
+const downReport = assess(withChanges(simulatedSnapshot(0), stopped('etcd1'), stopped('etcd2')));
 
 /** Fills a history with one snapshot every `everyMs`, yielding so that background compression can run. */
 async function fillHistory(toMs: number, everyMs: number, past = createSnapshotHistory(), fromMs = 0) {
@@ -34,7 +34,12 @@ const shownAt = (past: ReturnType<typeof createSnapshotHistory>, ms: number): nu
 
 test('an empty history has no range, snapshots or memory use', () => {
   const past = createSnapshotHistory();
-  expect([past.range, past.snapshotAt(start), past.beside(start, 1), past.bytes()]).toEqual([null, null, null, 0]);
+  expect([past.range, past.snapshotAt(start), past.adjacentTime(start, 1), past.bytes()]).toEqual([
+    null,
+    null,
+    null,
+    0,
+  ]);
 });
 
 test('every snapshot of the last ten minutes is restored exactly, for any time until the next one', async () => {
@@ -75,7 +80,7 @@ test('a step goes to the adjacent retained snapshot', async () => {
   await fillHistory(170 * minute, 10 * second, past, 50 * minute + 10 * second);
   await fillHistory(3 * hour, second, past, 170 * minute + second);
   const beside = (ms: number, by: 1 | -1): number | null => {
-    const at = past.beside(start + ms, by);
+    const at = past.adjacentTime(start + ms, by);
     return at === null ? null : at - start;
   };
   const end = 3 * hour;
@@ -98,7 +103,7 @@ describe('snapshots between the regularly retained ones', () => {
       gone,
     ]);
     expect(shownAt(past, back + 2_000)).toBe(back);
-    expect(past.beside(start + back, 1)).toBe(start + 5 * minute + 30 * second);
+    expect(past.adjacentTime(start + back, 1)).toBe(start + 5 * minute + 30 * second);
   });
 
   test('are limited in number if a verdict keeps flapping', async () => {
@@ -106,7 +111,11 @@ describe('snapshots between the regularly retained ones', () => {
     for (let ms = 0; ms < 10 * minute; ms += second) past.keep(taken(ms), ms % 2_000 === 0 ? downReport : reportOf(ms));
     await fillHistory(22 * minute, 10 * second, past, 10 * minute);
     let amount = 0;
-    for (let at = past.beside(start - 1, 1); at !== null && at < start + 10 * minute; at = past.beside(at, 1))
+    for (
+      let at = past.adjacentTime(start - 1, 1);
+      at !== null && at < start + 10 * minute;
+      at = past.adjacentTime(at, 1)
+    )
       amount += 1;
     expect(amount).toBe(60 + 60);
   });
@@ -121,8 +130,8 @@ test('an unchanged snapshot within one poll interval is not stored again, but a 
   expect(past.bytes()).toBe(bytes);
   past.keep({ ...taken(0), at: start + 60, profile: 'backend' }, reportOf(0));
   past.keep({ ...taken(0), at: start + 1_000, profile: 'backend' }, reportOf(0));
-  expect(past.beside(start, 1)).toBe(start + 60);
-  expect(past.beside(start + 60, 1)).toBe(start + 1_000);
+  expect(past.adjacentTime(start, 1)).toBe(start + 60);
+  expect(past.adjacentTime(start + 60, 1)).toBe(start + 1_000);
 });
 
 test('setting the clock back drops the snapshots now in the future, and a suspend leaves only a gap', async () => {

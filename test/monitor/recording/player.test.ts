@@ -22,7 +22,7 @@ function past(seconds: number, without: readonly [number, number] = [0, 0]): Sna
   return {
     range: { from: start, to },
     snapshotAt: (at) => taken.findLast((snapshot) => snapshot.at <= at) ?? null,
-    beside: (at, by) =>
+    adjacentTime: (at, by) =>
       (by === 1 ? taken.find((snapshot) => snapshot.at > at) : taken.findLast((snapshot) => snapshot.at < at))?.at ??
       null,
   };
@@ -81,7 +81,7 @@ test('playback starts at the beginning and shows each snapshot when it is due', 
   expect(frames).toEqual([0, 1_000, 2_000]);
   expect(shown()).toBe(2_000);
   expect(at()).toBe(2_500);
-  expect(player.position().moves).toBe(true);
+  expect(player.position().isAdvancing).toBe(true);
 });
 
 test('fast playback skips snapshots to stay at ten frames per second', () => {
@@ -94,9 +94,9 @@ test('fast playback skips snapshots to stay at ten frames per second', () => {
 test('playback stops on the last snapshot, and toggle restarts it from the beginning', () => {
   const { shown, at, pass, player } = played({ at: start + 58_500 });
   pass(10_000);
-  expect([shown(), at(), player.position().moves]).toEqual([60_000, 60_000, false]);
+  expect([shown(), at(), player.position().isAdvancing]).toEqual([60_000, 60_000, false]);
   player.play?.toggle();
-  expect([shown(), player.position().moves]).toEqual([0, true]);
+  expect([shown(), player.position().isAdvancing]).toEqual([0, true]);
   pass(1_500);
   expect(shown()).toBe(1_000);
 });
@@ -106,24 +106,24 @@ test('toggle pauses at the current position and resumes from it', () => {
   pass(1_300);
   player.play?.toggle();
   pass(20_000);
-  expect([at(), player.position().moves]).toEqual([1_300, false]);
+  expect([at(), player.position().isAdvancing]).toEqual([1_300, false]);
   player.play?.toggle();
   pass(500);
-  expect([at(), player.position().moves]).toEqual([1_800, true]);
+  expect([at(), player.position().isAdvancing]).toEqual([1_800, true]);
 });
 
 test('the speed doubles or halves within its limits without changing the position', () => {
   const { at, pass, player } = played();
   pass(1_000);
-  player.play?.faster(1);
+  player.play?.changeSpeed(1);
   pass(1_000);
   expect([at(), player.play?.speed]).toEqual([3_000, 2]);
-  for (let count = 0; count < 20; count++) player.play?.faster(-1);
+  for (let count = 0; count < 20; count++) player.play?.changeSpeed(-1);
   expect(player.play?.speed).toBe(minPlaybackSpeed);
-  for (let count = 0; count < 20; count++) player.play?.faster(1);
+  for (let count = 0; count < 20; count++) player.play?.changeSpeed(1);
   expect(player.play?.speed).toBe(maxPlaybackSpeed);
   const back = Array.from({ length: 10 }, () => {
-    player.play?.faster(-1);
+    player.play?.changeSpeed(-1);
     return player.play?.speed;
   });
   expect(back).toEqual([512, 256, 128, 64, 32, 16, 8, 4, 2, 1]);
@@ -132,7 +132,7 @@ test('the speed doubles or halves within its limits without changing the positio
 test('changing the speed while paused does not resume playback', () => {
   const { at, pass, player } = played();
   player.play?.toggle();
-  player.play?.faster(1);
+  player.play?.changeSpeed(1);
   pass(5_000);
   expect(at()).toBe(0);
 });
@@ -141,7 +141,7 @@ test('a step goes to the adjacent whole second and pauses until playback is resu
   const { at, pass, player } = played();
   pass(1_300);
   player.step('second', 1);
-  expect([at(), player.position().moves]).toEqual([2_000, false]);
+  expect([at(), player.position().isAdvancing]).toEqual([2_000, false]);
   player.step('second', -1);
   player.step('second', -1);
   expect(at()).toBe(0);
@@ -150,13 +150,13 @@ test('a step goes to the adjacent whole second and pauses until playback is resu
   expect(at()).toBe(0);
   player.toNow();
   pass(700);
-  expect([at(), player.position().moves]).toEqual([700, true]);
+  expect([at(), player.position().isAdvancing]).toEqual([700, true]);
 });
 
 test('goTo seeks to any time and clamps it to the recording', () => {
   const { at, shown, player } = played();
   player.goTo(start + 30_400);
-  expect([at(), shown(), player.position().moves]).toEqual([31_000, 31_000, false]);
+  expect([at(), shown(), player.position().isAdvancing]).toEqual([31_000, 31_000, false]);
   player.goTo(start - 1);
   expect(at()).toBe(0);
   player.goTo(start + 90_000);
@@ -201,13 +201,13 @@ test('a closed player shows no more frames', () => {
 });
 
 test('an empty recording neither plays nor fails', () => {
-  const nothing: SnapshotHistory = { range: null, snapshotAt: () => null, beside: () => null };
+  const nothing: SnapshotHistory = { range: null, snapshotAt: () => null, adjacentTime: () => null };
   const { player, pass } = played({ past: nothing });
   player.step('second', 1);
   player.step('event', -1);
   player.play?.toggle();
   pass(1_000);
-  expect([player.store.get(), player.position().moves]).toEqual([null, false]);
+  expect([player.store.get(), player.position().isAdvancing]).toEqual([null, false]);
 });
 
 test('an overnight gap takes one second to play and one step to cross', () => {
@@ -216,7 +216,7 @@ test('an overnight gap takes one second to play and one step to cross', () => {
   pass(1_900);
   expect(shown()).toBe(10_000);
   pass(200);
-  expect([shown(), player.position().moves]).toEqual([night * second, true]);
+  expect([shown(), player.position().isAdvancing]).toEqual([night * second, true]);
   pass(1_000);
   expect(shown()).toBe((night + 1) * second);
   player.goTo(start + 10_000);
@@ -235,16 +235,16 @@ test('an unreadable snapshot pauses playback on the previous one with an error, 
       return whole.snapshotAt(at);
     },
   };
-  const { shown, at, pass, player } = played({ past: broken, trouble: 'cut off' });
-  expect(player.play?.trouble).toEqual({ text: 'cut off' });
+  const { shown, at, pass, player } = played({ past: broken, warning: 'cut off' });
+  expect(player.play?.warning).toEqual({ text: 'cut off' });
   pass(20_000);
-  expect([shown(), at(), player.position().moves]).toEqual([4_000, 4_000, false]);
-  const firstError = player.play?.trouble;
+  expect([shown(), at(), player.position().isAdvancing]).toEqual([4_000, 4_000, false]);
+  const firstError = player.play?.warning;
   expect(firstError).toEqual({ text: 'corrupt snapshot' });
   player.step('second', 1);
   expect(shown()).toBe(4_000);
-  expect(player.play?.trouble).toEqual(firstError);
-  expect(player.play?.trouble).not.toBe(firstError);
+  expect(player.play?.warning).toEqual(firstError);
+  expect(player.play?.warning).not.toBe(firstError);
   player.goTo(start + 7_000);
   player.step('second', -1);
   player.step('second', -1);

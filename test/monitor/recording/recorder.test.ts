@@ -25,7 +25,7 @@ test('after SIGKILL, everything except the last second of the recording is reada
   expect(last - first).toBeGreaterThan(1_500);
   expect(past.range?.from).toBe(first);
   const readable: number[] = [];
-  for (let at = past.range?.from ?? null; at !== null; at = past.beside(at, 1)) readable.push(at);
+  for (let at = past.range?.from ?? null; at !== null; at = past.adjacentTime(at, 1)) readable.push(at);
   const kept = served.filter((at) => at <= last - 1_000);
   expect(kept.length).toBeGreaterThan(10);
   expect(readable.slice(0, kept.length)).toEqual(kept);

@@ -8,7 +8,7 @@ import {
   recordKinds,
 } from '../../../source/monitor/recording/recording-file.ts';
 import type { MetricHistory } from '../../../source/monitor/types.ts';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';
 import { openTestRecording, recorderAt, tempRecordingPath } from '../recordings.ts';
@@ -37,7 +37,7 @@ async function recorded() {
   const { recorder, publish } = recorderAt(path);
   for (let second = 0; second < 1_500; second += 1) {
     const snapshot = busy(second);
-    live.record(report(snapshot), snapshot.at);
+    live.record(assessSnapshot(snapshot), snapshot.at);
     publish(snapshot);
     if (sampledSeconds.includes(second)) shown.set(second, drawn(live));
   }
@@ -51,7 +51,7 @@ function older(path: string): string {
   const parts: Uint8Array[] = [Buffer.from(recordingHeaderLine)];
   file.scan(
     ({ kind, at }, payload) => {
-      if (kind !== recordKinds.figures) parts.push(encodeRecord(kind as 1, at, payload));
+      if (kind !== recordKinds.metrics) parts.push(encodeRecord(kind as 1, at, payload));
     },
     () => expect.unreachable(),
   );

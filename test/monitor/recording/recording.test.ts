@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { StackEvent } from '../../../source/base/events.ts';
 import { openRecording } from '../../../source/monitor/recording/recording.ts';
 import type { SnapshotHistory } from '../../../source/monitor/types.ts';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { now } from '../../helpers/snapshots.ts';
 import { eventAt, healthySnapshotAfter, openTestRecording, recorderAt, tempRecordingPath } from '../recordings.ts';
@@ -28,7 +28,7 @@ async function threeMinutes(): Promise<{ path: string; served: readonly Snapshot
 
 /** Yields the timestamp of every recorded snapshot, oldest first. */
 function* momentsOf(past: SnapshotHistory): Iterable<number> {
-  for (let at = past.range?.from ?? null; at !== null; at = past.beside(at, 1)) yield at;
+  for (let at = past.range?.from ?? null; at !== null; at = past.adjacentTime(at, 1)) yield at;
 }
 
 test('replay returns the recorded snapshot for every timestamp, in any access order', async () => {
@@ -41,8 +41,8 @@ test('replay returns the recorded snapshot for every timestamp, in any access or
   }
   expect(past.snapshotAt(now - 1)).toBeNull();
   expect(past.snapshotAt(now + 1e9)).toEqual(served.at(-1));
-  expect([past.beside(now, -1), past.beside(now + 179_000, 1)]).toEqual([null, null]);
-  expect([past.beside(now + 500, -1), past.beside(now + 500, 1)]).toEqual([now, now + 1_000]);
+  expect([past.adjacentTime(now, -1), past.adjacentTime(now + 179_000, 1)]).toEqual([null, null]);
+  expect([past.adjacentTime(now + 500, -1), past.adjacentTime(now + 500, 1)]).toEqual([now, now + 1_000]);
   expect(events.map(({ text }) => text)).toEqual([0, 30, 60, 90, 120, 150].map((second) => `event ${second}`));
   expect(meta).toEqual({ version: '0.0.0', stack: 'paws', intervalMs: 1_000, startedAt: now });
   expect(notes).toEqual([]);
@@ -94,7 +94,12 @@ test('after the clock is set back, timestamps are shifted forward by whole minut
   const shown = past.snapshotAt(now + 5_000);
   expect(shown?.at).toBe(now + 5_000);
   const ages = (snapshot: Snapshot) =>
-    report(snapshot).containers.map(({ name, ageMs, uptimeMs, cpuPercent }) => ({ name, ageMs, uptimeMs, cpuPercent }));
+    assessSnapshot(snapshot).containers.map(({ name, ageMs, uptimeMs, cpuPercent }) => ({
+      name,
+      ageMs,
+      uptimeMs,
+      cpuPercent,
+    }));
   expect(shown && ages(shown)).toEqual(ages(healthySnapshotAfter(5_000 - hour)));
   expect(past.snapshotAt(now + 90_000)).toEqual(healthySnapshotAfter(90_000));
   expect(events.map(({ seenAt, text }) => [seenAt - now, text])).toEqual([

@@ -7,7 +7,7 @@ import {
 } from '../../../source/monitor/recording/snapshot-codec.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import * as situations from '../../helpers/situations.ts';
-import { having, healthySnapshot, now } from '../../helpers/snapshots.ts';
+import { healthySnapshot, now, withChanges } from '../../helpers/snapshots.ts';
 
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
@@ -44,10 +44,10 @@ test('a series of different stack states round-trips exactly, with only the firs
   const healthy = healthySnapshot();
   const inputs = [
     healthy,
-    having(healthy, situations.stopped('patroni2')),
-    having(healthy, situations.stopped('patroni2'), situations.noLeader),
-    having(healthy, situations.missing('redis1'), situations.twoMasters()),
-    having(healthy, situations.silent('etcd1'), situations.leaderless('etcd2')),
+    withChanges(healthy, situations.stopped('patroni2')),
+    withChanges(healthy, situations.stopped('patroni2'), situations.noLeader),
+    withChanges(healthy, situations.missing('redis1'), situations.twoMasters()),
+    withChanges(healthy, situations.silent('etcd1'), situations.leaderless('etcd2')),
     situations.engineLost(2_000)(healthy),
     healthySnapshot({ profile: 'minimal' }),
     { ...healthy, etcd: null, patroni: [], stack: 'another "stack" ☃' },

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
-import { having, withMemberStatus } from '../../helpers/situations.ts';
+import { withChanges, withMemberStatus } from '../../helpers/situations.ts';
 import { etcdId, healthySnapshot } from '../../helpers/snapshots.ts';
 
 /** A member with the default address, from which etcd derives its id (etcd server/etcdserver/api/membership/member.go). */
@@ -21,8 +21,8 @@ const byDefault = (name: string) =>
   }));
 
 test('two members with default configuration are separate clusters, although they have the same id', () => {
-  const two: Snapshot = having(healthySnapshot({}, { etcd: 2 }), byDefault('etcd1'), byDefault('etcd2'));
-  const { verdict, clusters } = report(two);
+  const two: Snapshot = withChanges(healthySnapshot({}, { etcd: 2 }), byDefault('etcd1'), byDefault('etcd2'));
+  const { verdict, clusters } = assessSnapshot(two);
   expect(clusters?.map(({ name, members }) => [name, members.length])).toEqual([
     ['etcd1', 1],
     ['etcd2', 1],

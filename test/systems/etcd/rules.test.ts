@@ -1,11 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
-import { coded } from '../redis/coded.ts';
+import { matchingCode } from '../redis/coded.ts';
 
-const assess = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot(), ...modifiers));
-const five = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot({}, { etcd: 5 }), ...modifiers));
-const reasonsOf = (of: ReturnType<typeof report>) => of.verdict.reasons.filter((reason) => reason.system === 'etcd');
+const assess = (...modifiers: h.Modifier[]) => assessSnapshot(h.withChanges(h.healthySnapshot(), ...modifiers));
+const five = (...modifiers: h.Modifier[]) =>
+  assessSnapshot(h.withChanges(h.healthySnapshot({}, { etcd: 5 }), ...modifiers));
+const reasonsOf = (of: ReturnType<typeof assessSnapshot>) =>
+  of.verdict.reasons.filter((reason) => reason.system === 'etcd');
 const members = ['etcd1', 'etcd2', 'etcd3'];
 
 test('three members that follow one leader form a quorum that can lose one member', () => {
@@ -21,37 +23,37 @@ test('three members that follow one leader form a quorum that can lose one membe
 
 describe('unresponsive members', () => {
   const table: [string, h.Modifier[], string, number, unknown][] = [
-    ['stopped', [h.stopped('etcd1')], 'degraded', 2, coded('etcd.member-down', 'etcd1', '137', 'cannot lose')],
-    ['paused', [h.paused('etcd3')], 'degraded', 2, coded('etcd.member-down', 'etcd3', 'paused')],
-    ['missing', [h.missing('etcd1')], 'degraded', 2, coded('etcd.member-down', 'etcd1', 'missing')],
+    ['stopped', [h.stopped('etcd1')], 'degraded', 2, matchingCode('etcd.member-down', 'etcd1', '137', 'cannot lose')],
+    ['paused', [h.paused('etcd3')], 'degraded', 2, matchingCode('etcd.member-down', 'etcd3', 'paused')],
+    ['missing', [h.missing('etcd1')], 'degraded', 2, matchingCode('etcd.member-down', 'etcd1', 'missing')],
     [
       'briefly unresponsive',
       [h.silent('etcd1', 2000)],
       'degraded',
       2,
-      coded('etcd.member-unresponsive', 'etcd1', '2 s'),
+      matchingCode('etcd.member-unresponsive', 'etcd1', '2 s'),
     ],
-    ['unresponsive', [h.silent('etcd1')], 'degraded', 2, coded('etcd.member-unresponsive', 'etcd1', '4 s')],
-    ['refusing connections', [h.refusing('etcd1')], 'degraded', 2, coded('etcd.member-refusing', 'etcd1')],
-    ['the leader, stopped', [h.stopped('etcd2')], 'degraded', 2, coded('etcd.leader-down', 'etcd2', 'stopped')],
-    ['two stopped', [h.stopped('etcd1'), h.stopped('etcd2')], 'down', 1, coded('etcd.no-quorum', '1 of 3', '2')],
-    ['two paused', [h.paused('etcd1'), h.paused('etcd2')], 'down', 1, coded('etcd.no-quorum', '1 of 3')],
-    ['one stopped, one refusing', [h.stopped('etcd1'), h.refusing('etcd2')], 'down', 1, coded('etcd.no-quorum')],
-    ['all stopped', members.map((name) => h.stopped(name)), 'down', 0, coded('etcd.no-quorum', '0 of 3')],
-    ['all unresponsive', members.map((name) => h.silent(name)), 'unknown', 0, coded('etcd.state-unknown')],
+    ['unresponsive', [h.silent('etcd1')], 'degraded', 2, matchingCode('etcd.member-unresponsive', 'etcd1', '4 s')],
+    ['refusing connections', [h.refusing('etcd1')], 'degraded', 2, matchingCode('etcd.member-refusing', 'etcd1')],
+    ['the leader, stopped', [h.stopped('etcd2')], 'degraded', 2, matchingCode('etcd.leader-down', 'etcd2', 'stopped')],
+    ['two stopped', [h.stopped('etcd1'), h.stopped('etcd2')], 'down', 1, matchingCode('etcd.no-quorum', '1 of 3', '2')],
+    ['two paused', [h.paused('etcd1'), h.paused('etcd2')], 'down', 1, matchingCode('etcd.no-quorum', '1 of 3')],
+    ['one stopped, one refusing', [h.stopped('etcd1'), h.refusing('etcd2')], 'down', 1, matchingCode('etcd.no-quorum')],
+    ['all stopped', members.map((name) => h.stopped(name)), 'down', 0, matchingCode('etcd.no-quorum', '0 of 3')],
+    ['all unresponsive', members.map((name) => h.silent(name)), 'unknown', 0, matchingCode('etcd.state-unknown')],
     [
       'all briefly unresponsive',
       members.map((name) => h.silent(name, 2000)),
       'unknown',
       0,
-      coded('etcd.state-unknown'),
+      matchingCode('etcd.state-unknown'),
     ],
     [
       'all starting',
       members.map((name) => h.starting(name)),
       'unknown',
       0,
-      coded('etcd.member-starting', 'etcd1', 'etcd2', 'etcd3'),
+      matchingCode('etcd.member-starting', 'etcd1', 'etcd2', 'etcd3'),
     ],
   ];
   test.each(table)('%s', (_, modifiers, verdict, healthy, first) => {
@@ -84,13 +86,13 @@ describe('determining the leader', () => {
   test('the cluster is down when all members respond and none has a leader', () => {
     const result = assess(h.leaderless(...members));
     expect(result.etcd).toMatchObject({ verdict: 'down', leader: null, quorum: { healthy: 0, canLose: 0 } });
-    expect(reasonsOf(result)[0]).toEqual(coded('etcd.no-leader', '3 of 3'));
+    expect(reasonsOf(result)[0]).toEqual(matchingCode('etcd.no-leader', '3 of 3'));
   });
 
   test('an isolated member does not outvote two that agree', () => {
     const result = assess(h.leaderless('etcd1'));
     expect(result.etcd).toMatchObject({ verdict: 'degraded', leader: 'etcd2', term: 4, quorum: { healthy: 2 } });
-    expect(reasonsOf(result)).toContainEqual(coded('etcd.member-no-leader', 'etcd1'));
+    expect(reasonsOf(result)).toContainEqual(matchingCode('etcd.member-no-leader', 'etcd1'));
   });
 
   test('with two leaders in different terms, the majority wins and the disagreement is reported', () => {
@@ -98,7 +100,7 @@ describe('determining the leader', () => {
     const result = assess(h.withMemberStatus('etcd', 'etcd1', newer), h.withMemberStatus('etcd', 'etcd3', newer));
     expect(result.etcd).toMatchObject({ leader: 'etcd3', term: 5, verdict: 'degraded', quorum: { healthy: 2 } });
     expect(reasonsOf(result)[0]).toEqual(
-      coded('etcd.leader-disagreement', 'etcd1 and etcd3', 'etcd3 (term 5)', 'etcd2', 'etcd2 (term 4)'),
+      matchingCode('etcd.leader-disagreement', 'etcd1 and etcd3', 'etcd3 (term 5)', 'etcd2', 'etcd2 (term 4)'),
     );
   });
 });
@@ -107,7 +109,7 @@ describe('the member list', () => {
   test('five members can lose two, and after losing two they can lose no more', () => {
     expect(five().etcd?.quorum).toEqual({ size: 5, needed: 3, healthy: 5, canLose: 2 });
     expect(five(h.stopped('etcd1')).etcd?.quorum.canLose).toBe(1);
-    expect(reasonsOf(five(h.stopped('etcd1')))[0]).toEqual(coded('etcd.member-down', 'etcd1', 'can lose 1'));
+    expect(reasonsOf(five(h.stopped('etcd1')))[0]).toEqual(matchingCode('etcd.member-down', 'etcd1', 'can lose 1'));
     expect(five(h.stopped('etcd1'), h.stopped('etcd3')).etcd).toMatchObject({
       verdict: 'degraded',
       quorum: { canLose: 0 },
@@ -143,7 +145,7 @@ describe('the member list', () => {
     }));
     const result = assess(grown);
     expect(result.etcd?.quorum).toEqual({ size: 4, needed: 3, healthy: 3, canLose: 0 });
-    expect(reasonsOf(result)).toEqual([coded('etcd.unknown-voter', 'etcd9')]);
+    expect(reasonsOf(result)).toEqual([matchingCode('etcd.unknown-voter', 'etcd9')]);
     expect(result.etcd?.members.map((row) => row.lag)).toEqual([5, 0, 5]);
   });
 
@@ -153,7 +155,7 @@ describe('the member list', () => {
         roster: status.roster?.filter((peer) => peer.name !== 'etcd3') ?? null,
       })),
     );
-    expect(reasonsOf(assess(...without))).toContainEqual(coded('etcd.not-a-member', 'etcd3'));
+    expect(reasonsOf(assess(...without))).toContainEqual(matchingCode('etcd.not-a-member', 'etcd3'));
   });
 
   test('without a member list, the discovered members are counted as voters', () => {
@@ -170,7 +172,7 @@ describe('problems that members report', () => {
     const result = assess(...raised('NOSPACE', 'etcd1'));
     expect(result.etcd).toMatchObject({ verdict: 'down', quorum: { healthy: 3, canLose: 0 } });
     expect(result.etcd?.members.map((row) => row.alarms)).toEqual([['NOSPACE'], [], []]);
-    expect(reasonsOf(result)).toEqual([coded('etcd.no-space', 'etcd1', '2.1M', 'NOSPACE')]);
+    expect(reasonsOf(result)).toEqual([matchingCode('etcd.no-space', 'etcd1', '2.1M', 'NOSPACE')]);
   });
 
   test('an alarm applies to the cluster as long as any responding member reports it', () => {
@@ -185,7 +187,7 @@ describe('problems that members report', () => {
     const result = assess(...raised(alarm, 'etcd1'));
     expect(result.etcd?.verdict).toBe('down');
     expect(result.patroni).toMatchObject({ verdict: 'degraded', leader: 'patroni2', writable: true, canLose: 0 });
-    expect(result.verdict.reasons).toContainEqual(coded('patroni.etcd-read-only', 'patroni2'));
+    expect(result.verdict.reasons).toContainEqual(matchingCode('patroni.etcd-read-only', 'patroni2'));
   });
 
   test('an alarm known only to an unresponsive member is not treated as active', () => {
@@ -201,6 +203,6 @@ describe('problems that members report', () => {
       assess(h.withMemberStatus('etcd', 'etcd1', (status) => ({ raftIndex: status.raftIndex - entries })));
     expect(behind(400).verdict.level).toBe('ok');
     expect(behind(400).etcd?.members[0]?.lag).toBe(400);
-    expect(reasonsOf(behind(6000))).toEqual([coded('etcd.replica-lagging', 'etcd1', '6 000')]);
+    expect(reasonsOf(behind(6000))).toEqual([matchingCode('etcd.replica-lagging', 'etcd1', '6 000')]);
   });
 });

@@ -31,7 +31,7 @@ services:
 });
 
 test('members in one network namespace are each queried on their own port and identified by it', async () => {
-  const { redis, sentinel } = await stack.told(
+  const { redis, sentinel } = await stack.waitForReport(
     ({ verdict, sentinel }) => verdict.level === 'ok' && sentinel?.members[0]?.masterSeen === 'main',
   );
   expect(redis?.members).toMatchObject([

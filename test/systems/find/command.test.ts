@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { commandsOf, optionValue } from '../../../source/systems/find/command.ts';
+import { extractCommands, optionValue } from '../../../source/systems/find/command.ts';
 
-const programs = (argv: string[], env = {}) => commandsOf(argv, env).map(({ program }) => program);
+const programs = (argv: string[], env = {}) => extractCommands(argv, env).map(({ program }) => program);
 
 test('finds the program behind init wrappers, user switches and entrypoints', () => {
   expect(
@@ -15,7 +15,7 @@ test('finds the program behind init wrappers, user switches and entrypoints', ()
 
 test('a shell script is split into its commands, without comments and keywords', () => {
   const script = '# start\nif true; then echo "a; b" && X=1 exec redis-server --port 1; fi';
-  expect(commandsOf(['sh', '-ec', script], {}).map(({ program, args }) => [program, ...args])).toEqual([
+  expect(extractCommands(['sh', '-ec', script], {}).map(({ program, args }) => [program, ...args])).toEqual([
     ['true'],
     ['echo', 'a; b'],
     ['redis-server', '--port', '1'],
@@ -25,7 +25,7 @@ test('a shell script is split into its commands, without comments and keywords',
 test('variables are expanded from the environment, except in single quotes', () => {
   const env = { PW: 'a b', PORT: '7000' };
   const script = `redis-server --requirepass "$PW" --port \${PORT:-6379} --dir \${DIR:-/data} '$PW' $UNKNOWN`;
-  expect(commandsOf(['bash', '-c', script], env)[0]?.args).toEqual([
+  expect(extractCommands(['bash', '-c', script], env)[0]?.args).toEqual([
     ...['--requirepass', 'a b', '--port', '7000', '--dir', '/data', '$PW', '$UNKNOWN'],
   ]);
 });
@@ -33,7 +33,7 @@ test('variables are expanded from the environment, except in single quotes', () 
 test('variables set by a script are expanded in later commands, and a command substitution stays one argument', () => {
   const script =
     'export KEY="$(cat /run/secrets/key)" PORT=7000\nexec redis-server --requirepass "$KEY" --port $PORT $(cat /x y)';
-  expect(commandsOf(['sh', '-c', script], {}).at(-1)?.args).toEqual([
+  expect(extractCommands(['sh', '-c', script], {}).at(-1)?.args).toEqual([
     ...['--requirepass', '$(cat /run/secrets/key)', '--port', '7000', '$(cat /x y)'],
   ]);
 });

@@ -4,20 +4,20 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { tunnelTo } from '../../../source/engine/tunnel.ts';
-import type { ContainerDetails, Discovered, Engine } from '../../../source/engine/types.ts';
-import { discover } from '../../../source/systems/find/discovery.ts';
+import type { ContainerDetails, DiscoveredStack, Engine } from '../../../source/engine/types.ts';
+import { discoverTopology } from '../../../source/systems/find/discovery.ts';
 import { coreSystems } from '../../../source/systems/systems.ts';
 import { docker, ensureStack, eventually } from '../../helpers/stack.ts';
 
 let engine: Engine;
 let details: readonly ContainerDetails[];
-let found: Discovered;
+let found: DiscoveredStack;
 
 beforeAll(async () => {
   await ensureStack();
   engine = await connectEngine({ host: null, env: process.env });
   details = await engine.list();
-  found = await discover(engine, details, { project: 'paws' });
+  found = await discoverTopology(engine, details, { project: 'paws' });
 });
 afterAll(() => engine?.close());
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { toDetails } from '../../../source/engine/details.ts';
+import { toContainerDetails } from '../../../source/engine/details.ts';
 import { thisMachine } from '../../../source/engine/machine.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
-import { discover } from '../../../source/systems/find/discovery.ts';
+import { discoverTopology } from '../../../source/systems/find/discovery.ts';
 import { containerWith, fullStack, loadCapturedInspects } from '../../engine/containers.ts';
 import { noControl } from '../../helpers/fake-control.ts';
 
@@ -23,10 +23,10 @@ function engineWith(files: Record<string, string> = {}, parts: Partial<Engine> =
     list: unused,
     inspect: unused,
     events: unused,
-    happened: unused,
+    pastEvents: unused,
     exec: unused,
     processes: async () => [],
-    listening: async () => [],
+    listeningPorts: async () => [],
     peers: async () => [],
     logs: unused,
     usage: unused,
@@ -47,7 +47,9 @@ const running = (all: ContainerDetails[]) =>
 const sentinelConf = { '/data/sentinel.conf': 'port 26379\nrequirepass "from file"\n' };
 
 test('the full stack has 13 containers and 12 members, each with an endpoint and credentials', async () => {
-  const { topology, access } = await discover(engineWith(sentinelConf), running(fullStack()), { project: null });
+  const { topology, access } = await discoverTopology(engineWith(sentinelConf), running(fullStack()), {
+    project: null,
+  });
   expect(topology.stack).toBe('paws');
   expect(topology.containers).toHaveLength(13);
   expect(topology.members.map(({ system, name }) => `${system} ${name}`)).toEqual(
@@ -75,7 +77,7 @@ test('the full stack has 13 containers and 12 members, each with an endpoint and
 });
 
 test("a member's aliases include its name, its address and its configured name", async () => {
-  const { topology } = await discover(engineWith(), running(fullStack()), { project: 'paws' });
+  const { topology } = await discoverTopology(engineWith(), running(fullStack()), { project: 'paws' });
   expect(topology.members.find(({ name }) => name === 'etcd2')?.aliases).toEqual(
     expect.arrayContaining(['etcd2', 'paws-etcd2-1', '172.28.1.2']),
   );
@@ -84,25 +86,25 @@ test("a member's aliases include its name, its address and its configured name",
 test('configuration is cached until the container restarts', async () => {
   const engine = engineWith(sentinelConf);
   const stack = running(fullStack());
-  const first = await discover(engine, stack, { project: null });
+  const first = await discoverTopology(engine, stack, { project: null });
   const reads = engine.reads.length;
   expect(reads).toBeGreaterThan(0);
-  expect(await discover(engine, stack, { project: null })).toEqual(first);
+  expect(await discoverTopology(engine, stack, { project: null })).toEqual(first);
   expect(engine.reads).toHaveLength(reads);
   const restarted = stack.map((one) =>
     one.container.service === 'sentinel1' ? { ...one, container: { ...one.container, startedAt: 2_000 } } : one,
   );
-  await discover(engine, restarted, { project: null });
+  await discoverTopology(engine, restarted, { project: null });
   expect(engine.reads).toHaveLength(reads + 1);
 });
 
 test('a temporarily unreadable file leaves the member without a password, and is read again next time', async () => {
   const stuck = engineWith({}, { readFile: () => Promise.reject(new StackError('timeout', 'no answer')) });
-  const { access } = await discover(stuck, running(fullStack()), { project: null });
+  const { access } = await discoverTopology(stuck, running(fullStack()), { project: null });
   expect(access).toHaveLength(12);
   let readCount = 0;
   stuck.readFile = async () => `requirepass again${readCount++}`;
-  await discover(stuck, running(fullStack()), { project: null });
+  await discoverTopology(stuck, running(fullStack()), { project: null });
   expect(readCount).toBe(3);
 });
 
@@ -115,7 +117,7 @@ test('files are still read when the engine rejects commands in containers', asyn
     env: { PATRONI_CONFIG_FILE: '/p.yml', PATRONI_NAME: 'pg', PATRONI_SUPERUSER_PASSWORD_FILE: '/run/secrets/gone' },
     networks: [{ name: 'p', address: '10.0.0.1', aliases: [] }],
   });
-  const { access } = await discover(engine, [patroni], { project: 'p' });
+  const { access } = await discoverTopology(engine, [patroni], { project: 'p' });
   expect(access[0]?.endpoint).toMatchObject({ host: '10.0.0.1', port: 8010 });
 });
 
@@ -132,7 +134,7 @@ test('Redis inherits its password from the Sentinel that monitors it, and Patron
   ];
   const conf = ['monitor mymaster 10.0.0.1 6379 2', 'known-replica mymaster 10.0.0.2 6379', 'auth-pass mymaster "a b"'];
   const engine = engineWith({ '/s.conf': conf.map((line) => `sentinel ${line}`).join('\n') });
-  const { access } = await discover(engine, all, { project: 'p' });
+  const { access } = await discoverTopology(engine, all, { project: 'p' });
   const passwords = access.map((connection) => [
     connection.member.name,
     (connection.postgres ?? connection).credentials.password,
@@ -150,14 +152,14 @@ test('the superuser password of one Patroni cluster is not used for another', as
     patroni('a2', { PATRONI_SCOPE: 'a' }),
     patroni('b1', { PATRONI_SCOPE: 'b' }),
   ];
-  const { access } = await discover(engineWith(), all, { project: 'p' });
+  const { access } = await discoverTopology(engineWith(), all, { project: 'p' });
   expect(access.map(({ postgres }) => postgres?.credentials.password)).toEqual(['of a', 'of a', null]);
 });
 
 test("on the host network, other programs' ports are not mistaken for the member's port", async () => {
   const onHost = member('p', 'cache', { networks: [{ name: 'host', address: null, aliases: [] }] });
-  const machine = engineWith({}, { listening: async () => [22, 631] });
-  const { access } = await discover(machine, [onHost], { project: 'p' });
+  const machine = engineWith({}, { listeningPorts: async () => [22, 631] });
+  const { access } = await discoverTopology(machine, [onHost], { project: 'p' });
   expect(access[0]?.endpoint?.port).toBe(6379);
 });
 
@@ -168,15 +170,20 @@ test('a member with TLS enabled in the project file is sent the client certifica
     env: { ETCD_CLIENT_CERT_AUTH: 'true', ETCD_CERT_FILE: '/a', ETCD_KEY_FILE: '/b' },
   });
   const services = { store: { system: null, settings: { tls: true } } };
-  const said = { path: '/p/.paws-top.yaml', stack: 'p', systems: {}, services, apps: [] };
-  const { access } = await discover(engineWith({ '/a': 'A', '/b': 'B' }), [store], { project: 'p', said });
+  const projectFile = { path: '/p/.paws-top.yaml', stack: 'p', systems: {}, services, apps: [] };
+  const { access } = await discoverTopology(engineWith({ '/a': 'A', '/b': 'B' }), [store], {
+    project: 'p',
+    projectFile,
+  });
   expect(access[0]?.tls).toMatchObject({ cert: 'A', key: 'B' });
 });
 
 test('a killed container is still a member', async () => {
-  const [killed] = loadCapturedInspects('killed').map(toDetails);
+  const [killed] = loadCapturedInspects('killed').map(toContainerDetails);
   const stack = running(fullStack()).filter(({ container }) => container.service !== 'redis1');
-  const { topology, access } = await discover(engineWith(), [...stack, killed as ContainerDetails], { project: null });
+  const { topology, access } = await discoverTopology(engineWith(), [...stack, killed as ContainerDetails], {
+    project: null,
+  });
   expect(topology.containers.find(({ service }) => service === 'redis1')).toMatchObject({
     state: 'exited',
     exitCode: 137,
@@ -194,9 +201,9 @@ test('an expected service without a container is reported as missing', async () 
     { service: 'redis2', role: 'redis' as const },
     { service: 'backend', role: 'backend' as const },
   ];
-  const { topology, access } = await discover(engineWith(), stack, {
+  const { topology, access } = await discoverTopology(engineWith(), stack, {
     project: 'paws',
-    roster: { profile: 'full', expected },
+    expectedServices: { profile: 'full', expected },
   });
   expect(topology.profile).toBe('full');
   expect(topology.containers.filter(({ state }) => state === 'missing')).toMatchObject([
@@ -218,7 +225,7 @@ const member = (project: string | null, service: string, rest: Parameters<typeof
     container: { id: `${project}-${service}`, name: `${project}-${service}-1`, project, service, ...rest.container },
   });
 const stackOf = async (all: ContainerDetails[], project: string | null = null) =>
-  (await discover(engineWith(), all, { project })).topology;
+  (await discoverTopology(engineWith(), all, { project })).topology;
 
 test('the project with the most members is chosen, with ties going to the shipped stack and then by name', async () => {
   const one = [member('zoo', 'a'), member('zoo', 'b'), member('paws', 'a')];
@@ -295,10 +302,10 @@ test('a proxy without a stats page is listed as a container but not as a member'
   const proxy = member('shop', 'proxy', { argv: ['haproxy', '-f', '/haproxy.cfg'] });
   const cfg = (stats: string) =>
     engineWith({ '/haproxy.cfg': `listen db\n  bind :5000\n  server a 10.0.0.1:5432\n${stats}` });
-  const withoutStats = await discover(cfg(''), [member('shop', 'cache'), proxy], { project: null });
+  const withoutStats = await discoverTopology(cfg(''), [member('shop', 'cache'), proxy], { project: null });
   expect(withoutStats.topology.members.map(({ name }) => name)).toEqual(['cache']);
   expect(withoutStats.topology.containers.map(({ role }) => role)).toEqual(['redis', 'haproxy']);
-  const open = await discover(cfg('listen s\n  bind :7000\n  stats enable'), [member('shop', 'cache'), proxy], {
+  const open = await discoverTopology(cfg('listen s\n  bind :7000\n  stats enable'), [member('shop', 'cache'), proxy], {
     project: null,
   });
   expect(open.topology.members.map(({ name }) => name)).toEqual(['proxy', 'cache']);

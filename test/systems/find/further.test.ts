@@ -7,11 +7,16 @@ import { undiscoverable } from './unseen.ts';
 /** Creates an additional system whose keywords and program are on the lists of known non-members. */
 const additionalSystem = (program: string, port: number): System => ({
   ...turnstile,
-  find: { ...undiscoverable, runs: (command) => command.program === program, words: [program], ports: [port] },
+  discovery: {
+    ...undiscoverable,
+    matchesCommand: (command) => command.program === program,
+    imageKeywords: [program],
+    ports: [port],
+  },
 });
 
 const list = '../../../source/systems/systems.ts';
-let recognise: typeof import('../../../source/systems/find/recognise.ts').recognise;
+let recognise: typeof import('../../../source/systems/find/recognise.ts').recogniseContainerRole;
 beforeAll(async () => {
   vi.resetModules();
   vi.doMock(list, async (original) => {
@@ -21,7 +26,7 @@ beforeAll(async () => {
       systems: { ...listed.systems, haproxy: additionalSystem('haproxy', 8404), app: additionalSystem('app', 9999) },
     };
   });
-  ({ recognise } = await import('../../../source/systems/find/recognise.ts'));
+  ({ recogniseContainerRole: recognise } = await import('../../../source/systems/find/recognise.ts'));
 });
 afterAll(() => {
   vi.doUnmock(list);

@@ -49,7 +49,7 @@ const run = async (...args: string[]) => runCli([...args, '--config', await file
 
 test('monitors the members listed in a config file and measures a switchover', async () => {
   const [etcd, pg1, pg2, cache] = await Promise.all(['etcd', 'pg1', 'pg2', 'cache'].map(addressOf));
-  await stack.told(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
+  await stack.waitForReport(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
   writeFileSync(
     await fileIn(),
     `stack: metal

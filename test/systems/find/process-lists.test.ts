@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
-import { survey } from '../../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../../source/systems/find/survey.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
 /** A container with a custom image, which only its process list identifies as Redis. */
@@ -17,7 +17,7 @@ const runningRedis = async () => {
   const engine = await fakeEngine([]).connect();
   engine.processes = vi.fn(async () => [{ owner: '0:0', argv: ['redis-server', '*:6379'] }]);
   const discover = async (one: ContainerDetails) =>
-    (await survey(engine, [one], { project: 'paws' })).topology.members.map(({ name }) => name);
+    (await runStackDiscovery(engine, [one], { project: 'paws' })).topology.members.map(({ name }) => name);
   return { engine, discover };
 };
 
@@ -69,7 +69,10 @@ test('remembers a member discovered from its etcd key when etcd is no longer ava
   };
   const engine = await fakeEngine([]).connect();
   const discover = async (...all: ContainerDetails[]) =>
-    (await survey(engine, all, { project: 'paws' })).topology.members.map(({ name, cluster }) => [name, cluster]);
+    (await runStackDiscovery(engine, all, { project: 'paws' })).topology.members.map(({ name, cluster }) => [
+      name,
+      cluster,
+    ]);
   const members = [
     ['pg-a', 'a'],
     ['pg-b', 'b'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ContainerRole } from '../../../source/base/topology.ts';
-import { recognise } from '../../../source/systems/find/recognise.ts';
+import { recogniseContainerRole } from '../../../source/systems/find/recognise.ts';
 import { containerWith } from '../../engine/containers.ts';
 
 type Case = {
@@ -285,7 +285,7 @@ test.each(cases)('recognises $what', ({ image, argv, env = {}, ports = [], label
     labels,
     ports: ports.map((port) => ({ port, hostIp: null, hostPort: null })),
   });
-  expect(recognise(details)).toBe(role);
+  expect(recogniseContainerRole(details)).toBe(role);
 });
 
 const running = (...lines: string[]) => lines.map((line) => ({ owner: '0:0', argv: line.split(' ') }));
@@ -298,9 +298,11 @@ test.each<[string, string[], ContainerRole]>([
   ['an idle container is no member, despite its image name', ['bash /boot', 'sleep infinity'], null],
 ])('the running processes determine the role: %s', (_, lines, role) => {
   const details = containerWith({ container: { image: 'my-patroni-template' }, argv: ['supervisord', '-n'] });
-  expect(recognise({ ...details, processes: running(...lines) })).toBe(role);
+  expect(recogniseContainerRole({ ...details, processes: running(...lines) })).toBe(role);
   const justStarted = { ...details.container, startedAt: Date.now() };
-  expect(recognise({ ...details, container: justStarted, processes: running('bash /boot') })).toBe('patroni');
+  expect(recogniseContainerRole({ ...details, container: justStarted, processes: running('bash /boot') })).toBe(
+    'patroni',
+  );
 });
 
 test.each([
@@ -310,7 +312,7 @@ test.each([
   ['patroni-test', 'patroni-test-redis'],
 ])('the project name %s does not cause the image %s to be classified as a helper', (project, image) => {
   const role = image.includes('redis') ? 'redis' : 'patroni';
-  expect(recognise(containerWith({ container: { project, image }, argv: ['/srv/boot'] }))).toBe(role);
+  expect(recogniseContainerRole(containerWith({ container: { project, image }, argv: ['/srv/boot'] }))).toBe(role);
 });
 
 test('ignores user-chosen container and service names', () => {
@@ -318,5 +320,5 @@ test('ignores user-chosen container and service names', () => {
     container: { name: 'redis-master', service: 'redis', image: 'busybox' },
     argv: ['httpd', '-f'],
   });
-  expect(recognise(named)).toBe(null);
+  expect(recogniseContainerRole(named)).toBe(null);
 });

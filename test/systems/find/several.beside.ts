@@ -21,7 +21,7 @@ exec redis-server /tmp/sentinel.conf --sentinel
 });
 
 test('two systems in one container are discovered as two members', async () => {
-  const { redis, sentinel, containers } = await stack.told(
+  const { redis, sentinel, containers } = await stack.waitForReport(
     ({ verdict, redis }) => verdict.level === 'ok' && redis?.masterName === 'shop',
   );
   expect(redis).toMatchObject({ master: 'node1', members: [{ name: 'node1' }, { name: 'node2', link: 'up' }] });

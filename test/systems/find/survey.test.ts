@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { buildProjectFile } from '../../../source/commands/stack/init.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
-import { survey } from '../../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../../source/systems/find/survey.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
 const file = `
@@ -34,7 +34,7 @@ function container(
 }
 const discover = async (...found: ContainerDetails[]) => {
   const engine = await fakeEngine(found).connect();
-  return (await survey(engine, found, { project: null })).topology;
+  return (await runStackDiscovery(engine, found, { project: null })).topology;
 };
 const store = (labels = {}) => container('store', 'registry.example/coreos/etcd', ['etcd'], labels);
 const cache = () => container('cache', 'redis', ['redis-server']);
@@ -73,7 +73,7 @@ etcd: ["203.0.113.7:2379"]
 `,
   );
   const engine = await fakeEngine([odd, other]).connect();
-  const { topology, access } = await survey(engine, [odd, other], { project: null });
+  const { topology, access } = await runStackDiscovery(engine, [odd, other], { project: null });
   expect(topology.members.map(({ system, name }) => `${system} ${name}`)).toEqual(['redis odd', 'etcd 203.0.113.7']);
   expect(access.find(({ member }) => member.name === 'odd')?.credentials.password).toBe(process.env.HOME);
   expect(access.at(-1)?.endpoint).toEqual({ via: 'address', host: '203.0.113.7', port: 2379 });
@@ -89,7 +89,7 @@ test('configuring one system of a container keeps the other discovered systems',
     { owner: '0:0', argv: ['patroni', '/srv/patroni.yml'] },
   ];
   const endpoints = async () =>
-    (await survey(engine, [node], { project: null })).access.map(
+    (await runStackDiscovery(engine, [node], { project: null })).access.map(
       ({ member, endpoint }) => `${member.system} ${endpoint?.port}`,
     );
   expect(await endpoints()).toEqual(['etcd 2379', 'patroni 8008']);
@@ -153,6 +153,6 @@ test('ignores the config file of a project that is not being monitored', async (
   });
   const engine = await fakeEngine([]).connect();
   engine.processes = async () => [{ owner: '0:0', argv: ['redis-server'] }];
-  const { topology } = await survey(engine, [other, ...supervised], { project: null });
+  const { topology } = await runStackDiscovery(engine, [other, ...supervised], { project: null });
   expect(topology.members.map(({ name }) => name)).toEqual(['a', 'b']);
 });

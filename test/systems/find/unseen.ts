@@ -1,11 +1,11 @@
-import type { Discovery } from '../../../source/systems/find/discovery-types.ts';
+import type { DiscoveryRules } from '../../../source/systems/find/discovery-types.ts';
 
 /** Discovery rules that match no container. */
-export const undiscoverable: Discovery = {
-  runs: () => false,
-  words: [],
-  file: async () => null,
+export const undiscoverable: DiscoveryRules = {
+  matchesCommand: () => false,
+  imageKeywords: [],
+  readConfigFile: async () => null,
   names: () => [],
   port: 1,
-  door: () => null,
+  listenConfig: () => null,
 };

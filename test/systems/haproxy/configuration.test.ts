@@ -35,19 +35,19 @@ test.each([
   ['  option tcp-check\n  tcp-check send info\\ replication\\r\\n\n  tcp-check expect string role:master', 'writes'],
   ['  option pgsql-check user x', null],
 ])('infers from the health check whether a route is for reads or writes: %s', (lines, wants) => {
-  expect(route(lines)?.wants).toBe(wants);
+  expect(route(lines)?.role).toBe(wants);
 });
 
 test('computes how long a server takes to be marked up', () => {
   expect(route('  default-server inter 3s fall 3 rise 2 on-marked-down shutdown-sessions')).toMatchObject({
-    inAfterMs: 6_000,
+    markUpMs: 6_000,
   });
   expect(route('', 'defaults\n  default-server inter 500\n  option httpchk GET /primary')).toMatchObject({
-    inAfterMs: 1_000,
-    wants: 'writes',
+    markUpMs: 1_000,
+    role: 'writes',
   });
   // HAProxy's defaults apply if nothing is configured.
-  expect(route('')).toMatchObject({ inAfterMs: 4_000 });
+  expect(route('')).toMatchObject({ markUpMs: 4_000 });
 });
 
 test('parses a backend behind a frontend, named defaults, a BOM and CRLF line endings', () => {
@@ -61,7 +61,7 @@ frontend in
 backend db from slow
   server 'pg 1' "\${PG1-10.0.0.9:5432}" check
 `.replaceAll('\n', '\r\n');
-  expect(parse(text).routes.db).toMatchObject({ port: 5000, inAfterMs: 20_000, servers: { 'pg 1': '10.0.0.9:5432' } });
+  expect(parse(text).routes.db).toMatchObject({ port: 5000, markUpMs: 20_000, servers: { 'pg 1': '10.0.0.9:5432' } });
 });
 
 test.each([
@@ -73,12 +73,12 @@ test.each([
   ['tcp-check expect rstring role:master|role:slave', null],
   ['tcp-check expect string +PONG comment role:master', null],
 ])('infers the role from a Redis health check: %s', (lines, wants) => {
-  expect(route(`option tcp-check\n${lines}`, 'defaults\noption httpchk')?.wants).toBe(wants);
+  expect(route(`option tcp-check\n${lines}`, 'defaults\noption httpchk')?.role).toBe(wants);
 });
 
 test('a check that expects status 503 from /primary selects the replicas', () => {
-  expect(route('option httpchk GET /primary\nhttp-check expect status 503')?.wants).toBe('reads');
-  expect(route('option httpchk GET /primary\nhttp-check expect status 200')?.wants).toBe('writes');
+  expect(route('option httpchk GET /primary\nhttp-check expect status 503')?.role).toBe('reads');
+  expect(route('option httpchk GET /primary\nhttp-check expect status 200')?.role).toBe('writes');
 });
 
 test.each([
@@ -87,7 +87,7 @@ test.each([
   ['default-server inter 10s downinter 2s fastinter 500 rise 3', 3_000],
   ['server first 10.0.0.2:5432 check inter 1s\ndefault-server inter 5s', 10_000],
 ])('uses downinter and fastinter for the time until a server is marked up: %s', (lines, inAfterMs) => {
-  expect(route(lines)?.inAfterMs).toBe(inAfterMs);
+  expect(route(lines)?.markUpMs).toBe(inAfterMs);
 });
 
 test('statistics in defaults are served only by proxies in HTTP mode', () => {

@@ -67,7 +67,11 @@ frontend admin from web
   const server = await startHaproxy(files, statsPort);
   onTestFinished(() => server.stop());
   const listenConfigOf = async (args: readonly string[]) =>
-    haproxyDiscovery.door({ args, env: {}, file: await haproxyDiscovery.file({ args, env: {} }, read) });
+    haproxyDiscovery.listenConfig({
+      args,
+      env: {},
+      file: await haproxyDiscovery.readConfigFile({ args, env: {} }, read),
+    });
   const listenConfig = await listenConfigOf(server.args);
   if (listenConfig?.port == null) throw new Error('no statistics page was found');
   const operator = createProxyOperator(accessTo(listenConfig.port, 'haproxy', { ...listenConfig, postgres: null }));
@@ -90,7 +94,11 @@ frontend admin from web
 
 test('reads a configuration from several files or from a directory', async () => {
   const { server, listenConfig, listenConfigOf, writesPort, row } = await proxy();
-  expect(listenConfig).toMatchObject({ port: server.port, path: '/page', told: { primary: { port: writesPort } } });
+  expect(listenConfig).toMatchObject({
+    port: server.port,
+    path: '/page',
+    configured: { primary: { port: writesPort } },
+  });
   expect(await listenConfigOf(['-f', server.folder])).toEqual(listenConfig);
   expect(await listenConfigOf(['-C', server.folder, '--', '10-defaults.cfg', '20-proxies.cfg'])).toEqual(listenConfig);
   expect(await row()).toMatchObject({ routes: [{ name: 'primary', wants: 'writes' }] });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { haproxyMember } from '../../helpers/proxies.ts';
-import { container, having, healthySnapshot, silent } from '../../helpers/snapshots.ts';
+import { container, healthySnapshot, silent, withChanges } from '../../helpers/snapshots.ts';
 
 /** Adds HAProxy to the healthy stack, in which patroni2 is the leader. */
 const withHaproxy = (...args: Parameters<typeof haproxyMember>) => {
@@ -12,16 +12,16 @@ const withHaproxy = (...args: Parameters<typeof haproxyMember>) => {
     haproxy: [haproxyMember(...args)],
   };
 };
-const reasonsOf = (snapshot: Parameters<typeof report>[0]) =>
-  report(snapshot).verdict.reasons.map(({ code, level, member, text }) => [code, level, member, text]);
+const reasonsOf = (snapshot: Parameters<typeof assessSnapshot>[0]) =>
+  assessSnapshot(snapshot).verdict.reasons.map(({ code, level, member, text }) => [code, level, member, text]);
 const reason = (code: string, level: string, values: RegExp) => [code, level, 'haproxy', expect.stringMatching(values)];
 
 test('reports no problem when writes go only to the leader', () => {
   expect(reasonsOf(withHaproxy('patroni2'))).toEqual([]);
-  expect(report(withHaproxy('patroni2')).haproxy?.members[0]?.routes).toEqual([
+  expect(assessSnapshot(withHaproxy('patroni2')).haproxy?.members[0]?.routes).toEqual([
     { name: 'primary', wants: 'writes', to: ['patroni2'], sessions: 3, queued: 0 },
   ]);
-  expect(report(healthySnapshot())).not.toHaveProperty('haproxy');
+  expect(assessSnapshot(healthySnapshot())).not.toHaveProperty('haproxy');
 });
 
 test('is degraded when writes go to a member that is not the leader', () => {
@@ -59,7 +59,7 @@ test('reports sessions that are still open on a former leader', () => {
 });
 
 test('does not judge the routing of writes while Patroni is unresponsive', () => {
-  const unresponsive = having(
+  const unresponsive = withChanges(
     withHaproxy('patroni3'),
     silent('patroni1', 9_000),
     silent('patroni2', 9_000),

@@ -66,8 +66,8 @@ test.each(samples.map(([origin, cause, ...lines]) => ({ origin, cause, lines }))
 );
 
 test('the samples cover every known cause', () => {
-  const found = new Set(samples.map(([, , ...lines]) => findRestartCause(lines)?.mend));
-  expect(restartCauses.map(({ mend }) => mend).filter((mend) => !found.has(mend))).toEqual([]);
+  const found = new Set(samples.map(([, , ...lines]) => findRestartCause(lines)?.fix));
+  expect(restartCauses.map(({ fix }) => fix).filter((mend) => !found.has(mend))).toEqual([]);
 });
 
 test('returns null for log lines that match no known cause', () => {

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
 import { memberTarget } from '../../../source/systems/kit/actions/targets.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
-import { patroniReinitialise } from '../../../source/systems/patroni/actions/reinitialise.ts';
+import { reinitialiseReplicaAction } from '../../../source/systems/patroni/actions/reinitialise.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';
 import { ensureImages, eventually } from '../../helpers/stack.ts';
@@ -82,10 +82,18 @@ test('the cluster is healthy, its replica streams, and it tolerates one failure'
 test('a reinitialised replica is reported as streaming again', async () => {
   const { leader } = await healthy();
   const name = leader === 'db1' ? 'db2' : 'db1';
-  const result = await withActionDependencies(async (means) => {
-    const seen = await means.until(({ report }) => report.verdict.level === 'ok', { deadlineMs: 30_000, what: 'ok' });
-    const given = { targets: [memberTarget('patroni', name, seen)], input: '', seen, means };
-    return patroniReinitialise.run({ ...given, choice: 'go', say: () => {}, signal: AbortSignal.timeout(90_000) });
+  const result = await withActionDependencies(async (dependencies) => {
+    const stackState = await dependencies.waitUntil(({ report }) => report.verdict.level === 'ok', {
+      timeoutMs: 30_000,
+      what: 'ok',
+    });
+    const given = { targets: [memberTarget('patroni', name, stackState)], input: '', stackState, dependencies };
+    return reinitialiseReplicaAction.run({
+      ...given,
+      choice: 'go',
+      log: () => {},
+      signal: AbortSignal.timeout(90_000),
+    });
   }, project);
   expect(result).toMatch(new RegExp(`^${name} .*streaming`));
 });

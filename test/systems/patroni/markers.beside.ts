@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { cleanLedger, openLedger, openLedgerThroughProxy } from '../../../source/drills/ledgers.ts';
-import type { Access, Engine } from '../../../source/engine/types.ts';
+import type { Engine, MemberAccess } from '../../../source/engine/types.ts';
 import { sendTestWrite } from '../../../source/heartbeat/proof.ts';
 import { openPostgresHeartbeat } from '../../../source/systems/patroni/heartbeat.ts';
 import { systems } from '../../../source/systems/systems.ts';
@@ -18,18 +18,18 @@ beforeAll(async () => {
 });
 afterAll(() => Promise.all([server.stop(), subscriber.stop()]));
 
-function accessAs(username = 'postgres', database = 'postgres'): Access {
+function accessAs(username = 'postgres', database = 'postgres'): MemberAccess {
   const access = accessTo(server.port, 'patroni');
   const endpoint = { via: 'published', host: '127.0.0.1', port: server.port } as const;
   return { ...access, postgres: { endpoint, database, credentials: { username, password: postgresPassword } } };
 }
 
-const ledgerOptions = (run: string, access: readonly Access[]) => ({
+const ledgerOptions = (run: string, access: readonly MemberAccess[]) => ({
   access,
   run,
   perSecond: 200,
-  deadlineMs: 5_000,
-  most: 120,
+  timeoutMs: 5_000,
+  maxAttempts: 120,
 });
 
 async function writeLedger(run: string, access = accessAs()) {
@@ -168,8 +168,8 @@ test('pg_dump by a read-only role works while the heartbeat runs', async () => {
 test('writes through a proxy are read back and cleaned up in the database that the proxy routes to', async () => {
   await server.query('create database pooled');
   const member = { name: 'proxy1', system: 'proxy', container: 'proxy1', aliases: [] };
-  const through = { ...accessAs('postgres', 'pooled'), member } as unknown as Access;
-  Object.assign(systems, { proxy: { writes: { through: 'patroni', ways: async () => [through] } } });
+  const through = { ...accessAs('postgres', 'pooled'), member } as unknown as MemberAccess;
+  Object.assign(systems, { proxy: { writes: { through: 'patroni', connections: async () => [through] } } });
   onTestFinished(() => void Reflect.deleteProperty(systems, 'proxy'));
   const engine = { list: async () => [] } as unknown as Engine;
   const ledger = await openLedgerThroughProxy('proxy', { ...ledgerOptions('r', [accessAs()]), engine });

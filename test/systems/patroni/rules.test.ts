@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
 
 /** Removes Patroni's settings, so that everything must be inferred from the members' status. */
@@ -7,11 +7,11 @@ const withoutSettings = ['patroni1', 'patroni2', 'patroni3'].map((name) =>
   h.withMemberStatus('patroni', name, () => ({ settings: null })),
 );
 const assessShape = (shape: Partial<h.StackShape>, ...modifiers: h.Modifier[]) =>
-  report(h.having(h.healthySnapshot({}, shape), ...withoutSettings, ...modifiers));
+  assessSnapshot(h.withChanges(h.healthySnapshot({}, shape), ...withoutSettings, ...modifiers));
 const assess = (...modifiers: h.Modifier[]) => assessShape({}, ...modifiers);
-const reasonsOf = (result: ReturnType<typeof report>) =>
+const reasonsOf = (result: ReturnType<typeof assessSnapshot>) =>
   result.verdict.reasons.filter(({ system }) => system === 'patroni');
-const codesOf = (result: ReturnType<typeof report>) => reasonsOf(result).map(({ code }) => code);
+const codesOf = (result: ReturnType<typeof assessSnapshot>) => reasonsOf(result).map(({ code }) => code);
 /** Matches a reason by its code without the `patroni.` prefix, its member, and the values in its text. */
 const reason = (code: string, member?: string, values = /./): object =>
   expect.objectContaining({ code: `patroni.${code}`, ...(member && { member }), text: expect.stringMatching(values) });
@@ -378,11 +378,11 @@ describe('writability of the member that holds the leader key', () => {
 
     test('in strict mode, a leader without any standby is degraded and its writability is unknown', () => {
       const strict = { profile: 'minimal' };
-      const alone = h.having(
+      const alone = h.withChanges(
         h.healthySnapshot(strict),
         h.postgres('patroni1', { ...unconfirmed, synchronousStandbyNames: '*' }),
       );
-      expect(report(alone).patroni).toMatchObject({ writable: null, verdict: 'degraded' });
+      expect(assessSnapshot(alone).patroni).toMatchObject({ writable: null, verdict: 'degraded' });
     });
   });
 
@@ -449,7 +449,7 @@ describe('determining the leader', () => {
   });
 
   test("a status from before another member's promotion does not count as split brain", () => {
-    const split = h.having(
+    const split = h.withChanges(
       h.healthySnapshot(),
       h.withMemberStatus('patroni', 'patroni1', (status) => ({
         ...promoted('patroni1')(status),
@@ -468,8 +468,8 @@ describe('determining the leader', () => {
             : row,
         ) ?? null,
     };
-    expect(codesOf(report(split))).toContain('patroni.split-brain');
-    expect(codesOf(report(old)).join()).not.toMatch(/split-brain|multiple-primaries/);
+    expect(codesOf(assessSnapshot(split))).toContain('patroni.split-brain');
+    expect(codesOf(assessSnapshot(old)).join()).not.toMatch(/split-brain|multiple-primaries/);
   });
 
   test('split brain: two members that accept writes make the cluster down, regardless of the leader key', () => {
@@ -646,7 +646,7 @@ describe("Patroni's synchronous mode setting", () => {
     replication: (streams ?? []).map((stream) => ({ ...stream, syncState: 'async' })),
     synchronousStandbyNames: '',
   });
-  const assessWith = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot(), ...modifiers));
+  const assessWith = (...modifiers: h.Modifier[]) => assessSnapshot(h.withChanges(h.healthySnapshot(), ...modifiers));
 
   test.each([
     ['the key names one, as it does after a start, but Postgres waits for none', [unconfirmed]],
@@ -676,11 +676,11 @@ describe("Patroni's synchronous mode setting", () => {
 
   test('is healthy with a sync standby, and also as a single member without one', () => {
     expect(assessWith(...set(on)).verdict).toEqual({ level: 'ok', reasons: [] });
-    const alone = h.having(
+    const alone = h.withChanges(
       h.healthySnapshot({ profile: 'minimal' }),
       h.withMemberStatus('patroni', 'patroni1', () => ({ settings: on })),
     );
-    expect(report(alone).verdict.level).toBe('ok');
+    expect(assessSnapshot(alone).verdict.level).toBe('ok');
   });
 });
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { Access, ContainerDetails, Engine } from '../../../source/engine/types.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../../../source/engine/types.ts';
 import { pgbouncerDiscovery } from '../../../source/systems/pgbouncer/find.ts';
 import { findPooledRoutes } from '../../../source/systems/pgbouncer/pooled-routes.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
@@ -123,7 +123,10 @@ test('the port and an MD5 user are found through %include, with the password fro
   });
   for (const env of [{ DB_USER: 'ops', DB_PASSWORD: 's3cret' }, { DATABASE_URL: 'postgres://ops:s3cret@db/shop' }]) {
     const config = { args: server.args, env };
-    const listenConfig = pgbouncerDiscovery.door({ ...config, file: await pgbouncerDiscovery.file(config, read) });
+    const listenConfig = pgbouncerDiscovery.listenConfig({
+      ...config,
+      file: await pgbouncerDiscovery.readConfigFile(config, read),
+    });
     expect(listenConfig).toMatchObject({ port: server.port, credentials: { username: 'ops', password: 's3cret' } });
     await createProxyOperator({ ...access, credentials: listenConfig?.credentials ?? credentials }).readState();
   }
@@ -133,7 +136,7 @@ async function routeThrough({ server, access }: Awaited<ReturnType<typeof pooler
   const engine = { readFile: (_id: string, path: string) => read(path) } as unknown as Engine;
   const container = { id: server.folder, startedAt: 0 };
   const details = { container, argv: ['pgbouncer', ...server.args], env: {}, labels: {}, ports: [], pid: null };
-  const direct = [standby, primary].map(({ port }): Access => {
+  const direct = [standby, primary].map(({ port }): MemberAccess => {
     const memberAccess = accessTo(port, 'patroni');
     return { ...memberAccess, postgres: { endpoint: memberAccess.endpoint, credentials, database: 'postgres' } };
   });

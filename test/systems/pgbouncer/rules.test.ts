@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { pgbouncerMember } from '../../helpers/proxies.ts';
 import { container, healthySnapshot } from '../../helpers/snapshots.ts';
 
@@ -13,14 +13,19 @@ const withPgbouncer = (...args: Parameters<typeof pgbouncerMember>) => {
   };
 };
 const reasonsOf = (...args: Parameters<typeof pgbouncerMember>) =>
-  report(withPgbouncer(...args)).verdict.reasons.map(({ code, level, member, text }) => [code, level, member, text]);
+  assessSnapshot(withPgbouncer(...args)).verdict.reasons.map(({ code, level, member, text }) => [
+    code,
+    level,
+    member,
+    text,
+  ]);
 const reason = (code: string, level: string, values = /./) => [code, level, 'pgbouncer', expect.stringMatching(values)];
 const pool = { database: 'paws', user: 'app', clients: 9, waiting: 7, waitedMs: 4_000, servers: 2 };
 
 test('reports no problem for a healthy pool or a short wait', () => {
   expect(reasonsOf()).toEqual([]);
   expect(reasonsOf({}, { pools: [{ ...pool, waitedMs: 300 }] })).toEqual([]);
-  expect(report(healthySnapshot())).not.toHaveProperty('pgbouncer');
+  expect(assessSnapshot(healthySnapshot())).not.toHaveProperty('pgbouncer');
 });
 
 test('reports waiting clients, pauses and disabled databases', () => {

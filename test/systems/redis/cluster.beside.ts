@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { docker } from '../../helpers/stack.ts';
-import { coded } from './coded.ts';
+import { matchingCode } from './coded.ts';
 
 const project = 'redis-cluster';
 const node = '{ <<: *node }';
@@ -31,7 +31,7 @@ services:
 });
 
 test('each shard has a master, and the cluster is down once a shard loses all its nodes', async () => {
-  const { redis, clusters } = await stack.told(
+  const { redis, clusters } = await stack.waitForReport(
     (report) => report.verdict.level === 'ok' && report.redis?.canLose === 1,
   );
   expect(clusters).toBeUndefined();
@@ -42,13 +42,13 @@ test('each shard has a master, and the cluster is down once a shard loses all it
   ]);
 
   await docker.getContainer(`${project}-node1-1`).kill();
-  const after = await stack.told(
+  const after = await stack.waitForReport(
     (report) => report.redis?.masters?.length === 3 && report.redis.masters[0] !== 'node1',
   );
   expect(after.redis).toMatchObject({ verdict: 'degraded', canLose: 0 });
   const promoted = after.redis?.masters?.find((name) => !['node2', 'node3'].includes(name));
 
   await docker.getContainer(`${project}-${promoted}-1`).kill();
-  const lost = await stack.told(({ verdict }) => verdict.level === 'down');
-  expect(lost.verdict.reasons[0]).toEqual(coded('redis.cluster-down', '33 %', `node1 and ${promoted}`));
+  const lost = await stack.waitForReport(({ verdict }) => verdict.level === 'down');
+  expect(lost.verdict.reasons[0]).toEqual(matchingCode('redis.cluster-down', '33 %', `node1 and ${promoted}`));
 });

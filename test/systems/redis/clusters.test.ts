@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { narrowReportToCluster } from '../../../source/stack/clusters.ts';
 import { eventsBetween } from '../../../source/stack/differences.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
-import { having, silent, withMemberStatus } from '../../helpers/situations.ts';
+import { silent, withChanges, withMemberStatus } from '../../helpers/situations.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 const one = healthySnapshot();
@@ -22,7 +22,7 @@ const two = (second: Pick<Snapshot, 'redis' | 'sentinel'> = one): Snapshot => ({
   sentinel: [...(one.sentinel ?? []), ...moved(second.sentinel ?? [])],
 });
 const namesIn = (snapshot: Snapshot, system: string) =>
-  (report(snapshot).clusters ?? [])
+  (assessSnapshot(snapshot).clusters ?? [])
     .filter((cluster) => cluster.system === system)
     .map(({ name, members }) => [name, members.map((member) => member.name).join(' ')]);
 
@@ -31,8 +31,8 @@ test('distinguishes two groups with the same master name, and emits no events be
     ['paws-redis-master/cache1', 'cache1 cache2 cache3'],
     ['paws-redis-master/redis1', 'redis1 redis2 redis3'],
   ]);
-  const { known } = eventsBetween(null, report(two()), 0);
-  expect(eventsBetween(known, report(two()), 1).events).toEqual([]);
+  const { known } = eventsBetween(null, assessSnapshot(two()), 0);
+  expect(eventsBetween(known, assessSnapshot(two()), 1).events).toEqual([]);
 });
 
 test('still lists a Sentinel that monitors no master yet', () => {
@@ -44,7 +44,7 @@ test('still lists a Sentinel that monitors no master yet', () => {
 
 test('a group without Sentinels is not shown with the Sentinels of another group', () => {
   const watchers = two().sentinel?.filter(({ name }) => name.startsWith('watcher')) ?? [];
-  const result = report({ ...two(), sentinel: watchers });
+  const result = assessSnapshot({ ...two(), sentinel: watchers });
   const bare = result.clusters?.find(({ members }) => members[0]?.name === 'redis1');
   expect(bare && narrowReportToCluster(result, bare).redis?.members[0]?.name).toBe('redis1');
   expect(bare && narrowReportToCluster(result, bare).sentinel).toBeNull();
@@ -55,12 +55,12 @@ test('a standalone server does not become a cluster because an unknown replica c
   const copied = withMemberStatus('redis', 'cache1', () => ({
     replicas: [{ address: '172.28.9.99:6379', state: 'online', offset: 1, lagSeconds: 0 }],
   }))({ ...one, redis: [...(one.redis ?? []), ...(cache ? [cache] : [])] });
-  expect(report(copied).clusters).toBeUndefined();
+  expect(assessSnapshot(copied).clusters).toBeUndefined();
 });
 
 test('emits one event when a Sentinel shared by several groups becomes unresponsive', () => {
   const masters = new Map(two().sentinel?.map(({ name, reading }) => [name, reading.value?.masters ?? []]));
-  const shared: Snapshot = having(
+  const shared: Snapshot = withChanges(
     { ...two(), sentinel: one.sentinel },
     ...['sentinel1', 'sentinel2', 'sentinel3'].map((name) =>
       withMemberStatus('sentinel', name, (status) => ({
@@ -68,8 +68,8 @@ test('emits one event when a Sentinel shared by several groups becomes unrespons
       })),
     ),
   );
-  const { known } = eventsBetween(null, report(shared), 0);
-  const { events } = eventsBetween(known, report(silent('sentinel1')(shared)), 1);
+  const { known } = eventsBetween(null, assessSnapshot(shared), 0);
+  const { events } = eventsBetween(known, assessSnapshot(silent('sentinel1')(shared)), 1);
   expect(namesIn(shared, 'sentinel')).toHaveLength(2);
   expect(
     events.filter(({ code, subject }) => code === 'sentinel.member-unresponsive' && subject === 'sentinel1'),
@@ -78,5 +78,8 @@ test('emits one event when a Sentinel shared by several groups becomes unrespons
 
 test('the first group stays first after it loses a member', () => {
   const fewer = two().redis?.filter(({ name }) => name !== 'cache3') ?? [];
-  expect(report({ ...two(), redis: fewer }).redis?.members.map(({ name }) => name)).toEqual(['cache1', 'cache2']);
+  expect(assessSnapshot({ ...two(), redis: fewer }).redis?.members.map(({ name }) => name)).toEqual([
+    'cache1',
+    'cache2',
+  ]);
 });

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { RedisProbeResult, SentinelMaster } from '../../../source/base/usage.ts';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
-import { coded } from './coded.ts';
+import { matchingCode } from './coded.ts';
 
-const assess = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot(), ...modifiers));
+const assess = (...modifiers: h.Modifier[]) => assessSnapshot(h.withChanges(h.healthySnapshot(), ...modifiers));
 const minimal = (...modifiers: h.Modifier[]) =>
-  report(h.having(h.healthySnapshot({ profile: 'minimal' }), ...modifiers));
-const reasonsOf = (of: ReturnType<typeof report>, system = 'redis') =>
+  assessSnapshot(h.withChanges(h.healthySnapshot({ profile: 'minimal' }), ...modifiers));
+const reasonsOf = (of: ReturnType<typeof assessSnapshot>, system = 'redis') =>
   of.verdict.reasons.filter((reason) => reason.system === system);
 const sentinels = ['sentinel1', 'sentinel2', 'sentinel3'];
 /** Overrides what the given Sentinels (default: all) report about their master. */
@@ -35,7 +35,9 @@ test('KeyDB active replicas that all accept writes are not a split brain, and on
     });
   const all = ['redis1', 'redis2', 'redis3'].map((name) => active(name, 'up'));
   expect(assess(...all).redis).toMatchObject({ verdict: 'ok', master: 'redis1', canLose: 2 });
-  expect(reasonsOf(assess(...all, active('redis3', 'down')))).toEqual([coded('redis.link-down', 'redis3', 'redis1')]);
+  expect(reasonsOf(assess(...all, active('redis3', 'down')))).toEqual([
+    matchingCode('redis.link-down', 'redis3', 'redis1'),
+  ]);
 });
 
 describe('unresponsive nodes', () => {
@@ -46,7 +48,7 @@ describe('unresponsive nodes', () => {
       'degraded',
       'redis1',
       1,
-      coded('redis.member-down', 'redis3 (replica)', '137', 'can lose 1'),
+      matchingCode('redis.member-down', 'redis3 (replica)', '137', 'can lose 1'),
     ],
     [
       'a replica is paused',
@@ -54,7 +56,7 @@ describe('unresponsive nodes', () => {
       'degraded',
       'redis1',
       1,
-      coded('redis.member-down', 'redis2 (replica)', 'paused'),
+      matchingCode('redis.member-down', 'redis2 (replica)', 'paused'),
     ],
     [
       'both replicas are stopped',
@@ -62,7 +64,7 @@ describe('unresponsive nodes', () => {
       'degraded',
       'redis1',
       0,
-      coded('redis.member-down', 'redis2 (replica)', 'cannot lose'),
+      matchingCode('redis.member-down', 'redis2 (replica)', 'cannot lose'),
     ],
     [
       'the master is killed',
@@ -70,7 +72,7 @@ describe('unresponsive nodes', () => {
       'down',
       null,
       0,
-      coded('redis.leader-down', 'redis1', '137', 'not elected'),
+      matchingCode('redis.leader-down', 'redis1', '137', 'not elected'),
     ],
     [
       'the master was killed long ago, and the Sentinels gave up',
@@ -81,16 +83,23 @@ describe('unresponsive nodes', () => {
       'down',
       null,
       0,
-      coded('redis.leader-down', 'retry', '3m'),
+      matchingCode('redis.leader-down', 'retry', '3m'),
     ],
-    ['the master is paused', [h.paused('redis1')], 'down', null, 0, coded('redis.leader-down', 'redis1', 'paused')],
+    [
+      'the master is paused',
+      [h.paused('redis1')],
+      'down',
+      null,
+      0,
+      matchingCode('redis.leader-down', 'redis1', 'paused'),
+    ],
     [
       'the master and two Sentinels are killed',
       [h.stopped('redis1'), h.stopped('sentinel1'), h.stopped('sentinel2')],
       'down',
       null,
       0,
-      coded('redis.leader-down', 'too few'),
+      matchingCode('redis.leader-down', 'too few'),
     ],
     [
       'the master hangs',
@@ -98,7 +107,7 @@ describe('unresponsive nodes', () => {
       'degraded',
       'redis1',
       2,
-      coded('redis.member-unresponsive', 'redis1 (master)', '4 s'),
+      matchingCode('redis.member-unresponsive', 'redis1 (master)', '4 s'),
     ],
     [
       'the master hangs and Sentinels agree',
@@ -106,7 +115,7 @@ describe('unresponsive nodes', () => {
       'down',
       'redis1',
       2,
-      coded('redis.leader-down', 'redis1', '4 s', 'agree'),
+      matchingCode('redis.leader-down', 'redis1', '4 s', 'agree'),
     ],
     [
       'all hang',
@@ -114,7 +123,7 @@ describe('unresponsive nodes', () => {
       'unknown',
       'redis1',
       0,
-      coded('redis.state-unknown'),
+      matchingCode('redis.state-unknown'),
     ],
     [
       'all are stopped',
@@ -122,7 +131,7 @@ describe('unresponsive nodes', () => {
       'down',
       null,
       0,
-      coded('redis.leader-down', 'redis1', 'stopped'),
+      matchingCode('redis.leader-down', 'redis1', 'stopped'),
     ],
   ];
   test.each(table)('%s', (_, modifiers, verdict, master, canLose, first) => {
@@ -141,7 +150,7 @@ describe('unresponsive nodes', () => {
     const result = assess(...afterFailover);
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis3', canLose: 1 });
     expect(result.redis?.members[0]?.role).toBeNull();
-    expect(reasonsOf(result)).toEqual([coded('redis.member-down', 'redis1 (replica)', 'can lose 1')]);
+    expect(reasonsOf(result)).toEqual([matchingCode('redis.member-down', 'redis1 (replica)', 'can lose 1')]);
   });
 });
 
@@ -152,7 +161,7 @@ test('replicas with priority 0 do not count as failover candidates', () => {
   expect(assess(unpromotable[0] as h.Modifier).redis).toMatchObject({ verdict: 'ok', canLose: 1 });
   expect(assess(...unpromotable).redis).toMatchObject({ verdict: 'ok', canLose: 0 });
   expect(reasonsOf(assess(h.stopped('redis1'), ...unpromotable))[0]).toEqual(
-    coded('redis.leader-down', 'redis1', 'replica-priority 0'),
+    matchingCode('redis.leader-down', 'redis1', 'replica-priority 0'),
   );
 });
 
@@ -161,20 +170,22 @@ describe('identifying the master', () => {
     const result = assess(h.twoMasters('redis3'));
     expect(result.redis).toMatchObject({ verdict: 'down', master: 'redis1', canLose: 0 });
     expect(result.verdict.reasons[0]).toMatchObject({ system: 'redis', member: 'redis3' });
-    expect(reasonsOf(result)[0]).toEqual(coded('redis.split-brain', 'redis1 and redis3 both', 'Sentinels', 'redis1'));
+    expect(reasonsOf(result)[0]).toEqual(
+      matchingCode('redis.split-brain', 'redis1 and redis3 both', 'Sentinels', 'redis1'),
+    );
   });
 
   test('a second master that refuses writes only degrades the verdict', () => {
     const refusing = h.withMemberStatus('redis', 'redis3', () => ({ full: 'snapshot' as const }));
     const result = assess(h.twoMasters('redis3'), refusing);
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis1' });
-    expect(reasonsOf(result)[0]).toEqual(coded('redis.multiple-primaries', 'redis3'));
+    expect(reasonsOf(result)[0]).toEqual(matchingCode('redis.multiple-primaries', 'redis3'));
   });
 
   test('a master that differs from the one the Sentinels name is reported', () => {
     const result = assess(...sentinelsReport({ address: h.redisAddress('redis2') }));
     expect(result.redis).toMatchObject({ master: 'redis1', verdict: 'degraded' });
-    expect(reasonsOf(result)[0]).toEqual(coded('redis.leader-disagreement', 'redis1', 'redis2'));
+    expect(reasonsOf(result)[0]).toEqual(matchingCode('redis.leader-disagreement', 'redis1', 'redis2'));
   });
 
   test('the verdict is down when every node is a replica', () => {
@@ -186,15 +197,15 @@ describe('identifying the master', () => {
       })),
     );
     expect(result.redis).toMatchObject({ verdict: 'down', master: null });
-    expect(reasonsOf(result)[0]).toEqual(coded('redis.no-leader', 'redis1', 'redis2', 'redis3'));
+    expect(reasonsOf(result)[0]).toEqual(matchingCode('redis.no-leader', 'redis1', 'redis2', 'redis3'));
   });
 
   test('a master on another machine is identified by its address', () => {
     const follows = { role: 'slave' as const, masterAddress: '10.0.0.1:6379', link: 'up' };
     const nodes = ['redis1', 'redis2', 'redis3'].map((name) => h.withMemberStatus('redis', name, () => follows));
-    const result = report(h.having({ ...h.healthySnapshot(), sentinel: null }, ...nodes));
+    const result = assessSnapshot(h.withChanges({ ...h.healthySnapshot(), sentinel: null }, ...nodes));
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: null });
-    expect(reasonsOf(result)[0]).toEqual(coded('redis.leader-not-monitored', '10.0.0.1:6379'));
+    expect(reasonsOf(result)[0]).toEqual(matchingCode('redis.leader-not-monitored', '10.0.0.1:6379'));
   });
 
   const master = { role: 'master' as const, masterAddress: null, link: null, replicas: [] };
@@ -207,22 +218,22 @@ describe('identifying the master', () => {
       ...before,
       redis: (before.redis ?? []).map((one) => (one.name === 'redis3' ? { ...one, aliases: ['redis3'] } : one)),
     });
-    const result = report(
-      h.having(
+    const result = assessSnapshot(
+      h.withChanges(
         snapshot,
         h.withMemberStatus('redis', 'redis3', () => master),
         moved,
       ),
     );
     expect(result.redis?.verdict).toBe('down');
-    expect(reasonsOf(result)[0]).toEqual(coded('redis.split-brain', 'redis1 and redis3 both'));
+    expect(reasonsOf(result)[0]).toEqual(matchingCode('redis.split-brain', 'redis1 and redis3 both'));
   });
 
   test('independent servers without Sentinels are not a split brain', () => {
     const alone = ['redis1', 'redis2', 'redis3'].map((name) =>
       h.withMemberStatus('redis', name, () => ({ ...master, replicationIds: [name] })),
     );
-    const result = report({ ...h.having(h.healthySnapshot(), ...alone), sentinel: null });
+    const result = assessSnapshot({ ...h.withChanges(h.healthySnapshot(), ...alone), sentinel: null });
     expect(result.redis).toMatchObject({ verdict: 'ok', master: null, canLose: 0 });
   });
 });
@@ -256,7 +267,9 @@ describe('additional servers that the Sentinels do not monitor', () => {
 
   test('the split brain message does not include the standalone server', () => {
     const result = assess(cache, h.twoMasters('redis3'));
-    expect(reasonsOf(result)[0]).toEqual(coded('redis.split-brain', ': redis1 and redis3 both', 'Sentinels', 'redis1'));
+    expect(reasonsOf(result)[0]).toEqual(
+      matchingCode('redis.split-brain', ': redis1 and redis3 both', 'Sentinels', 'redis1'),
+    );
   });
 
   test('an unrelated master with its own replica does not count as a second master', () => {
@@ -270,7 +283,7 @@ describe('additional servers that the Sentinels do not monitor', () => {
   test("a stopped standalone server is reported but does not reduce the cluster's tolerance", () => {
     const result = assess(cache, h.stopped('cache'));
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis1', canLose: 2 });
-    expect(reasonsOf(result)).toEqual([coded('redis.member-down', 'cache', '137')]);
+    expect(reasonsOf(result)).toEqual([matchingCode('redis.member-down', 'cache', '137')]);
     expect(reasonsOf(result)[0]?.text).not.toContain('lose');
   });
 });
@@ -281,61 +294,61 @@ describe('problems that nodes report about themselves', () => {
       'link down',
       h.withMemberStatus('redis', 'redis2', () => ({ link: 'down' })),
       'degraded',
-      coded('redis.link-down', 'redis2', 'redis1'),
+      matchingCode('redis.link-down', 'redis2', 'redis1'),
     ],
     [
       'wrong master',
       h.withMemberStatus('redis', 'redis3', () => ({ masterAddress: h.redisAddress('redis2') })),
       'degraded',
-      coded('redis.wrong-master', 'redis3', 'redis2', 'redis1'),
+      matchingCode('redis.wrong-master', 'redis3', 'redis2', 'redis1'),
     ],
     [
       'unknown master',
       h.withMemberStatus('redis', 'redis3', () => ({ masterAddress: '10.0.0.9:6379' })),
       'degraded',
-      coded('redis.wrong-master', '10.0.0.9:6379', 'redis1'),
+      matchingCode('redis.wrong-master', '10.0.0.9:6379', 'redis1'),
     ],
     [
       'a replica is loading',
       h.withMemberStatus('redis', 'redis3', () => ({ loading: true })),
       'degraded',
-      coded('redis.loading', 'redis3 (replica)'),
+      matchingCode('redis.loading', 'redis3 (replica)'),
     ],
     [
       'the memory of the master is full',
       h.withMemberStatus('redis', 'redis1', () => ({ full: 'memory' as const, maxMemoryBytes: 2 ** 26 })),
       'down',
-      coded('redis.out-of-memory', 'redis1', '64M'),
+      matchingCode('redis.out-of-memory', 'redis1', '64M'),
     ],
     [
       'the disk of the master is full',
       h.withMemberStatus('redis', 'redis1', () => ({ full: 'disk' as const })),
       'down',
-      coded('redis.disk-error', 'redis1'),
+      matchingCode('redis.disk-error', 'redis1'),
     ],
     [
       'the last snapshot of the master failed',
       h.withMemberStatus('redis', 'redis1', () => ({ full: 'snapshot' as const })),
       'down',
-      coded('redis.snapshot-failed', 'redis1', 'stop-writes-on-bgsave-error'),
+      matchingCode('redis.snapshot-failed', 'redis1', 'stop-writes-on-bgsave-error'),
     ],
     [
       'too few replicas for the master',
       h.withMemberStatus('redis', 'redis1', () => ({ full: 'replicas' as const })),
       'down',
-      coded('redis.too-few-replicas', 'redis1', 'min-replicas-to-write'),
+      matchingCode('redis.too-few-replicas', 'redis1', 'min-replicas-to-write'),
     ],
     [
       'the master is loading',
       h.withMemberStatus('redis', 'redis1', () => ({ loading: true })),
       'down',
-      coded('redis.loading', 'redis1 (master)'),
+      matchingCode('redis.loading', 'redis1 (master)'),
     ],
     [
       'a replica is far behind',
       h.withMemberStatus('redis', 'redis1', (status) => ({ offset: status.offset + 2 ** 25 })),
       'degraded',
-      coded('redis.replica-lagging', 'redis2', '32M'),
+      matchingCode('redis.replica-lagging', 'redis2', '32M'),
     ],
   ];
   test.each(table)('%s', (_, modifier, verdict, reason) => {
@@ -347,7 +360,9 @@ describe('problems that nodes report about themselves', () => {
 
   test('a replica of a replica is healthy when there are no Sentinels', () => {
     const chained = h.withMemberStatus('redis', 'redis3', () => ({ masterAddress: h.redisAddress('redis2') }));
-    expect(report({ ...h.having(h.healthySnapshot(), chained), sentinel: null }).redis?.verdict).toBe('ok');
+    expect(assessSnapshot({ ...h.withChanges(h.healthySnapshot(), chained), sentinel: null }).redis?.verdict).toBe(
+      'ok',
+    );
   });
 });
 
@@ -373,7 +388,7 @@ describe('Sentinels', () => {
     const { verdict, sentinel } = assess(...sentinelsReport({ replicas: [] }, ['sentinel2']));
     expect(verdict.level).toBe('degraded');
     expect(sentinel?.verdict).toBe('degraded');
-    expect(verdict.reasons).toEqual([coded('sentinel.undiscovered-replica', 'sentinel2', 'redis2 and redis3')]);
+    expect(verdict.reasons).toEqual([matchingCode('sentinel.undiscovered-replica', 'sentinel2', 'redis2 and redis3')]);
   });
 
   test('three Sentinels that agree tolerate the loss of one', () => {
@@ -390,7 +405,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       0,
-      coded('sentinel.member-down', 'sentinel1', '137', 'cannot lose'),
+      matchingCode('sentinel.member-down', 'sentinel1', '137', 'cannot lose'),
     ],
     [
       'two stopped: Redis still accepts writes',
@@ -398,7 +413,7 @@ describe('Sentinels', () => {
       'down',
       'degraded',
       0,
-      coded('sentinel.no-quorum', '1 of 3'),
+      matchingCode('sentinel.no-quorum', '1 of 3'),
     ],
     [
       'all unresponsive',
@@ -406,7 +421,7 @@ describe('Sentinels', () => {
       'unknown',
       'unknown',
       0,
-      coded('sentinel.state-unknown'),
+      matchingCode('sentinel.state-unknown'),
     ],
     [
       'one in TILT',
@@ -414,7 +429,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       0,
-      coded('sentinel.tilt', 'sentinel2'),
+      matchingCode('sentinel.tilt', 'sentinel2'),
     ],
     [
       'all in TILT',
@@ -422,7 +437,7 @@ describe('Sentinels', () => {
       'down',
       'degraded',
       0,
-      coded('sentinel.no-quorum', '0 of 3'),
+      matchingCode('sentinel.no-quorum', '0 of 3'),
     ],
     [
       'one disagrees',
@@ -430,7 +445,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       0,
-      coded('sentinel.leader-disagreement', 'sentinel1 and sentinel2', 'redis1', 'sentinel3', 'redis2'),
+      matchingCode('sentinel.leader-disagreement', 'sentinel1 and sentinel2', 'redis1', 'sentinel3', 'redis2'),
     ],
     [
       'one reports the master as down',
@@ -438,7 +453,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      coded('sentinel.sdown', 'sentinel3', 'redis1', 'paws-top'),
+      matchingCode('sentinel.sdown', 'sentinel3', 'redis1', 'paws-top'),
     ],
     [
       'all agree that it is down',
@@ -446,7 +461,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      coded('sentinel.odown', 'redis1'),
+      matchingCode('sentinel.odown', 'redis1'),
     ],
     [
       'a failover',
@@ -454,7 +469,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      coded('sentinel.failover-in-progress', 'paws-redis-master'),
+      matchingCode('sentinel.failover-in-progress', 'paws-redis-master'),
     ],
     [
       'ckquorum fails',
@@ -462,7 +477,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      coded('sentinel.quorum-check-failed', 'sentinel1', 'NOQUORUM 1 usable'),
+      matchingCode('sentinel.quorum-check-failed', 'sentinel1', 'NOQUORUM 1 usable'),
     ],
     [
       'one has not discovered its peers',
@@ -470,7 +485,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      coded('sentinel.undiscovered-peer', 'sentinel3', '0 of 2'),
+      matchingCode('sentinel.undiscovered-peer', 'sentinel3', '0 of 2'),
     ],
     [
       'one monitors no master',
@@ -478,7 +493,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       0,
-      coded('sentinel.not-monitoring', 'sentinel3'),
+      matchingCode('sentinel.not-monitoring', 'sentinel3'),
     ],
     [
       'two cannot reach a replica',
@@ -489,7 +504,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      coded('sentinel.replica-unreachable', 'sentinel1 and sentinel2', 'redis3'),
+      matchingCode('sentinel.replica-unreachable', 'sentinel1 and sentinel2', 'redis3'),
     ],
   ];
   test.each(table)('%s', (_, modifiers, verdict, stackLevel, canLose, first) => {
@@ -519,11 +534,13 @@ describe('Sentinels', () => {
 });
 
 test('an outdated reading of the former master does not count as a split brain', () => {
-  const split = h.having(h.healthySnapshot({}, { redisMaster: 'redis3' }), h.twoMasters('redis1'));
-  expect(report(split).redis).toMatchObject({ verdict: 'down', master: 'redis3' });
+  const split = h.withChanges(h.healthySnapshot({}, { redisMaster: 'redis3' }), h.twoMasters('redis1'));
+  expect(assessSnapshot(split).redis).toMatchObject({ verdict: 'down', master: 'redis3' });
   const redis = split.redis?.map((row) =>
     row.name === 'redis1' ? { ...row, reading: { ...row.reading, at: h.now - 900 } } : row,
   );
-  expect(reasonsOf(report({ ...split, redis: redis ?? null }))).not.toContainEqual(coded('redis.split-brain'));
-  expect(report({ ...split, redis: redis ?? null }).redis).toMatchObject({ master: 'redis3' });
+  expect(reasonsOf(assessSnapshot({ ...split, redis: redis ?? null }))).not.toContainEqual(
+    matchingCode('redis.split-brain'),
+  );
+  expect(assessSnapshot({ ...split, redis: redis ?? null }).redis).toMatchObject({ master: 'redis3' });
 });

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { RedisCluster } from '../../../source/base/usage.ts';
-import { report } from '../../../source/stack/assess.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
-import { having, healthySnapshot, redisAddress, silent, stopped } from '../../helpers/snapshots.ts';
-import { coded } from './coded.ts';
+import { healthySnapshot, redisAddress, silent, stopped, withChanges } from '../../helpers/snapshots.ts';
+import { matchingCode } from './coded.ts';
 
 test('cluster-mode nodes without assigned slots are reported as a cluster that has not been created', () => {
   const snapshot = healthySnapshot();
@@ -14,8 +14,11 @@ test('cluster-mode nodes without assigned slots are reported as a cluster that h
     const alone = value && { ...value, role: 'master' as const, masterAddress: null, replicas: [], replicationIds: [] };
     return { ...node, reading: { ...node.reading, value: alone && { ...alone, cluster } } };
   });
-  const { verdict } = report({ ...snapshot, redis, sentinel: null });
-  expect(verdict).toEqual({ level: 'down', reasons: [coded('redis.cluster-down', 'redis-cli --cluster create')] });
+  const { verdict } = assessSnapshot({ ...snapshot, redis, sentinel: null });
+  expect(verdict).toEqual({
+    level: 'down',
+    reasons: [matchingCode('redis.cluster-down', 'redis-cli --cluster create')],
+  });
 });
 
 const slots = 5_461;
@@ -59,22 +62,22 @@ const healthy = () => clustered((name) => ({ ok: true, nodes: viewOf(name) }));
 const members = ['redis1', 'redis2', 'redis3', 'redis4', 'redis5', 'redis6'];
 
 test('a standalone server next to a Redis Cluster is not counted as part of it', () => {
-  const { redis, verdict } = report(healthy());
+  const { redis, verdict } = assessSnapshot(healthy());
   expect(verdict.reasons).toEqual([]);
   expect(redis).toMatchObject({ masters: ['redis1', 'redis2', 'redis3'], canLose: 1 });
   expect(redis?.members.filter(({ replicated }) => !replicated).map(({ name }) => name)).toEqual(['redis7']);
 });
 
 test('a healthy standalone server does not hide an outage of the cluster', () => {
-  const gone = report(having(healthy(), ...members.map((name) => stopped(name))));
+  const gone = assessSnapshot(withChanges(healthy(), ...members.map((name) => stopped(name))));
   expect(gone.verdict.level).toBe('down');
-  expect(gone.verdict.reasons[0]).toEqual(coded('redis.cluster-down', '100 %'));
-  const silenced = report(having(healthy(), ...members.map((name) => silent(name, 30_000))));
+  expect(gone.verdict.reasons[0]).toEqual(matchingCode('redis.cluster-down', '100 %'));
+  const silenced = assessSnapshot(withChanges(healthy(), ...members.map((name) => silent(name, 30_000))));
   expect(silenced.redis?.verdict).toBe('unknown');
 });
 
 test('the view of a partitioned node is ignored when determining the masters', () => {
-  const { redis } = report(
+  const { redis } = assessSnapshot(
     clustered((name) =>
       name === 'redis1' ? { ok: false, nodes: viewOf(name) } : { ok: true, nodes: viewOf(name, { redis1: 'redis4' }) },
     ),

@@ -3,20 +3,20 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { SystemName } from '../../../source/base/topology.ts';
-import type { Access, SslPolicy } from '../../../source/engine/types.ts';
+import type { MemberAccess, SslPolicy } from '../../../source/engine/types.ts';
 import { openProbe, type ProbeKind } from '../../../source/monitor/probes.ts';
 import { openEtcdGateway } from '../../../source/systems/etcd/ask/gateway.ts';
-import { changePatroni } from '../../../source/systems/patroni/actions/rest.ts';
+import { sendPatroniChange } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import { accessTo } from '../fake-server.ts';
-import { codedError } from '../redis/coded.ts';
+import { errorWithCode } from '../redis/coded.ts';
 
 const own = certificatesFor('db.example');
 const trusted = [own['ca.pem'] ?? ''];
 const other = [certificatesFor()['ca.pem'] ?? ''];
 
-const untrusted = codedError('precondition.tls-untrusted', 'sslrootcert');
-const wrongName = codedError('precondition.tls-name-mismatch', 'db.example', 'x.example');
+const untrusted = errorWithCode('precondition.tls-untrusted', 'sslrootcert');
+const wrongName = errorWithCode('precondition.tls-name-mismatch', 'db.example', 'x.example');
 
 /** A TLS server that records what it decrypts and then hangs up. `answer` is its reply to PostgreSQL's SSLRequest. */
 async function startRecordingServer(answer: 'S' | 'N' | null, reply = '') {
@@ -53,7 +53,7 @@ async function startRecordingServer(answer: 'S' | 'N' | null, reply = '') {
   };
 }
 
-function secured(port: number, system: SystemName, ssl: SslPolicy): Access {
+function secured(port: number, system: SystemName, ssl: SslPolicy): MemberAccess {
   const endpoint = { via: 'published', host: '127.0.0.1', port, ssl } as const;
   const credentials = { username: 'admin', password: 'a secret' };
   return accessTo(port, system, {
@@ -64,17 +64,18 @@ function secured(port: number, system: SystemName, ssl: SslPolicy): Access {
   });
 }
 
-const probe = (kind: ProbeKind) => async (access: Access) => {
+const probe = (kind: ProbeKind) => async (access: MemberAccess) => {
   const opened = await openProbe(kind, access, 10_000);
-  return opened.ask().finally(() => opened.close());
+  return opened.query().finally(() => opened.close());
 };
-async function callGateway(access: Access): Promise<unknown> {
+async function callGateway(access: MemberAccess): Promise<unknown> {
   const gateway = openEtcdGateway(access);
   return gateway.call('/v3/kv/range', {}, 10_000).finally(() => gateway.close());
 }
-const patchConfig = (access: Access) => changePatroni(access, { method: 'PATCH', path: '/config', body: {} }, 10_000);
+const patchConfig = (access: MemberAccess) =>
+  sendPatroniChange(access, { method: 'PATCH', path: '/config', body: {} }, 10_000);
 
-describe.each<[string, SystemName, 'S' | null, (access: Access) => Promise<unknown>]>([
+describe.each<[string, SystemName, 'S' | null, (access: MemberAccess) => Promise<unknown>]>([
   ['PostgreSQL', 'patroni', 'S', probe('postgres')],
   ['PgBouncer', 'pgbouncer', 'S', probe('pgbouncer')],
   ['the Patroni probe', 'patroni', null, probe('patroni')],

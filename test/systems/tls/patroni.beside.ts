@@ -1,9 +1,9 @@
 /** A real Patroni whose configuration is a folder. Its REST API has TLS and a password outside Latin-1. */
 import { expect, test } from 'vitest';
 import { connectEngine } from '../../../source/engine/connect.ts';
-import type { Access } from '../../../source/engine/types.ts';
-import { survey } from '../../../source/systems/find/survey.ts';
-import { changePatroni } from '../../../source/systems/patroni/actions/rest.ts';
+import type { MemberAccess } from '../../../source/engine/types.ts';
+import { runStackDiscovery } from '../../../source/systems/find/survey.ts';
+import { sendPatroniChange } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';
 
@@ -39,15 +39,17 @@ postgresql:
   '30.yml.old': 'restapi: { listen: "0.0.0.0:1" }',
 });
 
-async function patroniAccess(): Promise<Access> {
-  await stack.told(({ patroni }) => patroni?.members[0]?.postgres?.reading === 'ok' && patroni.leader === 'db');
+async function patroniAccess(): Promise<MemberAccess> {
+  await stack.waitForReport(
+    ({ patroni }) => patroni?.members[0]?.postgres?.reading === 'ok' && patroni.leader === 'db',
+  );
   const engine = await connectEngine({ host: null, env: process.env });
-  const { access } = await survey(engine, await engine.list(), { project }).finally(() => engine.close());
-  return access.find(({ member }) => member.system === 'patroni') as Access;
+  const { access } = await runStackDiscovery(engine, await engine.list(), { project }).finally(() => engine.close());
+  return access.find(({ member }) => member.system === 'patroni') as MemberAccess;
 }
 
-const patchConfig = (access: Access) =>
-  changePatroni(access, { method: 'PATCH', path: '/config', body: { retry_timeout: 9 } }, 20_000);
+const patchConfig = (access: MemberAccess) =>
+  sendPatroniChange(access, { method: 'PATCH', path: '/config', body: { retry_timeout: 9 } }, 20_000);
 
 test('ports, passwords and CAs come from the folder, and the password goes only to a verified server', async () => {
   const access = await patroniAccess();

@@ -8,9 +8,9 @@ import { findUnverifiedConnections } from '../../../source/doctor/checks-tls.ts'
 import { createLogRedactor } from '../../../source/engine/compose/masker.ts';
 import { thisMachine } from '../../../source/engine/machine.ts';
 import { parseProjectFile } from '../../../source/engine/project-file.ts';
-import type { Access, ContainerDetails, Endpoint, Engine } from '../../../source/engine/types.ts';
-import { discover } from '../../../source/systems/find/discovery.ts';
-import { listedStack } from '../../../source/systems/find/listed.ts';
+import type { ContainerDetails, Endpoint, Engine, MemberAccess } from '../../../source/engine/types.ts';
+import { discoverTopology } from '../../../source/systems/find/discovery.ts';
+import { discoverListedMembers } from '../../../source/systems/find/listed.ts';
 import { withProxySslPolicy } from '../../../source/systems/find/ssl-policy.ts';
 import { redisDiscovery } from '../../../source/systems/redis/find.ts';
 import { containerWith } from '../../engine/containers.ts';
@@ -30,12 +30,12 @@ type Env = Readonly<Record<string, string>>;
 const describePort = (endpoint: Endpoint | null | undefined): string =>
   `${endpoint?.ssl?.mode ?? 'default'}${endpoint?.ssl?.ca?.length ? '+ca' : ''}`;
 /** Formats an access as `<sslmode of the member's port> <tls or plain> / <sslmode of PostgreSQL>`. */
-const describeAccess = (access: Access | undefined): string =>
+const describeAccess = (access: MemberAccess | undefined): string =>
   `${describePort(access?.endpoint)} ${access?.tls ? 'tls' : 'plain'}${access?.postgres ? ` / ${describePort(access.postgres.endpoint)}` : ''}`;
 
-async function listed(text: string, env: Env = {}): Promise<Access | undefined> {
+async function listed(text: string, env: Env = {}): Promise<MemberAccess | undefined> {
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
-  return (await listedStack(await parseProjectFile(text, join(folder, 'stack.yaml'), {}))).access[0];
+  return (await discoverListedMembers(await parseProjectFile(text, join(folder, 'stack.yaml'), {}))).access[0];
 }
 
 const patroni = (more = '') => `patroni: { members: [10.0.0.1]${more} }`;
@@ -76,7 +76,7 @@ function engineWith(files: Env | null, more: Partial<Engine> = {}): Engine {
     address: 'unix:///x',
     local: true,
     machine: thisMachine(),
-    listening: async () => [],
+    listeningPorts: async () => [],
     readFile,
     ...more,
   } as Engine;
@@ -86,7 +86,7 @@ async function discovered(command: string, files: Env | null, more: Partial<Cont
   const networks = [{ name: 'net', address: '172.30.0.2', aliases: ['db'] }];
   const details = containerWith({ argv: command.split(' '), networks, ...more });
   const engine = engineWith(files && { '/ca': ca, '/client-ca': clientCa, '/cert': cert, ...files });
-  return (await discover(engine, [details], { project: null })).access[0];
+  return (await discoverTopology(engine, [details], { project: null })).access[0];
 }
 
 const redis = 'redis-server --tls-port 6380 --tls-cert-file /cert --tls-ca-cert-file';
@@ -155,9 +155,9 @@ test.each<[string, boolean, Env | null, Env, string | null]>([
     env: { PATRONI_SUPERUSER_PASSWORD: 'hush', PATRONI_RESTAPI_USERNAME: 'api', PATRONI_RESTAPI_PASSWORD: 'hush' },
     ports: [8008, 5432].map((port) => ({ port, hostIp: '127.0.0.1', hostPort: port })),
   });
-  const found = await discover(engineWith(files, { local }), [details], { project: null });
+  const found = await discoverTopology(engineWith(files, { local }), [details], { project: null });
   const [access] = found.access;
-  expect(found.againMs !== undefined).toBe(files === null && !local);
+  expect(found.rediscoverAfterMs !== undefined).toBe(files === null && !local);
   expect([access?.credentials.password, access?.postgres?.credentials.password]).toEqual([expected, expected]);
 });
 
@@ -207,8 +207,8 @@ test.each<[string, Endpoint['via'], string, number]>([
 
 test("Valkey's primaryauth and primaryuser are discovered, and the password is redacted and checked for default values", () => {
   const file = { replicaof: 'cache1 6379', primaryauth: 'hidden', primaryuser: 'copier' };
-  expect(redisDiscovery.knows?.({ args: [], env: {}, file })).toEqual([
-    { system: 'redis', at: ['cache1:6379'], credentials: { username: 'copier', password: 'hidden' } },
+  expect(redisDiscovery.peerCredentials?.({ args: [], env: {}, file })).toEqual([
+    { system: 'redis', addresses: ['cache1:6379'], credentials: { username: 'copier', password: 'hidden' } },
   ]);
   expect(createLogRedactor({})(">>> 'primaryauth hidden extra'")).not.toContain('hidden');
   expect(findDefaultPasswords(containerWith({ argv: ['valkey-server', '--primaryauth', 'changeme'] }))).toHaveLength(1);

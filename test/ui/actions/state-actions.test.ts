@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { bindings } from '../../../source/keys/table.ts';
-import type { Binding } from '../../../source/keys/types.ts';
-import { offerOf, offersOn } from '../../../source/ui/actions/action-offers.ts';
+import { keyBindings } from '../../../source/keys/table.ts';
+import type { KeyBinding } from '../../../source/keys/types.ts';
+import { actionMenuItemsFor, toActionMenuItem } from '../../../source/ui/actions/action-offers.ts';
 import { confirmationText, openActionMenu } from '../../../source/ui/actions/state-actions.ts';
 import { emptyLayout, initialState, type Layer, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
-import { reduce } from '../../../source/ui/state.ts';
-import { isBindingAvailable, isIntentEnabled, scopesOf } from '../../../source/ui/state-keys.ts';
-import { having, healthySnapshot, stopped } from '../../helpers/snapshots.ts';
+import { reduceUiState } from '../../../source/ui/state.ts';
+import { activeKeyScopes, isBindingAvailable, isIntentEnabled } from '../../../source/ui/state-keys.ts';
+import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
 import {
   action,
   fakeActions,
@@ -21,7 +21,7 @@ import {
 import { plan } from '../../screens/fake-drills.ts';
 import { viewOf } from '../../screens/screen.ts';
 
-const all: readonly Binding[] = bindings;
+const all: readonly KeyBinding[] = keyBindings;
 const healthyView = viewOf();
 const subjects = [target('patroni1')];
 const dialog = {
@@ -29,12 +29,12 @@ const dialog = {
   action: restart,
   targets: subjects,
   input: '',
-  left: [],
+  skippedMessages: [],
   preview: preview(),
   index: 0,
   top: 0,
   typed: '',
-  trouble: null,
+  error: null,
 } as const satisfies Layer;
 
 /** One layer of each kind that a key can be pressed in. */
@@ -45,18 +45,18 @@ const layers: readonly Layer[] = [
   { kind: 'palette', index: 0, filter: '' },
   { kind: 'sort', index: 0 },
   { kind: 'drills', drill: null, filter: '' },
-  { kind: 'confirm', plan: plan(), typed: '', trouble: null },
+  { kind: 'confirm', plan: plan(), typed: '', error: null },
   { kind: 'leave' },
   { kind: 'actions', of: 'selection', subjects, index: 0, filter: '', note: null },
-  { kind: 'action-input', action: setting, targets: subjects, typed: '', trouble: null },
+  { kind: 'action-input', action: setting, targets: subjects, typed: '', error: null },
   dialog,
   { kind: 'action-progress', top: null, from: null },
-  { kind: 'connections', index: 0, said: null, looking: false },
+  { kind: 'connections', index: 0, message: null, isLoading: false },
   { kind: 'doctor', top: 0, filter: '' },
 ];
 
 test('with --read-only, keys that change the stack are unavailable and disabled in every layer', () => {
-  const changing = all.filter(({ changes }) => changes === true);
+  const changing = all.filter(({ changesStack }) => changesStack === true);
   expect(changing.length).toBeGreaterThan(9);
   expect(changing.filter((binding) => isBindingAvailable(initialState, binding))).toEqual([]);
   const able: UiState = { ...initialState, actions: true, drills: true };
@@ -87,7 +87,7 @@ test('row keys work only in panes and in layers that show a row', () => {
 });
 
 test('text input is active only in filterable menus, prompts and dialogs that require a typed name', () => {
-  const inner = (layer: Layer) => scopesOf({ ...initialState, layers: [layer] })[0];
+  const inner = (layer: Layer) => activeKeyScopes({ ...initialState, layers: [layer] })[0];
   expect(layers.filter((layer) => inner(layer) === 'text').map(({ kind }) => kind)).toEqual([
     'palette',
     'confirm',
@@ -101,7 +101,7 @@ test('text input is active only in filterable menus, prompts and dialogs that re
 
 test('actions are offered by scope and system, and for several targets only if they support that', () => {
   const ids = (names: readonly string[]) =>
-    offersOn(fakeActions().list(), names.map(target), healthyView).map((offer) => offer.action.id);
+    actionMenuItemsFor(fakeActions().list(), names.map(target), healthyView).map((offer) => offer.action.id);
   expect(ids(['patroni1'])).toEqual([
     'container.restart',
     'container.stop',
@@ -121,23 +121,28 @@ test('actions are offered by scope and system, and for several targets only if t
 });
 
 test('an action skips the targets it is unavailable for, and gives the reason if none remains', () => {
-  const view = viewOf(having(healthySnapshot(), stopped('etcd2')));
-  const both = offerOf(restart, [target('etcd1'), target('etcd2')], view);
+  const view = viewOf(withChanges(healthySnapshot(), stopped('etcd2')));
+  const both = toActionMenuItem(restart, [target('etcd1'), target('etcd2')], view);
   expect(both).toMatchObject({
     targets: [{ name: 'etcd1' }],
-    why: null,
-    without: [{ why: 'the container is not running' }],
+    unavailableReason: null,
+    skipped: [{ unavailableReason: 'the container is not running' }],
   });
-  expect(offerOf(restart, [target('etcd2')], view)).toMatchObject({ why: 'the container is not running', without: [] });
-  expect(offerOf(reinitialise, [target('patroni2')], healthyView)).toMatchObject({ why: 'the member is the leader' });
+  expect(toActionMenuItem(restart, [target('etcd2')], view)).toMatchObject({
+    unavailableReason: 'the container is not running',
+    skipped: [],
+  });
+  expect(toActionMenuItem(reinitialise, [target('patroni2')], healthyView)).toMatchObject({
+    unavailableReason: 'the member is the leader',
+  });
 });
 
 test('cluster and stack actions use the name of the cluster or stack as their target', () => {
-  expect(offerOf(rolling, [target('patroni3')], healthyView)?.targets).toEqual([
+  expect(toActionMenuItem(rolling, [target('patroni3')], healthyView)?.targets).toEqual([
     { name: 'patroni', system: 'patroni', member: null, container: null },
   ]);
-  const everything = action({ id: 'stack.x', label: 'X', does: 'x', scope: 'stack' });
-  expect(offerOf(everything, [], healthyView)?.targets).toEqual([
+  const everything = action({ id: 'stack.x', label: 'X', description: 'x', scope: 'stack' });
+  expect(toActionMenuItem(everything, [], healthyView)?.targets).toEqual([
     { name: 'paws', system: null, member: null, container: null },
   ]);
 });
@@ -160,11 +165,11 @@ test('in a dialog, arrows move between choices and page keys scroll; without cho
   ];
   const state = (layer: Layer): UiState => ({ ...initialState, layers: [layer] });
   const choice = state({ ...dialog, preview: preview({ choices: two }) });
-  const down = reduce(reduce(choice, { ui: 'move', by: 1 }, shown), { ui: 'move', by: 1 }, shown);
+  const down = reduceUiState(reduceUiState(choice, { ui: 'move', by: 1 }, shown), { ui: 'move', by: 1 }, shown);
   expect(down.layers).toMatchObject([{ index: 1, top: 0 }]);
-  expect(reduce(choice, { ui: 'page', by: 1 }, shown).layers).toMatchObject([{ index: 0, top: 10 }]);
-  expect(reduce(state(dialog), { ui: 'move', by: 1 }, shown).layers).toMatchObject([{ index: 0, top: 1 }]);
-  expect(reduce(state(dialog), { ui: 'jump', to: 'last' }, shown).layers).toMatchObject([{ top: 20 }]);
+  expect(reduceUiState(choice, { ui: 'page', by: 1 }, shown).layers).toMatchObject([{ index: 0, top: 10 }]);
+  expect(reduceUiState(state(dialog), { ui: 'move', by: 1 }, shown).layers).toMatchObject([{ index: 0, top: 1 }]);
+  expect(reduceUiState(state(dialog), { ui: 'jump', to: 'last' }, shown).layers).toMatchObject([{ top: 20 }]);
 });
 
 test('confirming a destructive action on several targets requires its name and the target count', () => {

@@ -3,7 +3,7 @@ import type { ReadStream } from 'node:tty';
 import { expect, test } from 'vitest';
 import {
   createTerminalHandover,
-  type Suspend,
+  type SuspendTerminal,
   uiTerminalModes,
 } from '../../../source/ui/connections/terminal-handover.ts';
 import { createTerminalEmulator } from '../../helpers/emulator.ts';
@@ -23,8 +23,8 @@ function recordedHandover(paced: Promise<void> | null = null) {
         return true;
       },
     } as unknown as NodeJS.WriteStream,
-    pace: {
-      quiet() {
+    pacer: {
+      drain() {
         steps.push('quiet');
         return paced;
       },
@@ -40,7 +40,7 @@ function recordedHandover(paced: Promise<void> | null = null) {
     },
     openInput: () => input as unknown as ReadStream,
   });
-  const suspend: Suspend = async (during) => {
+  const suspend: SuspendTerminal = async (during) => {
     steps.push('suspend');
     await during().finally(() => steps.push('back'));
   };
@@ -48,29 +48,29 @@ function recordedHandover(paced: Promise<void> | null = null) {
 }
 
 test('waits for replies, suspends Ink, pauses input and saves settings, then undoes all of it', async () => {
-  const { lend, lent, suspend, steps } = recordedHandover();
-  await lend(suspend, async () => {
-    expect(lent()).toBe(true);
+  const { handOver, isHandedOver, suspend, steps } = recordedHandover();
+  await handOver(suspend, async () => {
+    expect(isHandedOver()).toBe(true);
     steps.push('turn');
   });
   expect(steps).toEqual(['quiet', 'suspend', 'pause', 'save', 'turn', 'restore as it was', 'back', 'resume']);
-  expect(lent()).toBe(false);
+  expect(isHandedOver()).toBe(false);
 });
 
 test('restores the terminal when the handed-over code throws', async () => {
-  const { lend, lent, suspend, steps } = recordedHandover();
-  const turn = lend(suspend, async () => {
+  const { handOver, isHandedOver, suspend, steps } = recordedHandover();
+  const turn = handOver(suspend, async () => {
     throw new Error('no such thing');
   });
   await expect(turn).rejects.toThrow('no such thing');
   expect(steps.slice(-3)).toEqual(['restore as it was', 'back', 'resume']);
-  expect(lent()).toBe(false);
+  expect(isHandedOver()).toBe(false);
 });
 
 test('enables line wrap and disables the mouse during a handover, then restores the modes and resets leftover ones', async () => {
-  const { lend, suspend, screen, written } = recordedHandover();
+  const { handOver, suspend, screen, written } = recordedHandover();
   let during: readonly string[] = [];
-  await lend(suspend, async ({ print }) => {
+  await handOver(suspend, async ({ print }) => {
     during = screen.leftovers();
     print('\x1b[?1h\x1b[?1002h\x1b[?1004h\x1b[?2004h\x1b[?2026h\x1b[?25l\x1b[3;5r\x1b[31mhalf a line');
   });
@@ -85,10 +85,10 @@ test('enables line wrap and disables the mouse during a handover, then restores 
 });
 
 test('reclaim aborts the session and resolves once the screen is restored', async () => {
-  const { lend, reclaim, suspend, steps } = recordedHandover();
+  const { handOver, reclaim, suspend, steps } = recordedHandover();
   expect(reclaim()).toBeNull();
   const begun = Promise.withResolvers<void>();
-  const turn = lend(suspend, async ({ signal }) => {
+  const turn = handOver(suspend, async ({ signal }) => {
     begun.resolve();
     await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
   });
@@ -100,8 +100,8 @@ test('reclaim aborts the session and resolves once the screen is restored', asyn
 
 test('reclaim cancels a handover that has not started yet', async () => {
   const answered = Promise.withResolvers<void>();
-  const { lend, reclaim, suspend, steps } = recordedHandover(answered.promise);
-  const turn = lend(suspend, async () => {
+  const { handOver, reclaim, suspend, steps } = recordedHandover(answered.promise);
+  const turn = handOver(suspend, async () => {
     steps.push('turn');
   });
   const back = reclaim();
@@ -111,10 +111,10 @@ test('reclaim cancels a handover that has not started yet', async () => {
 });
 
 test('seize restores the terminal immediately and only once', async () => {
-  const { lend, seize, suspend, steps } = recordedHandover();
-  await lend(suspend, async () => {
-    seize();
-    seize();
+  const { handOver, resetNow, suspend, steps } = recordedHandover();
+  await handOver(suspend, async () => {
+    resetNow();
+    resetNow();
     steps.push('turn');
   });
   expect(steps.filter((step) => step.startsWith('restore'))).toHaveLength(1);
@@ -123,16 +123,16 @@ test('seize restores the terminal immediately and only once', async () => {
 
 test('the wait for Enter also ends on Ctrl+C or reclaim', async () => {
   for (const how of ['enter', 'interrupt', 'reclaim'] as const) {
-    const { lend, suspend, input, interrupted, reclaim } = recordedHandover();
+    const { handOver, suspend, input, handleInterrupt, reclaim } = recordedHandover();
     const waiting = Promise.withResolvers<void>();
-    const turn = lend(suspend, async ({ entered }) => {
-      const done = entered();
+    const turn = handOver(suspend, async ({ waitForEnter }) => {
+      const done = waitForEnter();
       waiting.resolve();
       await done;
     });
     await waiting.promise;
     if (how === 'enter') input.write('\n');
-    else if (how === 'interrupt') interrupted();
+    else if (how === 'interrupt') handleInterrupt();
     else await reclaim();
     await turn;
     expect(input.destroyed).toBe(true);
@@ -140,12 +140,12 @@ test('the wait for Enter also ends on Ctrl+C or reclaim', async () => {
 });
 
 test('a second handover waits until the screen is restored from the first', async () => {
-  const { lend, suspend, steps } = recordedHandover();
+  const { handOver, suspend, steps } = recordedHandover();
   await Promise.all([
-    lend(suspend, async () => {
+    handOver(suspend, async () => {
       steps.push('one');
     }),
-    lend(suspend, async () => {
+    handOver(suspend, async () => {
       steps.push('two');
     }),
   ]);

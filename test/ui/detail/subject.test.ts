@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import type { StackEvent } from '../../../source/base/events.ts';
 import type { StackView } from '../../../source/monitor/types.ts';
 import type { PaneId } from '../../../source/systems/kit/pane.ts';
-import { subjectsOf } from '../../../source/ui/detail/subject.ts';
+import { markedOrSelectedTargets } from '../../../source/ui/detail/subject.ts';
 import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { openLogLayer } from '../../../source/ui/logs/state-logs.ts';
 import { eventOf } from '../../helpers/events.ts';
-import { container, having, healthySnapshot, missing, now } from '../../helpers/snapshots.ts';
+import { container, healthySnapshot, missing, now, withChanges } from '../../helpers/snapshots.ts';
 import { viewOf } from '../../screens/screen.ts';
 
 const events: readonly StackEvent[] = [
@@ -24,7 +24,7 @@ const at = (
   currentView: StackView | null = view,
 ) => {
   const shown: ScreenLayout = { ...emptyLayout, keys };
-  return subjectsOf({ ...initialState, pane, ...change }, shown, currentView);
+  return markedOrSelectedTargets({ ...initialState, pane, ...change }, shown, currentView);
 };
 
 test('a row in any pane resolves to its container, and to a member if it is one', () => {
@@ -53,7 +53,7 @@ test('an open layer takes precedence over the pane and its marks', () => {
   const detail = { kind: 'detail', pane: 'patroni', key: 'patroni:patroni2', top: 0, filter: '' } as const;
   expect(at('etcd', [], { ...marks, layers: [detail] })).toEqual([patroni2]);
   const log = (services: readonly string[] | null) =>
-    subjectsOf(openLogLayer({ ...initialState, ...marks }, services, null), emptyLayout, view);
+    markedOrSelectedTargets(openLogLayer({ ...initialState, ...marks }, services, null), emptyLayout, view);
   expect(log(['patroni2'])).toEqual([patroni2]);
   expect(log(['patroni2', 'etcd1'])).toEqual([]);
   expect(log(null)).toEqual([]);
@@ -72,7 +72,7 @@ test('there is no subject without a view, without a row, or for a removed row', 
 });
 
 test('a member keeps its names when its container is gone, and a scaled service uses container names', () => {
-  const gone = viewOf(having(base, missing('patroni2')));
+  const gone = viewOf(withChanges(base, missing('patroni2')));
   expect(at('containers', ['paws-patroni2-1'], {}, gone)).toEqual([patroni2]);
   const twice = viewOf({
     ...base,

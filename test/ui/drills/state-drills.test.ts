@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import type { Intent } from '../../../source/keys/types.ts';
-import { confirmDrill, targetNames, withHealStage } from '../../../source/ui/drills/state-drills.ts';
+import type { KeyIntent } from '../../../source/keys/types.ts';
+import { confirmDrill, formatDrillTargets, withHealStage } from '../../../source/ui/drills/state-drills.ts';
 import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
-import { reduce } from '../../../source/ui/state.ts';
-import { isIntentEnabled, scopesOf } from '../../../source/ui/state-keys.ts';
+import { reduceUiState } from '../../../source/ui/state.ts';
+import { activeKeyScopes, isIntentEnabled } from '../../../source/ui/state-keys.ts';
 import { cascade, notReady, plan, redisKill } from '../../screens/fake-drills.ts';
 
 const shown: ScreenLayout = { ...emptyLayout, plans: [plan(), notReady, redisKill], lines: 30, page: 10 };
 const running: ScreenLayout = { ...shown, drill: 'running' };
 const finished: ScreenLayout = { ...shown, drill: 'done' };
 const start: UiState = { ...initialState, drills: true };
-const press = (state: UiState, on: ScreenLayout, ...intents: readonly Intent['ui'][]): UiState =>
-  intents.reduce((before, ui) => reduce(before, { ui } as Intent, on), state);
+const press = (state: UiState, on: ScreenLayout, ...intents: readonly KeyIntent['ui'][]): UiState =>
+  intents.reduce((before, ui) => reduceUiState(before, { ui } as KeyIntent, on), state);
 const kinds = (state: UiState) => state.layers.map(({ kind }) => kind);
 
 describe('!', () => {
@@ -46,20 +46,22 @@ test('drill keys are enabled only when drills are available', () => {
 
 test('key scopes follow the top layer, and text input is active only where text is typed', () => {
   const menu = press(start, shown, 'break');
-  expect(scopesOf(menu)).toEqual(['drill', 'list', 'global']);
-  expect(scopesOf(press(menu, shown, 'filter'))).toEqual(['text', 'drill', 'list', 'global']);
-  expect(scopesOf(press(menu, shown, 'choose'))).toEqual(['text', 'dialog', 'global']);
-  const second = reduce(menu, { ui: 'move', by: 1 }, shown);
-  expect(scopesOf(press(second, shown, 'choose'))).toEqual(['dialog', 'global']);
-  expect(scopesOf(press(start, shown, 'heal'))).toEqual(['dialog', 'global']);
-  expect(scopesOf(press(start, running, 'quit'))).toEqual(['dialog', 'global']);
+  expect(activeKeyScopes(menu)).toEqual(['drill', 'list', 'global']);
+  expect(activeKeyScopes(press(menu, shown, 'filter'))).toEqual(['text', 'drill', 'list', 'global']);
+  expect(activeKeyScopes(press(menu, shown, 'choose'))).toEqual(['text', 'dialog', 'global']);
+  const second = reduceUiState(menu, { ui: 'move', by: 1 }, shown);
+  expect(activeKeyScopes(press(second, shown, 'choose'))).toEqual(['dialog', 'global']);
+  expect(activeKeyScopes(press(start, shown, 'heal'))).toEqual(['dialog', 'global']);
+  expect(activeKeyScopes(press(start, running, 'quit'))).toEqual(['dialog', 'global']);
 });
 
 test('the menu keeps its selected drill when plans change, and falls back to the first if it disappears', () => {
-  const menu = reduce(press(start, shown, 'break'), { ui: 'jump', to: 'last' }, shown);
+  const menu = reduceUiState(press(start, shown, 'break'), { ui: 'jump', to: 'last' }, shown);
   expect(menu.layers.at(-1)).toMatchObject({ drill: 'redis-master-kill' });
   const fewer: ScreenLayout = { ...shown, plans: [redisKill, plan()] };
-  expect(reduce(menu, { ui: 'move', by: 1 }, fewer).layers.at(-1)).toMatchObject({ drill: 'patroni-leader-kill' });
+  expect(reduceUiState(menu, { ui: 'move', by: 1 }, fewer).layers.at(-1)).toMatchObject({
+    drill: 'patroni-leader-kill',
+  });
   expect(press(menu, { ...shown, plans: [plan()] }, 'choose').layers.at(-1)).toMatchObject({
     plan: { drill: { id: 'patroni-leader-kill' } },
   });
@@ -71,7 +73,7 @@ describe('Enter in the confirmation dialog', () => {
     ...start,
     layers: [
       { kind: 'drills', drill: null, filter: '' },
-      { kind: 'confirm', plan: plan(), typed, trouble: null },
+      { kind: 'confirm', plan: plan(), typed, error: null },
     ],
   });
 
@@ -84,12 +86,12 @@ describe('Enter in the confirmation dialog', () => {
 
   test('starts nothing after wrong text, a role change, a newly missing prerequisite or without a current plan', () => {
     for (const [typed, now, expected] of [
-      ['patroni', plan(), { trouble: { kind: 'wrong' } }],
-      ['', plan(), { trouble: { kind: 'wrong' } }],
-      ['PATRONI2', plan(), { trouble: { kind: 'wrong' } }],
-      ['patroni2', plan({ on: 'patroni1' }), { typed: '', trouble: { kind: 'moved', from: 'patroni2' } }],
+      ['patroni', plan(), { error: { kind: 'wrong' } }],
+      ['', plan(), { error: { kind: 'wrong' } }],
+      ['PATRONI2', plan(), { error: { kind: 'wrong' } }],
+      ['patroni2', plan({ on: 'patroni1' }), { typed: '', error: { kind: 'moved', from: 'patroni2' } }],
       ['patroni2', plan({ missing: ['no'] }), { plan: { missing: ['no'] } }],
-      ['patroni2', undefined, { trouble: { kind: 'refused' } }],
+      ['patroni2', undefined, { error: { kind: 'refused' } }],
     ] as const) {
       const { state, start: started } = confirmDrill(withConfirmDialog(typed), now);
       expect(started).toBeNull();
@@ -109,21 +111,21 @@ describe('Enter in the confirmation dialog', () => {
 
 test('q on the overview asks for confirmation during a drill; q again quits and Esc cancels', () => {
   const prompted = press(start, running, 'quit');
-  expect([kinds(prompted), prompted.ended]).toEqual([['leave'], false]);
-  expect(press(prompted, running, 'quit').ended).toBe(true);
-  expect([kinds(press(prompted, running, 'back')), press(prompted, running, 'back').ended]).toEqual([[], false]);
-  expect(press(start, finished, 'quit').ended).toBe(true);
+  expect([kinds(prompted), prompted.shouldQuit]).toEqual([['leave'], false]);
+  expect(press(prompted, running, 'quit').shouldQuit).toBe(true);
+  expect([kinds(press(prompted, running, 'back')), press(prompted, running, 'back').shouldQuit]).toEqual([[], false]);
+  expect(press(start, finished, 'quit').shouldQuit).toBe(true);
   expect(isIntentEnabled(prompted, { ui: 'accept' })).toBe(false);
 });
 
 test('a heal result is ignored if its dialog was already closed', () => {
   expect(withHealStage(start, 'done', ['x'])).toEqual(start);
   expect(withHealStage(press(start, shown, 'heal'), 'done', ['x']).layers).toEqual([
-    { kind: 'heal', stage: 'done', said: ['x'] },
+    { kind: 'heal', stage: 'done', message: ['x'] },
   ]);
 });
 
 test('each target of a drill is listed once', () => {
-  expect(targetNames(cascade)).toBe('etcd1, patroni2 and redis1');
-  expect(targetNames(plan({ breaks: [...plan().breaks, ...plan().breaks] }))).toBe('patroni2');
+  expect(formatDrillTargets(cascade)).toBe('etcd1, patroni2 and redis1');
+  expect(formatDrillTargets(plan({ breaks: [...plan().breaks, ...plan().breaks] }))).toBe('patroni2');
 });

@@ -30,13 +30,13 @@ test('GNU screen gets the sequence in chunks shorter than its limit', () => {
 });
 
 test('oversized text is cut at a line boundary, or at a character boundary if it is one line', () => {
-  expect(fitToClipboard(['a', 'b'])).toEqual({ text: 'a\nb', lines: 2, cut: false });
-  expect(fitToClipboard([])).toEqual({ text: '', lines: 0, cut: false });
+  expect(fitToClipboard(['a', 'b'])).toEqual({ text: 'a\nb', lines: 2, isTruncated: false });
+  expect(fitToClipboard([])).toEqual({ text: '', lines: 0, isTruncated: false });
   const many = fitToClipboard(Array.from({ length: 100 }, () => 'x'.repeat(999)));
-  expect([many.lines, many.cut, many.text.length]).toEqual([55, true, 54_999]);
+  expect([many.lines, many.isTruncated, many.text.length]).toEqual([55, true, 54_999]);
   for (const before of ['', 'a', 'ab']) {
-    const { text, lines, cut } = fitToClipboard([before + '✓'.repeat(30_000)]);
-    expect([lines, cut, text.replaceAll('✓', '')]).toEqual([1, true, before]);
+    const { text, lines, isTruncated } = fitToClipboard([before + '✓'.repeat(30_000)]);
+    expect([lines, isTruncated, text.replaceAll('✓', '')]).toEqual([1, true, before]);
     expect(Buffer.from(text).toString('base64').length).toBeLessThanOrEqual(74_000);
     expect(Buffer.byteLength(text)).toBeGreaterThan(55_490);
   }

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Intent } from '../../../source/keys/types.ts';
+import type { KeyIntent } from '../../../source/keys/types.ts';
 import type { LogFinder, LogPipeline } from '../../../source/logs/types.ts';
 import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
-import { logEffects } from '../../../source/ui/logs/log-effects.ts';
-import { logWindow } from '../../../source/ui/logs/log-window.ts';
-import { logOf } from '../../../source/ui/logs/state-logs.ts';
-import { insertText, reduce } from '../../../source/ui/state.ts';
+import { createLogEffects } from '../../../source/ui/logs/log-effects.ts';
+import { createFilteredLogView } from '../../../source/ui/logs/log-window.ts';
+import { findLogLayer } from '../../../source/ui/logs/state-logs.ts';
+import { insertText, reduceUiState } from '../../../source/ui/state.ts';
 import { now } from '../../helpers/snapshots.ts';
 import { type FakeLine, fakeLogs } from '../../screens/fake-logs.ts';
 
@@ -16,14 +16,14 @@ const lines = (texts: readonly string[], newest = 0): FakeLine[] =>
 function setUp(logs: LogPipeline) {
   let state: UiState = { ...initialState, logs: true };
   const written: string[] = [];
-  const change = (next: UiState): void => {
+  const setState = (next: UiState): void => {
     state = effects.follow(state, next);
   };
-  const effects = logEffects({
+  const effects = createLogEffects({
     logs,
     view: () => null,
     state: () => state,
-    change,
+    setState,
     now: () => now,
     write: (sequence) => written.push(sequence),
     env: {},
@@ -31,28 +31,28 @@ function setUp(logs: LogPipeline) {
   });
   const shown = (): ScreenLayout => {
     const matches = (slot: number) => logs.finder.matches(slot);
-    const window = logWindow(logs.buffer, { sources: null, levels: null, matches, context: null });
+    const window = createFilteredLogView(logs.buffer, { sources: null, levels: null, matches, context: null });
     const ids = Array.from({ length: Math.min(10, logs.buffer.size) }, (_, row) =>
       logs.buffer.idOf(logs.buffer.slotAt(logs.buffer.size - Math.min(10, logs.buffer.size) + row)),
     );
-    return { ...emptyLayout, log: { ids, ...window.shown }, services: ['etcd1', 'redis1'] };
+    return { ...emptyLayout, log: { ids, ...window.layout }, services: ['etcd1', 'redis1'] };
   };
-  const press = (...intents: readonly (Intent | Intent['ui'])[]): void => {
+  const press = (...intents: readonly (KeyIntent | KeyIntent['ui'])[]): void => {
     for (const each of intents) {
-      const intent = (typeof each === 'string' ? { ui: each } : each) as Intent;
-      if (!effects.perform(intent, shown())) change(reduce(state, intent, shown()));
+      const intent = (typeof each === 'string' ? { ui: each } : each) as KeyIntent;
+      if (!effects.perform(intent, shown())) setState(reduceUiState(state, intent, shown()));
     }
   };
   press('logs');
   return {
     press,
-    type: (text: string) => change(insertText(state, text)),
+    type: (text: string) => setState(insertText(state, text)),
     written,
-    reach: () => effects.reach(shown()),
-    goal: (at: number) => change({ ...state, logGoal: at }),
+    reach: () => effects.scrollToPendingTime(shown()),
+    goal: (at: number) => setState({ ...state, pendingLogTime: at }),
     state: () => state,
-    said: () => logOf(state)?.said,
-    log: () => logOf(state),
+    output: () => findLogLayer(state)?.message,
+    log: () => findLogLayer(state),
   };
 }
 
@@ -93,7 +93,7 @@ test('new lines are counted from when following was paused', () => {
   const { press, log } = setUp(logs);
   press({ ui: 'move', by: -1 });
   expect(log()?.pausedAt).toBe(3);
-  logs.put(lines(['d'], -100));
+  logs.addLines(lines(['d'], -100));
   press({ ui: 'move', by: -1 });
   expect(log()?.pausedAt).toBe(3);
   press('log-follow', 'log-follow');
@@ -102,43 +102,43 @@ test('new lines are counted from when following was paused', () => {
 
 test('"no match" is marked as provisional while the search is still running', () => {
   const fake = fakeLogs(lines(['a']));
-  const runningSearch = { pattern: 'zz', hits: 0, tested: 0, total: 1, caughtUp: false, trouble: null };
-  const { press, type, said } = setUp({ ...fake, finder: { ...fake.finder, state: runningSearch } });
+  const runningSearch = { pattern: 'zz', hits: 0, tested: 0, total: 1, caughtUp: false, error: null };
+  const { press, type, output } = setUp({ ...fake, finder: { ...fake.finder, state: runningSearch } });
   press('filter');
   type('zz');
   press('accept', { ui: 'log-hit', by: 1 });
-  expect(said()).toMatch(/^no match.*still searching/);
+  expect(output()).toMatch(/^no match.*still searching/);
 });
 
 test('marked lines are copied in log order with their original text', () => {
   const logs = fakeLogs(lines(['one', '\x1b[31mtwo', 'three']));
-  const { press, written, said } = setUp(logs);
+  const { press, written, output } = setUp(logs);
   press('log-follow', 'log-mark', { ui: 'move', by: -2 }, 'log-mark', 'log-copy');
   expect(copied(written)).toEqual(['one\nthree']);
-  expect(said()).toMatch(/^copied 2 lines/);
+  expect(output()).toMatch(/^copied 2 lines/);
   press('back', { ui: 'jump', to: 'first' }, { ui: 'move', by: 1 }, 'log-copy');
   expect(copied(written).at(-1)).toBe('\x1b[31mtwo');
 });
 
 test('a copy that exceeds the terminal limit is truncated, with a message', () => {
   const logs = fakeLogs(lines(Array.from({ length: 80 }, () => 'x'.repeat(999))));
-  const { press, written, said } = setUp(logs);
+  const { press, written, output } = setUp(logs);
   press({ ui: 'jump', to: 'first' });
   for (let line = 0; line < 80; line += 1) press('log-mark');
   press('log-copy');
-  expect(said()).toMatch(/limit.* 55 of 80 lines.*54k/);
+  expect(output()).toMatch(/limit.* 55 of 80 lines.*54k/);
   expect(copied(written)[0]).toHaveLength(54_999);
 });
 
 test('evicted marks or an empty log produce a message instead of an empty copy or file', () => {
   const logs = fakeLogs(lines(['old']), { bounds: { lines: 2, bytes: 1_000_000 } });
-  const { press, written, said } = setUp(logs);
+  const { press, written, output } = setUp(logs);
   press('log-follow', 'log-mark');
-  logs.put(lines(['a', 'b', 'c'], -1_000));
+  logs.addLines(lines(['a', 'b', 'c'], -1_000));
   press('log-copy');
-  expect([said(), written]).toEqual([expect.stringContaining('marked lines'), []]);
+  expect([output(), written]).toEqual([expect.stringContaining('marked lines'), []]);
   press('log-clear', 'log-save', 'accept');
-  expect(said()).toMatch(/^no lines.*save/);
+  expect(output()).toMatch(/^no lines.*save/);
 });
 
 test('the requested time stays pending until the backlog has been read', () => {
@@ -147,18 +147,18 @@ test('the requested time stays pending until the backlog has been read', () => {
   const at = (ago: number) => now - ago;
   goal(at(5_000));
   reach();
-  expect([log()?.cursor, state().logGoal]).toEqual([null, at(5_000)]);
-  logs.put([{ ago: 1_000, service: 'etcd1', text: 'late' }]);
+  expect([log()?.cursor, state().pendingLogTime]).toEqual([null, at(5_000)]);
+  logs.addLines([{ ago: 1_000, service: 'etcd1', text: 'late' }]);
   reach();
   const first = log()?.cursor;
-  expect([first === null, state().logGoal]).toEqual([false, at(5_000)]);
-  logs.put([
+  expect([first === null, state().pendingLogTime]).toEqual([false, at(5_000)]);
+  logs.addLines([
     { ago: 4_000, service: 'etcd1', text: 'nearer' },
     { ago: 6_000, service: 'etcd1', text: 'before' },
   ]);
   reach();
   expect(logs.buffer.text(log()?.cursor?.slot ?? -1)).toBe('nearer');
-  expect(state().logGoal).toBe(at(5_000));
+  expect(state().pendingLogTime).toBe(at(5_000));
 });
 
 test('once the backlog is read, the log moves to the requested time or gives up if it has no such line', () => {
@@ -171,16 +171,16 @@ test('once the backlog is read, the log moves to the requested time or gives up 
     goal(now - ago);
     reach();
     const cursor = log()?.cursor ?? null;
-    expect([cursor && logs.buffer.text(cursor.slot), state().logGoal]).toEqual([found, null]);
+    expect([cursor && logs.buffer.text(cursor.slot), state().pendingLogTime]).toEqual([found, null]);
   }
 });
 
 test('backlog lines do not count as new, and a time before the oldest line is reported', () => {
   const logs = fakeLogs(lines(['a', 'b', 'c']), { services: ['etcd1'] });
-  const { goal, reach, said, log } = setUp(logs);
+  const { goal, reach, output, log } = setUp(logs);
   goal(now - 3_600_000);
   reach();
-  expect([log()?.pausedAt, said()]).toEqual([3, expect.stringMatching(/starts at \d\d:\d\d:\d\d/)]);
+  expect([log()?.pausedAt, output()]).toEqual([3, expect.stringMatching(/starts at \d\d:\d\d:\d\d/)]);
 });
 
 test('moving the cursor cancels the pending jump to a time', () => {
@@ -189,5 +189,5 @@ test('moving the cursor cancels the pending jump to a time', () => {
   goal(now - 60_000);
   reach();
   press({ ui: 'move', by: 1 });
-  expect(state().logGoal).toBeNull();
+  expect(state().pendingLogTime).toBeNull();
 });

@@ -5,14 +5,14 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createLogBuffer } from '../../../source/logs/buffer.ts';
 import type { LogBuffer, LogSource } from '../../../source/logs/types.ts';
 import {
-  copyLines,
+  defaultLogFilePath,
   describeSaveError,
-  proposedPath,
   resolveTypedPath,
-  saveLines,
+  saveLogLines,
+  snapshotLogLines,
 } from '../../../source/ui/logs/log-save.ts';
 import type { LogLayout } from '../../../source/ui/logs/log-types.ts';
-import { logWindow } from '../../../source/ui/logs/log-window.ts';
+import { createFilteredLogView } from '../../../source/ui/logs/log-window.ts';
 
 process.env.TZ = 'UTC';
 const now = Date.parse('2026-11-23T21:04:11.123Z');
@@ -28,7 +28,7 @@ function filled(lines: readonly string[], bound = 200_000): { buffer: LogBuffer;
   const buffer = createLogBuffer({ lines: bound, bytes: 64_000_000 });
   add(buffer, lines, 0);
   const everything = { sources: null, levels: null, matches: null, context: null };
-  return { buffer, shown: { ids: [], ...logWindow(buffer, everything).shown } };
+  return { buffer, shown: { ids: [], ...createFilteredLogView(buffer, everything).layout } };
 }
 
 function add(buffer: LogBuffer, lines: readonly string[], first: number): void {
@@ -41,7 +41,7 @@ function add(buffer: LogBuffer, lines: readonly string[], first: number): void {
 
 /** Saves the given slots, by default all shown lines, to a file. */
 const save = (path: string, { buffer, shown }: ReturnType<typeof filled>, slots = shown.slots()): Promise<string> =>
-  saveLines(path, copyLines(slots, buffer, path), sources);
+  saveLogLines(path, snapshotLogLines(slots, buffer, path), sources);
 
 test('plain lines are prefixed with time and service and are otherwise unchanged', async () => {
   const path = join(folder(), 'a.log');
@@ -85,14 +85,14 @@ test('an existing file is never overwritten', async () => {
 test('saves all of 100 000 lines without blocking the event loop for long', async () => {
   const all = filled(Array.from({ length: 100_000 }, (_, index) => `line ${index} ${'x'.repeat(80)}`));
   const path = join(folder(), 'a.log');
-  const copied = copyLines(all.shown.slots(), all.buffer, path);
+  const copied = snapshotLogLines(all.shown.slots(), all.buffer, path);
   let turns = 0;
   const turn = () => {
     turns += 1;
     turning = setImmediate(turn);
   };
   let turning = setImmediate(turn);
-  await saveLines(path, copied, sources);
+  await saveLogLines(path, copied, sources);
   clearImmediate(turning);
   const numbers = readFileSync(path, 'utf8')
     .trim()
@@ -116,8 +116,8 @@ test('lines evicted during the save are included, and lines added during it are 
 });
 
 test('suggests a path in a writable directory and resolves typed paths', () => {
-  expect(proposedPath(now, '/', '/elsewhere')).toBe('/paws-logs-20261123-210411.log');
-  expect(proposedPath(now, '/proc/nothing', '/elsewhere')).toBe('/elsewhere/paws-logs-20261123-210411.log');
+  expect(defaultLogFilePath(now, '/', '/elsewhere')).toBe('/paws-logs-20261123-210411.log');
+  expect(defaultLogFilePath(now, '/proc/nothing', '/elsewhere')).toBe('/elsewhere/paws-logs-20261123-210411.log');
   expect(resolveTypedPath(' ~/a.log ', '/here', '/home/me')).toBe('/home/me/a.log');
   expect(resolveTypedPath('b/a.log', '/here', '/home/me')).toBe('/here/b/a.log');
   expect(resolveTypedPath('/tmp/a.log', '/here', '/home/me')).toBe('/tmp/a.log');

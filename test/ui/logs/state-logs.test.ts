@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { Intent } from '../../../source/keys/types.ts';
+import type { KeyIntent } from '../../../source/keys/types.ts';
 import type { LogLineId } from '../../../source/logs/types.ts';
 import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import type { LogLayer, LogLayout } from '../../../source/ui/logs/log-types.ts';
-import { logOf, openLogLayer, withLogMessage } from '../../../source/ui/logs/state-logs.ts';
-import { insertText, reduce } from '../../../source/ui/state.ts';
-import { isIntentEnabled, scopesOf } from '../../../source/ui/state-keys.ts';
+import { findLogLayer, openLogLayer, withLogMessage } from '../../../source/ui/logs/state-logs.ts';
+import { insertText, reduceUiState } from '../../../source/ui/state.ts';
+import { activeKeyScopes, isIntentEnabled } from '../../../source/ui/state-keys.ts';
 
 const id = (position: number): LogLineId => ({ slot: position, seq: position + 1 });
 const at = ({ slot }: LogLineId) => slot;
@@ -21,7 +21,7 @@ function linesShown({ from = 0, to = 99, bottom = to, hits = [] }: Lines = {}): 
     first: () => id(from),
     slots: () => Int32Array.from({ length: to - from + 1 }, (_, index) => id(from + index).slot),
     last: () => id(to),
-    hit(line, direction) {
+    nextMatch(line, direction) {
       const beyond = line === null ? to + 1 : at(line);
       const found = direction > 0 ? hits.find((hit) => hit > beyond) : hits.findLast((hit) => hit < beyond);
       return found === undefined ? null : id(found);
@@ -40,13 +40,13 @@ const shown: ScreenLayout = {
 };
 const hits: ScreenLayout = { ...shown, log: linesShown({ hits: [10, 50, 95] }) };
 const open = openLogLayer({ ...initialState, logs: true }, null, null);
-const intentOf = (intent: Intent | string): Intent =>
-  typeof intent === 'string' ? ({ ui: intent } as Intent) : intent;
-const pressOn = (on: ScreenLayout, state: UiState, ...intents: readonly (Intent | string)[]): UiState =>
-  intents.reduce<UiState>((before, intent) => reduce(before, intentOf(intent), on), state);
-const press = (state: UiState, ...intents: readonly (Intent | string)[]) => pressOn(shown, state, ...intents);
+const intentOf = (intent: KeyIntent | string): KeyIntent =>
+  typeof intent === 'string' ? ({ ui: intent } as KeyIntent) : intent;
+const pressOn = (on: ScreenLayout, state: UiState, ...intents: readonly (KeyIntent | string)[]): UiState =>
+  intents.reduce<UiState>((before, intent) => reduceUiState(before, intentOf(intent), on), state);
+const press = (state: UiState, ...intents: readonly (KeyIntent | string)[]) => pressOn(shown, state, ...intents);
 const log = (state: UiState): LogLayer => {
-  const found = logOf(state);
+  const found = findLogLayer(state);
   if (found === null) throw new Error('no log is open');
   return found;
 };
@@ -58,8 +58,8 @@ const top = (state: UiState) => {
   const line = log(state).top;
   return line === null ? null : at(line);
 };
-const up: Intent = { ui: 'move', by: -1 };
-const down: Intent = { ui: 'move', by: 1 };
+const up: KeyIntent = { ui: 'move', by: -1 };
+const down: KeyIntent = { ui: 'move', by: 1 };
 
 describe('following', () => {
   test('pauses on moving up, without scrolling the view', () => {
@@ -106,17 +106,21 @@ describe('a search', () => {
   const typed = insertText(press(open, 'filter'), 'ERR');
 
   test('is kept by Enter; Esc clears it first, then the marks, then closes the log', () => {
-    expect([typed.typing, log(typed).filter, scopesOf(typed)]).toEqual([
+    expect([typed.typing, log(typed).filter, activeKeyScopes(typed)]).toEqual([
       true,
       'ERR',
       ['text', 'log', 'list', 'global'],
     ]);
     let state = press(typed, 'accept');
-    expect([state.typing, log(state).filter, scopesOf(state)]).toEqual([false, 'ERR', ['log', 'list', 'global']]);
+    expect([state.typing, log(state).filter, activeKeyScopes(state)]).toEqual([
+      false,
+      'ERR',
+      ['log', 'list', 'global'],
+    ]);
     state = press(state, 'log-mark', 'log-only', 'filter', 'back');
-    expect([state.typing, log(state).filter, log(state).only]).toEqual([false, 'ERR', true]);
+    expect([state.typing, log(state).filter, log(state).onlyMatches]).toEqual([false, 'ERR', true]);
     state = press(state, 'back');
-    expect([log(state).filter, log(state).only, log(state).marked]).toEqual(['', false, [id(99)]]);
+    expect([log(state).filter, log(state).onlyMatches, log(state).marked]).toEqual(['', false, [id(99)]]);
     state = press(state, 'back');
     expect(log(state).marked).toEqual([]);
     expect(press(state, 'back').layers).toEqual([]);
@@ -135,8 +139,8 @@ describe('a search', () => {
     expect([cursor(before), top(before)]).toEqual([50, 47]);
     expect(cursor(pressOn(hits, before, { ui: 'log-hit', by: 1 }))).toBe(95);
     const none = pressOn(hits, newest, { ui: 'log-hit', by: 1 });
-    expect([cursor(none), log(none).said]).toEqual([95, expect.stringMatching(/^no newer match.* N /)]);
-    expect(log(press(typed, { ui: 'log-hit', by: -1 })).said).toBe('no match');
+    expect([cursor(none), log(none).message]).toEqual([95, expect.stringMatching(/^no newer match.* N /)]);
+    expect(log(press(typed, { ui: 'log-hit', by: -1 })).message).toBe('no match');
   });
 
   test('scrolls to a match on Enter if the log is paused, and keeps following otherwise', () => {
@@ -147,43 +151,43 @@ describe('a search', () => {
 
   test('has its keys enabled only while there is a pattern', () => {
     for (const ui of ['log-hit', 'log-only'] as const) {
-      expect([ui, isIntentEnabled(open, { ui, by: 1 } as Intent)]).toEqual([ui, false]);
-      expect([ui, isIntentEnabled(typed, { ui, by: 1 } as Intent)]).toEqual([ui, true]);
+      expect([ui, isIntentEnabled(open, { ui, by: 1 } as KeyIntent)]).toEqual([ui, false]);
+      expect([ui, isIntentEnabled(typed, { ui, by: 1 } as KeyIntent)]).toEqual([ui, true]);
     }
     expect(isIntentEnabled(typed, { ui: 'log-context', by: 1 })).toBe(false);
     const only = press(typed, 'log-only');
     expect(isIntentEnabled(only, { ui: 'log-context', by: 1 })).toBe(true);
-    expect(log(press(only, 'erase-all')).only).toBe(false);
+    expect(log(press(only, 'erase-all')).onlyMatches).toBe(false);
   });
 
   test('lets the context grow and shrink, down to zero', () => {
-    const [more, less]: readonly [Intent, Intent] = [
+    const [more, less]: readonly [KeyIntent, KeyIntent] = [
       { ui: 'log-context', by: 1 },
       { ui: 'log-context', by: -1 },
     ];
-    expect(press(typed, more, more, less).logLook.context).toBe(1);
-    expect(press(typed, less).logLook.context).toBe(0);
+    expect(press(typed, more, more, less).logDisplay.context).toBe(1);
+    expect(press(typed, less).logDisplay.context).toBe(0);
   });
 });
 
 describe('display options', () => {
   test('timestamp styles cycle', () => {
-    const styles = [1, 2, 3, 4].map((times) => press(open, ...Array(times).fill('log-stamps')).logLook.stamps);
+    const styles = [1, 2, 3, 4].map((times) => press(open, ...Array(times).fill('log-stamps')).logDisplay.timestamps);
     expect(styles).toEqual(['full', 'relative', 'none', 'time']);
   });
 
   test('persist when the log is closed and reopened', () => {
     const state = press(open, 'log-wrap', 'log-raw', 'log-ansi', 'quit');
-    expect(openLogLayer(state, null, null).logLook).toMatchObject({ wrap: true, raw: true, ansi: false });
+    expect(openLogLayer(state, null, null).logDisplay).toMatchObject({ wrap: true, raw: true, ansi: false });
   });
 
   test('horizontal scrolling is disabled while lines are wrapped', () => {
-    const right: Intent = { ui: 'log-shift', by: 1 };
-    const left: Intent = { ui: 'log-shift', by: -1 };
-    expect(log(press(open, right, right)).shift).toBe(32);
-    expect(log(press(open, right, left, left)).shift).toBe(0);
+    const right: KeyIntent = { ui: 'log-shift', by: 1 };
+    const left: KeyIntent = { ui: 'log-shift', by: -1 };
+    expect(log(press(open, right, right)).scrollX).toBe(32);
+    expect(log(press(open, right, left, left)).scrollX).toBe(0);
     const wrapped = press(open, right, 'log-wrap');
-    expect([log(wrapped).shift, isIntentEnabled(wrapped, right), isIntentEnabled(open, right)]).toEqual([
+    expect([log(wrapped).scrollX, isIntentEnabled(wrapped, right), isIntentEnabled(open, right)]).toEqual([
       0,
       false,
       true,
@@ -230,7 +234,7 @@ describe('checkbox menus', () => {
     expect([
       isIntentEnabled(menu, { ui: 'toggle' }),
       isIntentEnabled(menu, { ui: 'log-copy' }),
-      scopesOf(menu)[0],
+      activeKeyScopes(menu)[0],
     ]).toEqual([true, false, 'dialog']);
   });
 });
@@ -243,15 +247,15 @@ test('Space marks consecutive lines and unmarks a marked one', () => {
 
 test('display options that may have no visible effect are confirmed with a message', () => {
   const messages = (...keys: Parameters<typeof press>[1][]) =>
-    keys.map((key, index) => log(press(open, ...keys.slice(0, index + 1))).said ?? String(key));
+    keys.map((key, index) => log(press(open, ...keys.slice(0, index + 1))).message ?? String(key));
   expect(messages('log-raw', 'log-raw')).toMatchSnapshot();
   expect(messages('log-ansi', 'log-ansi')).toMatchSnapshot();
 });
 
 test('the next key press or typed text clears the message', () => {
   const messages = withLogMessage(open, 'copied the line');
-  expect(log(press(messages, 'log-wrap')).said).toBeNull();
-  expect(log(insertText(messages, 'x')).said).toBeNull();
+  expect(log(press(messages, 'log-wrap')).message).toBeNull();
+  expect(log(insertText(messages, 'x')).message).toBeNull();
 });
 
 test('log keys are disabled when logs are unavailable', () => {
@@ -266,9 +270,9 @@ test('log keys are disabled when logs are unavailable', () => {
 
 test('the time prompt accepts text and disables the movement keys', () => {
   const prompt = insertText(press(open, 'log-time'), '-1x');
-  expect(prompt.layers.at(-1)).toEqual({ kind: 'log-time', typed: '-1x', trouble: null });
+  expect(prompt.layers.at(-1)).toEqual({ kind: 'log-time', typed: '-1x', error: null });
   expect(press(prompt, 'erase').layers.at(-1)).toMatchObject({ typed: '-1' });
-  expect([scopesOf(prompt)[0], isIntentEnabled(prompt, up), isIntentEnabled(prompt, { ui: 'accept' })]).toEqual([
+  expect([activeKeyScopes(prompt)[0], isIntentEnabled(prompt, up), isIntentEnabled(prompt, { ui: 'accept' })]).toEqual([
     'text',
     false,
     true,

@@ -9,7 +9,7 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
   let now = 0;
   let bytes = 0;
   const timers = new Map<() => void, number>();
-  const asked: number[] = [];
+  const requests: number[] = [];
   const pace = createFramePacer({
     clock: {
       now: () => now,
@@ -21,7 +21,7 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
     },
     write: (text) => {
       expect(text).toBe(statusQuery);
-      asked.push(now);
+      requests.push(now);
     },
     bytes: () => bytes,
   });
@@ -31,21 +31,21 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
   const draw = () => {
     frames.push(now);
     bytes += frameBytes;
-    pace.written();
-    pace.next(draw);
+    pace.frameWritten();
+    pace.scheduleFrame(draw);
   };
   return {
     pace,
     frames,
-    asked,
+    requests,
     close,
-    begin: () => pace.next(draw),
+    begin: () => pace.scheduleFrame(draw),
     keyFrames,
     press: () =>
-      pace.key(() => {
+      pace.scheduleKeyFrame(() => {
         keyFrames.push(now);
         bytes += keyBytes;
-        pace.written();
+        pace.frameWritten();
       }),
     timers: () => timers.size,
     /** Advances the clock one millisecond at a time, calling `each` after every step. */
@@ -65,7 +65,7 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
 
 /** Simulates a terminal that replies to each query after `delayMs`. */
 const replyAfter = (subject: ReturnType<typeof paced>, delayMs: number) => (now: number) => {
-  for (const at of subject.asked) if (at + delayMs === now) subject.pace.heard(statusReply);
+  for (const at of subject.requests) if (at + delayMs === now) subject.pace.handleReport(statusReply);
 };
 const gaps = (times: readonly number[]) => times.slice(1).map((time, index) => time - (times[index] ?? 0));
 
@@ -78,11 +78,11 @@ test('the first frame is drawn immediately and later ones 120 ms apart', () => {
 });
 
 test('no queries are sent unless pacing is open', () => {
-  const { close, press, pace, asked } = paced();
+  const { close, press, pace, requests } = paced();
   close();
   press();
-  pace.next(pace.written);
-  expect(asked).toEqual([]);
+  pace.scheduleFrame(pace.frameWritten);
+  expect(requests).toEqual([]);
 });
 
 test("a key's frame is drawn immediately, even while another frame is in flight", () => {
@@ -103,12 +103,12 @@ test('holding a key down on a slow link keeps at most two pages in flight', () =
   subject.begin();
   subject.pass(20_000, (now) => {
     // At 20 kB/s each page takes 200 ms, and pages are sent sequentially.
-    while (due.length < subject.asked.length) {
+    while (due.length < subject.requests.length) {
       freeAt = Math.max(freeAt, now) + 200;
       due.push(freeAt);
     }
     if (now > 1_000) maxInFlight = Math.max(maxInFlight, due.filter((at) => at > now).length);
-    if (due.includes(now)) subject.pace.heard(statusReply);
+    if (due.includes(now)) subject.pace.handleReport(statusReply);
     if (now % 33 === 0) subject.press();
   });
   expect(maxInFlight).toBe(2);
@@ -129,7 +129,7 @@ test('an empty frame sends no query and causes no delay', () => {
   subject.begin();
   subject.pass(240);
   expect(subject.frames).toEqual([0, 120, 240]);
-  expect(subject.asked).toEqual([]);
+  expect(subject.requests).toEqual([]);
 });
 
 test('the next frame waits for the reply plus a fifth of the round trip, leaving room for keys', () => {
@@ -154,7 +154,7 @@ test('a terminal that never replies is queried twice, then redrawn four times pe
   const subject = paced();
   subject.begin();
   subject.pass(4_000);
-  expect(subject.asked).toHaveLength(2);
+  expect(subject.requests).toHaveLength(2);
   expect(subject.frames.slice(0, 3)).toEqual([0, 1_000, 2_000]);
   expect(new Set(gaps(subject.frames.slice(2)))).toEqual(new Set([250]));
 });
@@ -167,13 +167,13 @@ test('a link that takes 3 s per frame is treated as slow, not unresponsive, so f
   let freeAt = 0;
   let maxInFlight = 0;
   subject.pass(60_000, (now) => {
-    while (due.length < subject.asked.length) {
+    while (due.length < subject.requests.length) {
       freeAt = Math.max(freeAt, now) + 3_000;
       due.push(freeAt);
     }
     inFlight = due.filter((at) => at > now).length;
     if (now > 20_000) maxInFlight = Math.max(maxInFlight, inFlight);
-    if (due.includes(now)) subject.pace.heard(statusReply);
+    if (due.includes(now)) subject.pace.handleReport(statusReply);
   });
   expect(maxInFlight).toBe(1);
   expect(subject.frames.length).toBeGreaterThan(10);
@@ -182,8 +182,8 @@ test('a link that takes 3 s per frame is treated as slow, not unresponsive, so f
 test('other terminal reports are not mistaken for a reply', () => {
   const { pace, begin } = paced();
   begin();
-  pace.heard('\x1b[3n');
-  expect(pace.quiet()).not.toBe(null);
+  pace.handleReport('\x1b[3n');
+  expect(pace.drain()).not.toBe(null);
 });
 
 test('on exit, an outstanding reply is awaited for up to 300 ms', async () => {
@@ -191,19 +191,19 @@ test('on exit, an outstanding reply is awaited for up to 300 ms', async () => {
   subject.begin();
   subject.pass(100);
   let quiet = false;
-  const leaving = subject.pace.quiet()?.then(() => {
+  const leaving = subject.pace.drain()?.then(() => {
     quiet = true;
   });
   subject.pass(150);
   await Promise.resolve();
   expect(quiet).toBe(false);
-  subject.pace.heard(statusReply);
+  subject.pace.handleReport(statusReply);
   await leaving;
   expect(quiet).toBe(true);
 
   const mute = paced();
   mute.begin();
-  const given = mute.pace.quiet();
+  const given = mute.pace.drain();
   mute.pass(300);
   await given;
 });
@@ -211,22 +211,22 @@ test('on exit, an outstanding reply is awaited for up to 300 ms', async () => {
 test('exit does not wait if no reply is expected', () => {
   const answered = paced();
   answered.begin();
-  answered.pace.heard(statusReply);
-  expect(answered.pace.quiet()).toBe(null);
+  answered.pace.handleReport(statusReply);
+  expect(answered.pace.drain()).toBe(null);
   const mute = paced();
   mute.begin();
   mute.pass(5_000);
-  expect(mute.pace.quiet()).toBe(null);
+  expect(mute.pace.drain()).toBe(null);
 });
 
 test('during exit nothing is drawn or queried, and no timer remains', () => {
   const subject = paced();
   subject.begin();
   subject.pass(10, replyAfter(subject, 1));
-  expect(subject.pace.quiet()).toBe(null);
+  expect(subject.pace.drain()).toBe(null);
   subject.pass(1_000);
   expect(subject.frames).toHaveLength(1);
-  expect(subject.asked).toHaveLength(1);
+  expect(subject.requests).toHaveLength(1);
   expect(subject.timers()).toBe(0);
 });
 
@@ -234,23 +234,23 @@ test('a requested frame can be cancelled', () => {
   const subject = paced();
   subject.begin();
   const drawn: string[] = [];
-  const cancel = subject.pace.next(() => drawn.push('forgotten'));
+  const cancel = subject.pace.scheduleFrame(() => drawn.push('forgotten'));
   cancel();
   subject.pass(1_000, replyAfter(subject, 1));
   expect(drawn).toEqual([]);
 });
 
 test('during a terminal handover no queries are sent, and frames then resume without waiting for lost replies', async () => {
-  const { pace, begin, frames, asked, pass } = paced();
+  const { pace, begin, frames, requests, pass } = paced();
   begin();
   pass(10);
-  pace.heard(statusReply);
+  pace.handleReport(statusReply);
   pass(200);
-  const [drawn, questions] = [frames.length, asked.length];
-  void pace.quiet();
+  const [drawn, questions] = [frames.length, requests.length];
+  void pace.drain();
   pass(3_000);
-  expect([frames.length, asked.length]).toEqual([drawn, questions]);
+  expect([frames.length, requests.length]).toEqual([drawn, questions]);
   pace.resume();
   pass(1);
-  expect([frames.length, asked.length]).toEqual([drawn + 1, questions + 1]);
+  expect([frames.length, requests.length]).toEqual([drawn + 1, questions + 1]);
 });

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import {
   type NotificationMethod,
-  noticeSequence,
-  noticeText,
+  notificationSequence,
+  notificationText,
   startVerdictNotifications,
 } from '../../../source/ui/terminal/notices.ts';
-import { engineLost, having, healthySnapshot, stopped } from '../../helpers/snapshots.ts';
+import { engineLost, healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
 import { openScreen, viewOf } from '../../screens/screen.ts';
 
 const ok = viewOf();
-const broken = viewOf(having(healthySnapshot(), stopped('redis3')));
+const broken = viewOf(withChanges(healthySnapshot(), stopped('redis3')));
 
 /** Starts verdict notifications with a fake store and a fake clock. */
 function startNotifications(method: NotificationMethod = 'osc9') {
@@ -71,7 +71,7 @@ test('notifies once when the verdict changes, and again when it returns to ok', 
 
 test('ignores verdict changes during the first polls after startup', () => {
   const { show, pass, written } = startNotifications();
-  show(viewOf(having(healthySnapshot(), engineLost(1_000))));
+  show(viewOf(withChanges(healthySnapshot(), engineLost(1_000))));
   pass(500);
   show(broken);
   pass(500);
@@ -120,24 +120,26 @@ test('control characters in untrusted text never reach the terminal', () => {
     { system: 'redis', code: 'redis.no-master', level: 'down', text: 'a\x1b]0;b\x07\u009cc; d\n' },
   ] as const;
   const nasty = { ...ok, report: { ...ok.report, stack: 'p\x1bq', verdict: { level: 'down' as const, reasons } } };
-  const text = noticeText(nasty);
+  const text = notificationText(nasty);
   expect(text).not.toMatch(/\p{Control}/u);
   expect(text).toContain('c; d');
-  expect(noticeSequence('osc777', text, {})).toBe(`\x1b]777;notify;paws-top;${text.replaceAll(';', ',')}\x07`);
-  expect(noticeText({ ...nasty, report: { ...nasty.report, stack: 'x'.repeat(9_000) } }).length).toBeLessThan(200);
+  expect(notificationSequence('osc777', text, {})).toBe(`\x1b]777;notify;paws-top;${text.replaceAll(';', ',')}\x07`);
+  expect(notificationText({ ...nasty, report: { ...nasty.report, stack: 'x'.repeat(9_000) } }).length).toBeLessThan(
+    200,
+  );
 });
 
 test('inside tmux a message is wrapped for passthrough, and a bell is sent unchanged', () => {
-  expect(noticeSequence('osc9', 'x', { TMUX: '/tmp/tmux-0/default,1,0' })).toBe(
+  expect(notificationSequence('osc9', 'x', { TMUX: '/tmp/tmux-0/default,1,0' })).toBe(
     '\x1b]9;x\x07\x1bPtmux;\x1b\x1b]9;x\x07\x1b\\',
   );
-  expect(noticeSequence('bell', 'x', { TMUX: '/tmp/tmux-0/default,1,0' })).toBe('\x07');
+  expect(notificationSequence('bell', 'x', { TMUX: '/tmp/tmux-0/default,1,0' })).toBe('\x07');
 });
 
 test('the UI writes notifications outside its frames, and only if they are enabled', async () => {
   for (const notify of ['osc777', undefined] as const) {
     const screen = await openScreen(notify === undefined ? {} : { notify });
-    screen.pass(10_000);
+    screen.advanceTime(10_000);
     screen.show({ ...broken, snapshot: { ...broken.snapshot, at: broken.snapshot.at + 10_000 } });
     await screen.until(/DEGRADED/);
     expect(screen.raw().includes('\x1b]777;notify;paws-top;paws: degraded: redis3')).toBe(notify !== undefined);

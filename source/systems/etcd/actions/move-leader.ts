@@ -1,14 +1,14 @@
 import { StackError } from '../../../base/errors.ts';
 import type { EtcdProbeResult } from '../../../base/usage.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
-import { parseStatus } from '../ask/responses.ts';
+import { parseEtcdStatus } from '../ask/responses.ts';
 
 const statusTimeoutMs = 1_000;
 /** etcd itself limits the transfer to one election timeout, 1 s by default. */
 const transferTimeoutMs = 7_000;
 
-type Transfer = { readonly access: readonly Access[]; readonly to: string | null };
+type Transfer = { readonly access: readonly MemberAccess[]; readonly to: string | null };
 
 /**
  * Transfers leadership to `to` or, if null, to the first other responding voter, and returns a message. The request
@@ -21,7 +21,7 @@ export async function moveEtcdLeader({ access, to }: Transfer): Promise<string> 
     const answers = await Promise.all(
       gateways.map(async ({ name, gateway }) => {
         const body = await gateway.call('/v3/maintenance/status', {}, statusTimeoutMs).catch(() => null);
-        return body === null ? [] : [{ name, gateway, status: parseStatus(body, name) }];
+        return body === null ? [] : [{ name, gateway, status: parseEtcdStatus(body, name) }];
       }),
     );
     const answering = answers.flat();

@@ -2,10 +2,10 @@ import { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer } from '../../../base/usage.ts';
 import { optionValue } from '../../find/command.ts';
 import { configWithoutFiles } from '../../find/config.ts';
-import { untilSettled, waitUntilHealthy } from '../../kit/actions/health.ts';
+import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { memberTarget, respondingMembers } from '../../kit/actions/targets.ts';
-import { isDataInside } from '../../kit/data-inside.ts';
-import { previewOf, refusedPreview } from '../../kit/preview.ts';
+import { storesDataInContainer } from '../../kit/data-inside.ts';
+import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
 import { pollUntil } from '../../kit/until.ts';
 import { parseEtcdMemberList } from '../ask/responses.ts';
@@ -33,13 +33,16 @@ type JoinConfig = {
 const importCompose = () => import('../../kit/actions/by-compose.ts');
 
 /** @throws StackError `precondition` if the configuration cannot be determined or does not allow a rejoin */
-async function loadJoinConfig({ targets, means }: Pick<ActionContext, 'targets' | 'means'>): Promise<JoinConfig> {
+async function loadJoinConfig({
+  targets,
+  dependencies,
+}: Pick<ActionContext, 'targets' | 'dependencies'>): Promise<JoinConfig> {
   const [target] = targets;
-  const details = (await means.containers()).find(({ container }) => container.name === target?.container);
+  const details = (await dependencies.containers()).find(({ container }) => container.name === target?.container);
   const service = details?.container.service ?? null;
   if (details === undefined || service === null)
     throw new StackError('precondition.not-compose', 'the container was not created by Docker Compose');
-  if (isDataInside(details)) {
+  if (storesDataInContainer(details)) {
     throw new StackError('precondition.no-volume', `${service} has no named volume to keep its new data in`);
   }
   const { args, env } = configWithoutFiles(details, etcdDiscovery);
@@ -70,15 +73,15 @@ const wipeDataArgs = ({ service, data }: JoinConfig): readonly string[] => [
 ];
 
 /** Deletes the member's data. A missing `rm` (image without a shell) is tolerated: a lost volume leaves nothing to delete. */
-async function wipeData(config: JoinConfig, { means, say }: ActionRunContext): Promise<void> {
+async function wipeData(config: JoinConfig, { dependencies, log }: ActionRunContext): Promise<void> {
   const { runComposeCommand } = await importCompose();
   try {
-    await runComposeCommand(means, wipeDataArgs(config), { what: `emptying ${config.data}` });
-    say(`${config.service} stopped and its data deleted`);
+    await runComposeCommand(dependencies, wipeDataArgs(config), { what: `emptying ${config.data}` });
+    log(`${config.service} stopped and its data deleted`);
   } catch (error) {
     if (!(error instanceof StackError) || !/executable file not found|no such file or directory/.test(error.message))
       throw error;
-    say(`${config.service} stopped; ${config.data} was not deleted because the image has no rm command`);
+    log(`${config.service} stopped; ${config.data} was not deleted because the image has no rm command`);
   }
 }
 
@@ -114,73 +117,76 @@ const isSameMember = ({ name, peerUrls }: JoinConfig, peer: EtcdPeer): boolean =
   peer.name === name || peer.peerUrls.some((url) => peerUrls.includes(url));
 
 /** Removes the member from the cluster and adds it again, which gives it a new id. Returns the new member list. */
-async function readdMember(config: JoinConfig, { means, say }: ActionRunContext, at: string) {
-  const old = (await fetchMemberList(means, at)).find((peer) => isSameMember(config, peer));
+async function readdMember(config: JoinConfig, { dependencies, log }: ActionRunContext, at: string) {
+  const old = (await fetchMemberList(dependencies, at)).find((peer) => isSameMember(config, peer));
   if (old !== undefined) {
     const ID = BigInt(`0x${old.memberId}`).toString();
-    await callEtcd(means, at, '/v3/cluster/member/remove', { ID }, callTimeoutMs);
-    say(`${config.service} removed from the cluster`);
+    await callEtcd(dependencies, at, '/v3/cluster/member/remove', { ID }, callTimeoutMs);
+    log(`${config.service} removed from the cluster`);
   }
-  const add = () => callEtcd(means, at, '/v3/cluster/member/add', { peerURLs: config.peerUrls }, callTimeoutMs);
+  const add = () => callEtcd(dependencies, at, '/v3/cluster/member/add', { peerURLs: config.peerUrls }, callTimeoutMs);
   const retryIfUnhealthy = (error: unknown): null => {
     if (error instanceof StackError && /unhealthy cluster/.test(error.message)) return null;
     throw error;
   };
   const what = 'etcd accepts the new member';
   const added = await pollUntil(() => add().catch(retryIfUnhealthy), {
-    everyMs: 1_000,
-    deadlineMs: memberAddTimeoutMs,
+    intervalMs: 1_000,
+    timeoutMs: memberAddTimeoutMs,
     what,
   });
-  say(`${config.service} added as a new member`);
+  log(`${config.service} added as a new member`);
   return parseEtcdMemberList(added);
 }
 
 /** Starts the member once with the join settings. Later starts read the membership from the data directory. */
 async function joinOnce(config: JoinConfig, running: ActionRunContext, at: string): Promise<void> {
-  const { means } = running;
+  const { dependencies } = running;
   const [{ runComposeCommand }, peers] = await Promise.all([importCompose(), readdMember(config, running, at)]);
   const members = peers.flatMap((peer) => peer.peerUrls.map((url) => `${peer.name || config.name}=${url}`));
   const what = `starting ${config.service} in a temporary container`;
-  await runComposeCommand(means, joinArgs(config, existingClusterSettings(members.join())), { what });
+  await runComposeCommand(dependencies, joinArgs(config, existingClusterSettings(members.join())), { what });
   const joined = async () =>
-    (await fetchMemberList(means, at)).some((peer) => isSameMember(config, peer) && peer.name !== '') ? true : null;
-  await pollUntil(joined, { everyMs: 300, deadlineMs: joinTimeoutMs, what: `${config.service} has joined` });
+    (await fetchMemberList(dependencies, at)).some((peer) => isSameMember(config, peer) && peer.name !== '')
+      ? true
+      : null;
+  await pollUntil(joined, { intervalMs: 300, timeoutMs: joinTimeoutMs, what: `${config.service} has joined` });
 }
 
 /** Runs `work` with the member's container stopped, and always restarts it. The undo is journaled in case we are killed. */
-async function withContainerStopped(config: JoinConfig, { means }: ActionRunContext, work: () => Promise<void>) {
+async function withContainerStopped(config: JoinConfig, { dependencies }: ActionRunContext, work: () => Promise<void>) {
   const { service, container } = config;
   const temporary = joinContainerName(config);
-  const release = await means.keep(`${service} rejoins its cluster`, [
+  const release = await dependencies.journalUndo(`${service} rejoins its cluster`, [
     { op: 'end', container: temporary, name: temporary },
     { op: 'start', container, name: service },
   ]);
   try {
-    await means.engine.control.stop(container);
+    await dependencies.engine.control.stop(container);
     await work();
   } finally {
-    let left = true;
+    let keepEntry = true;
     try {
-      await means.cli(['rm', '--force', temporary]); // safe: every acknowledged write is already on disk
-      await means.engine.control.start(container);
-      const containers = (await means.containers()).map((details) => details.container);
-      left = containers.some(({ name, state }) => name === container && state === 'exited');
+      await dependencies.cli(['rm', '--force', temporary]); // safe: every acknowledged write is already on disk
+      await dependencies.engine.control.start(container);
+      const containers = (await dependencies.containers()).map((details) => details.container);
+      keepEntry = containers.some(({ name, state }) => name === container && state === 'exited');
     } finally {
-      await release({ left });
+      await release({ keepEntry });
     }
   }
 }
 
-export const rejoin: Action = {
+export const etcdRejoinAction: Action = {
   id: 'etcd.rejoin',
   label: 'Rejoin cluster',
-  does: 'Removes this member from the cluster, deletes its data and adds it again, so that it copies the data from the others.',
+  description:
+    'Removes this member from the cluster, deletes its data and adds it again, so that it copies the data from the others.',
   scope: 'member',
   system: 'etcd',
   danger: 'destroys',
-  many: false,
-  ask: null,
+  acceptsMultiple: false,
+  prompt: null,
   unavailable(target, seen) {
     const name = target.member ?? target.name;
     const { leader = null, quorum = { healthy: 0, needed: 1 } } = seen.report.etcd ?? {};
@@ -190,17 +196,17 @@ export const rejoin: Action = {
     return isUnhealthy ? null : 'this member is healthy';
   },
   async preview(given) {
-    const { seen, means } = given;
-    const at = respondingMembers('etcd', seen).find((name) => name !== given.targets[0]?.member);
+    const { stackState, dependencies } = given;
+    const at = respondingMembers('etcd', stackState).find((name) => name !== given.targets[0]?.member);
     if (at === undefined) return refusedPreview('no other etcd member is responding');
-    const [config] = await Promise.all([loadJoinConfig(given), means.compose()]);
+    const [config] = await Promise.all([loadJoinConfig(given), dependencies.compose()]);
     const { service, container, peerUrls } = config;
-    return previewOf({
+    return createActionPreview({
       effects: [
         `${service} loses its data and copies the database from the other members, which keep running.`,
         'The action waits until the member is healthy. Until then, etcd can lose no more members than it can now.',
       ],
-      literal: [
+      commands: [
         `docker stop ${container}`,
         `docker compose ${wipeDataArgs(config).join(' ')}`,
         `POST /v3/cluster/member/remove {"ID":"…"}   # on ${at}, with the ID of ${service}`,
@@ -213,8 +219,8 @@ export const rejoin: Action = {
     });
   },
   async run(running) {
-    const { means, say, seen, signal } = running;
-    const before = means.seen() ?? seen;
+    const { dependencies, log, stackState, signal } = running;
+    const before = dependencies.stackState() ?? stackState;
     const config = await loadJoinConfig(running);
     const { service } = config;
     const at = respondingMembers('etcd', before).find((name) => name !== running.targets[0]?.member) ?? '';
@@ -222,11 +228,11 @@ export const rejoin: Action = {
     await withContainerStopped(config, running, async () => {
       await wipeData(config, running);
       await joinOnce(config, running, at);
-      say(`${service} has joined and is starting with its normal configuration`);
+      log(`${service} has joined and is starting with its normal configuration`);
     });
     const since = Date.now();
     await waitUntilHealthy(running, memberTarget('etcd', running.targets[0]?.member ?? service, before), since);
-    await untilSettled(running, 'etcd', { before, since });
+    await waitUntilSystemStable(running, 'etcd', { before, since });
     return `${service} is a member again`;
   },
 };

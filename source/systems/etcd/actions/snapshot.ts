@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { basename } from 'node:path';
 import type { Writable } from 'node:stream';
 import { type ErrorCode, StackError } from '../../../base/errors.ts';
-import { bytes } from '../../../base/format.ts';
+import { formatBytes } from '../../../base/format.ts';
 import { respondingMembers } from '../../kit/actions/targets.ts';
 import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../kit/atomic-file.ts';
-import { cancelChoice, cancelledMessage, previewOf, refusedPreview } from '../../kit/preview.ts';
+import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
 import type { EtcdGateway } from '../ask/gateway.ts';
 
@@ -25,7 +25,7 @@ function pickSnapshotSource(seen: StackState): string | null {
  * Writes a member's database to a file and verifies it against the digest that etcd sends. The digest stays at the end
  * of the file, where `etcdutl snapshot restore` expects it. Returns the size in bytes. @throws StackError
  */
-export async function saveSnapshot(gateway: EtcdGateway, file: Writable, signal: AbortSignal): Promise<number> {
+export async function saveEtcdSnapshot(gateway: EtcdGateway, file: Writable, signal: AbortSignal): Promise<number> {
   const idleAbort = new AbortController();
   const timer = setTimeout(() => idleAbort.abort(), idleTimeoutMs);
   const hash = createHash('sha256');
@@ -62,46 +62,48 @@ export async function saveSnapshot(gateway: EtcdGateway, file: Writable, signal:
   return size;
 }
 
-export const etcdSnapshot: Action = {
+export const etcdSnapshotAction: Action = {
   id: 'etcd.snapshot',
   label: 'Save snapshot',
-  does: 'Saves the whole etcd database to a file that `etcdutl snapshot restore` can restore.',
+  description: 'Saves the whole etcd database to a file that `etcdutl snapshot restore` can restore.',
   scope: 'cluster',
   system: 'etcd',
   danger: 'safe',
-  many: false,
-  ask: { what: 'File', hint: 'etcd.db', initial: '' },
+  acceptsMultiple: false,
+  prompt: { label: 'File', hint: 'etcd.db', initial: '' },
   unavailable: (_target, seen) => (respondingMembers('etcd', seen).length > 0 ? null : 'no etcd member is responding'),
-  async preview({ input, seen }) {
+  async preview({ input, stackState }) {
     if (input.trim() === '') return refusedPreview('enter a file name');
     const path = resolveUserPath(input.trim());
-    const [{ exists, obstacle }, member] = [await checkOutputPath(path), pickSnapshotSource(seen)];
+    const [{ exists, obstacle }, member] = [await checkOutputPath(path), pickSnapshotSource(stackState)];
     if (obstacle !== null) return refusedPreview(obstacle);
     if (member === null) return refusedPreview('no etcd member is responding');
-    const size = seen.report.etcd?.members.find(({ name }) => name === member)?.dbBytes ?? null;
-    return previewOf({
+    const size = stackState.report.etcd?.members.find(({ name }) => name === member)?.dbBytes ?? null;
+    return createActionPreview({
       effects: [
-        `${member} sends its database${size === null ? '' : `, ${bytes(size)}`}; clients are not affected.`,
+        `${member} sends its database${size === null ? '' : `, ${formatBytes(size)}`}; clients are not affected.`,
         ...(exists ? [`${path} already exists and will be replaced when the new snapshot is complete.`] : []),
       ],
-      literal: [`POST /v3/maintenance/snapshot {}   # on ${member}, saved to ${path}`],
+      commands: [`POST /v3/maintenance/snapshot {}   # on ${member}, saved to ${path}`],
       choices: exists ? [cancelChoice, { id: 'replace', label: 'replace it' }] : [{ id: 'go', label: 'save' }],
     });
   },
-  async run({ means, seen, input, choice, signal }) {
+  async run({ dependencies, stackState, input, choice, signal }) {
     if (choice === cancelChoice.id) return cancelledMessage;
     const path = resolveUserPath(input.trim());
     if (choice === 'go' && (await checkOutputPath(path)).exists) {
       throw new StackError('precondition.file-exists', `snapshot not saved: ${path} was created in the meantime`);
     }
-    const member = pickSnapshotSource(means.seen() ?? seen);
-    const connection = (await means.access()).find(({ member: one }) => one.system === 'etcd' && one.name === member);
+    const member = pickSnapshotSource(dependencies.stackState() ?? stackState);
+    const connection = (await dependencies.access()).find(
+      ({ member: one }) => one.system === 'etcd' && one.name === member,
+    );
     if (connection === undefined) throw new StackError('unreachable.no-member', 'cannot reach any etcd member');
     const { openEtcdGateway } = await import('../ask/gateway.ts');
     const gateway = openEtcdGateway(connection);
     try {
-      const size = await writeFileAtomically(path, (file) => saveSnapshot(gateway, file, signal));
-      return `${basename(path)}: ${bytes(size)} from ${member}, checksum verified`;
+      const size = await writeFileAtomically(path, (file) => saveEtcdSnapshot(gateway, file, signal));
+      return `${basename(path)}: ${formatBytes(size)} from ${member}, checksum verified`;
     } finally {
       gateway.close();
     }

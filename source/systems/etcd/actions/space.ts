@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
-import { bytes, list } from '../../../base/format.ts';
-import { untilSettled, waitUntilHealthy } from '../../kit/actions/health.ts';
+import { formatBytes, formatList } from '../../../base/format.ts';
+import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { findMemberAccess, memberTarget, respondingMembers, sortForShutdown } from '../../kit/actions/targets.ts';
-import { type Fields, fieldsOf, textOf } from '../../kit/fields.ts';
-import { previewOf, refusedPreview } from '../../kit/preview.ts';
+import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, ActionRunContext, StackState } from '../../kit/types.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
 import { etcdLeadership } from '../leadership.ts';
@@ -12,7 +12,7 @@ import { etcdLeadership } from '../leadership.ts';
 const defragmentTimeoutMs = 120_000;
 const alarmTimeoutMs = 5_000;
 
-const base = { scope: 'cluster', system: 'etcd', many: false, ask: null } as const;
+const base = { scope: 'cluster', system: 'etcd', acceptsMultiple: false, prompt: null } as const;
 
 /** Sends one request to a member's gRPC gateway. @throws StackError */
 export async function callEtcd(
@@ -21,7 +21,7 @@ export async function callEtcd(
   path: string,
   body: object,
   deadlineMs: number,
-): Promise<Fields> {
+): Promise<UnknownRecord> {
   const gateway = openEtcdGateway(await findMemberAccess(means, 'etcd', name));
   try {
     return await gateway.call(path, body, deadlineMs);
@@ -42,50 +42,53 @@ const sizeOf = (name: string, { report }: StackState): number | null =>
 
 /** Defragments the members one at a time and returns the number of bytes freed. */
 async function defragmentAll(running: ActionRunContext): Promise<number> {
-  const { means, say, signal, seen } = running;
-  const names = membersLeaderLast(means.seen() ?? seen);
+  const { dependencies, log, signal, stackState } = running;
+  const names = membersLeaderLast(dependencies.stackState() ?? stackState);
   let freed = 0;
   for (const [index, name] of names.entries()) {
     if (signal.aborted)
-      throw new StackError('precondition.interrupted', `interrupted: ${list(names.slice(index))} not defragmented`);
-    const before = means.seen() ?? seen;
-    await callEtcd(means, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
+      throw new StackError(
+        'precondition.interrupted',
+        `interrupted: ${formatList(names.slice(index))} not defragmented`,
+      );
+    const before = dependencies.stackState() ?? stackState;
+    await callEtcd(dependencies, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
     const since = Date.now();
     // A NOSPACE alarm stays active until it is disarmed, which happens after all members are defragmented.
     const after = await waitUntilHealthy(running, memberTarget('etcd', name, before), since, before);
-    await untilSettled(running, 'etcd', { before, since });
+    await waitUntilSystemStable(running, 'etcd', { before, since });
     const [from, to] = [sizeOf(name, before), sizeOf(name, after)];
     freed += Math.max(0, (from ?? 0) - (to ?? 0));
-    say(`${name} defragmented from ${bytes(from)} to ${bytes(to)}`);
+    log(`${name} defragmented from ${formatBytes(from)} to ${formatBytes(to)}`);
   }
   return freed;
 }
 
 const defragmentEffects = (names: readonly string[]): readonly string[] => [
   'Each member is unavailable while it rewrites its database, usually for less than a second; the others keep running.',
-  `Members are defragmented one at a time: ${list(names)}.`,
+  `Members are defragmented one at a time: ${formatList(names)}.`,
 ];
 const defragmentLiterals = (names: readonly string[]): readonly string[] =>
   names.map((name) => `POST /v3/maintenance/defragment {}   # on ${name}`);
 
-export const defragment: Action = {
+export const etcdDefragmentAction: Action = {
   ...base,
   id: 'etcd.defragment',
   label: 'Defragment',
-  does: 'Returns unused space in the etcd database to the file system, one member at a time, the leader last.',
+  description: 'Returns unused space in the etcd database to the file system, one member at a time, the leader last.',
   danger: 'disrupts',
   unavailable: (_target, seen) => (seen.report.etcd?.leader == null ? 'etcd has no leader' : null),
-  async preview({ seen }) {
-    const names = membersLeaderLast(seen);
-    return previewOf({
+  async preview({ stackState }) {
+    const names = membersLeaderLast(stackState);
+    return createActionPreview({
       effects: defragmentEffects(names),
-      literal: defragmentLiterals(names),
+      commands: defragmentLiterals(names),
       choices: [{ id: 'go', label: 'defragment' }],
     });
   },
   async run(running) {
-    const names = membersLeaderLast(running.means.seen() ?? running.seen);
-    return `${list(names)} defragmented, ${bytes(await defragmentAll(running))} freed`;
+    const names = membersLeaderLast(running.dependencies.stackState() ?? running.stackState);
+    return `${formatList(names)} defragmented, ${formatBytes(await defragmentAll(running))} freed`;
   },
 };
 
@@ -99,37 +102,37 @@ const alarmsOf = ({ snapshot }: StackState): readonly { readonly memberID: strin
 };
 
 async function disarmAll(
-  { means, seen, say, signal }: ActionRunContext,
+  { dependencies, stackState, log, signal }: ActionRunContext,
   isSelected: (alarm: { readonly alarm: string }) => boolean = () => true,
 ): Promise<void> {
-  const now = means.seen() ?? seen;
+  const now = dependencies.stackState() ?? stackState;
   const [at = ''] = membersLeaderLast(now);
   for (const alarm of alarmsOf(now).filter(isSelected)) {
-    await callEtcd(means, at, '/v3/maintenance/alarm', { action: 'DEACTIVATE', ...alarm }, alarmTimeoutMs);
-    say(`${alarm.alarm} alarm disarmed`);
+    await callEtcd(dependencies, at, '/v3/maintenance/alarm', { action: 'DEACTIVATE', ...alarm }, alarmTimeoutMs);
+    log(`${alarm.alarm} alarm disarmed`);
   }
   const what = 'the alarms are cleared';
-  await means.until((after) => !alarmsOf(after).some(isSelected), { deadlineMs: 15_000, what, signal });
+  await dependencies.waitUntil((after) => !alarmsOf(after).some(isSelected), { timeoutMs: 15_000, what, signal });
 }
 
 const disarmLiteral = (alarm: object): string =>
   `POST /v3/maintenance/alarm ${JSON.stringify({ action: 'DEACTIVATE', ...alarm })}`;
 
-export const disarm: Action = {
+export const etcdDisarmAlarmAction: Action = {
   ...base,
   id: 'etcd.disarm',
   label: 'Disarm alarm',
-  does: 'Clears the alarms that make etcd reject writes.',
+  description: 'Clears the alarms that make etcd reject writes.',
   danger: 'disrupts',
   unavailable: (_target, seen) => (alarmsOf(seen).length > 0 ? null : 'no alarm is active'),
-  async preview({ seen }) {
-    const alarms = alarmsOf(seen);
-    const [at] = membersLeaderLast(seen);
+  async preview({ stackState }) {
+    const alarms = alarmsOf(stackState);
+    const [at] = membersLeaderLast(stackState);
     if (alarms.length === 0 || at === undefined) return refusedPreview('no alarm is active');
     const warning = 'NOSPACE returns with the next write unless you compact and defragment first ("Free space").';
-    return previewOf({
+    return createActionPreview({
       effects: ['etcd accepts writes again.', ...(alarms.some(isNoSpaceAlarm) ? [warning] : [])],
-      literal: alarms.map(disarmLiteral),
+      commands: alarms.map(disarmLiteral),
       choices: [{ id: 'go', label: 'disarm' }],
     });
   },
@@ -142,23 +145,23 @@ export const disarm: Action = {
 const isNoSpaceAlarm = ({ alarm }: { readonly alarm: string }): boolean => alarm === 'NOSPACE';
 
 /** Recovers a full etcd: compact, defragment, disarm, in that order (etcd docs, op-guide/maintenance, space quota). */
-export const freeSpace: Action = {
+export const etcdFreeSpaceAction: Action = {
   ...base,
   id: 'etcd.free-space',
   label: 'Free space',
-  does: 'Compacts the key history, defragments every member and disarms the NOSPACE alarm.',
+  description: 'Compacts the key history, defragments every member and disarms the NOSPACE alarm.',
   danger: 'disrupts',
-  unavailable: defragment.unavailable,
-  async preview({ seen }) {
-    const names = membersLeaderLast(seen);
-    const alarms = alarmsOf(seen).filter(isNoSpaceAlarm);
-    return previewOf({
+  unavailable: etcdDefragmentAction.unavailable,
+  async preview({ stackState }) {
+    const names = membersLeaderLast(stackState);
+    const alarms = alarmsOf(stackState).filter(isNoSpaceAlarm);
+    return createActionPreview({
       effects: [
         'Keys keep their current values, but older revisions can no longer be read. Watches continue.',
         ...defragmentEffects(names),
         ...(alarms.length > 0 ? ['Then etcd accepts writes again.'] : []),
       ],
-      literal: [
+      commands: [
         'POST /v3/kv/compaction {"revision":"…","physical":true}   # the current revision',
         ...defragmentLiterals(names),
         ...alarms.map(disarmLiteral),
@@ -167,14 +170,15 @@ export const freeSpace: Action = {
     });
   },
   async run(running) {
-    const { means, seen, say } = running;
-    const [at = ''] = membersLeaderLast(means.seen() ?? seen);
-    const { header } = await callEtcd(means, at, '/v3/maintenance/status', {}, alarmTimeoutMs);
-    const revision = textOf(fieldsOf(header).revision);
-    await callEtcd(means, at, '/v3/kv/compaction', { revision, physical: true }, defragmentTimeoutMs);
-    say(`history compacted up to revision ${revision}`);
+    const { dependencies, stackState, log } = running;
+    const [at = ''] = membersLeaderLast(dependencies.stackState() ?? stackState);
+    const { header } = await callEtcd(dependencies, at, '/v3/maintenance/status', {}, alarmTimeoutMs);
+    const revision = stringOrEmpty(recordOrEmpty(header).revision);
+    await callEtcd(dependencies, at, '/v3/kv/compaction', { revision, physical: true }, defragmentTimeoutMs);
+    log(`history compacted up to revision ${revision}`);
     const freed = await defragmentAll(running);
-    if (alarmsOf(means.seen() ?? seen).some(isNoSpaceAlarm)) await disarmAll(running, isNoSpaceAlarm);
-    return `${bytes(freed)} freed`;
+    if (alarmsOf(dependencies.stackState() ?? stackState).some(isNoSpaceAlarm))
+      await disarmAll(running, isNoSpaceAlarm);
+    return `${formatBytes(freed)} freed`;
   },
 };

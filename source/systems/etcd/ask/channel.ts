@@ -5,7 +5,7 @@ import { isTunnel } from '../../../base/topology.ts';
 import type { Endpoint, Tls } from '../../../engine/types.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
-export type ManagedChannel = {
+export type ManagedGrpcChannel = {
   readonly channel: Channel;
   /** The original TLS handshake error (grpc-js keeps only its text); null if the handshake did not fail. */
   handshakeError(): unknown;
@@ -17,7 +17,7 @@ export type ManagedChannel = {
  * Opens a gRPC channel and tracks its sockets so that we can destroy them. grpc-js leaves a hung handshake open forever
  * and would hand the hung connection from its pool to the next client.
  */
-export function openChannel(endpoint: Endpoint, tls: Tls): ManagedChannel {
+export function openGrpcChannel(endpoint: Endpoint, tls: Tls): ManagedGrpcChannel {
   const sockets = new Set<Socket>();
   let closed = false;
   let dead = false;

@@ -2,49 +2,55 @@ import { noop } from 'cockatiel';
 import { Etcd3, GRPCDeadlineExceededError, GRPCGenericError } from 'etcd3';
 import type { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../../../base/usage.ts';
-import type { Access, Endpoint } from '../../../engine/types.ts';
-import { createPersistentProbe, type ProbeConnection, subjectOf } from '../../kit/connection.ts';
+import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel, type ProbeConnection } from '../../kit/connection.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
-import { codeOf, failure, messageOf, missingPasswordError, socketFailure } from '../../kit/failures.ts';
+import {
+  createProbeError,
+  messageOf,
+  missingPasswordError,
+  socketFailure,
+  systemErrorCodeOf,
+} from '../../kit/failures.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { checkTcpConnect, type ManagedChannel, openChannel } from './channel.ts';
-import { memberListIntervalMs, parseEtcdMemberList, parseStatus } from './responses.ts';
+import { checkTcpConnect, type ManagedGrpcChannel, openGrpcChannel } from './channel.ts';
+import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
 
 /** Token refresh interval. etcd's auth tokens expire after 5 minutes. */
 const tokenRefreshMs = 240_000;
 
 /** Opens a gRPC probe, for etcd members that require TLS or credentials or have no JSON gateway. */
-export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<EtcdProbeResult> {
-  const subject = subjectOf(access.member.name, access.endpoint);
+export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdProbeResult> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
   let memberListFetchedAt = Number.NEGATIVE_INFINITY;
 
   return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
-    deadlineMs,
+    timeoutMs,
     open: (endpoint) => openClient(endpoint, access),
-    async ask(connection) {
+    async query(connection) {
       const startedAt = performance.now();
       // The server-side deadline is later than our timeout, which closes the connection and excludes process stalls.
-      const deadline = Date.now() + 4 * deadlineMs;
+      const deadline = Date.now() + 4 * timeoutMs;
       const fail = (error: unknown): never => {
         const cause = connection.handshakeError();
-        throw codeOf(cause) === '' ? error : socketFailure(subject, cause);
+        throw systemErrorCodeOf(cause) === '' ? error : socketFailure(subject, cause);
       };
       const client = await connection.ready(deadline).catch(fail);
       const status = await client.maintenance.status({ deadline }).catch(fail);
       if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
         // Request this after the status, because etcd3 closes the connection if it fails, as it does on a learner.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
-        const answer = await nullOnFailure(list, Math.max(10, 0.8 * deadlineMs - (performance.now() - startedAt)));
+        const answer = await nullOnFailure(list, Math.max(10, 0.8 * timeoutMs - (performance.now() - startedAt)));
         if (answer === null) connection.invalidate();
         roster = answer === null ? roster : parseEtcdMemberList(answer);
         memberListFetchedAt = performance.now();
       }
-      return { ...parseStatus(status, subject), roster };
+      return { ...parseEtcdStatus(status, subject), roster };
     },
-    explain: (error) => explain(error, subject),
+    classifyError: (error) => explain(error, subject),
   });
 }
 
@@ -56,9 +62,9 @@ type Client = ProbeConnection & {
 };
 
 /** Connects on the first call to `ready`. With credentials, it authenticates before sending any other request. */
-function openClient(endpoint: Endpoint, { tls, credentials: { username, password } }: Access): Client {
+function openClient(endpoint: Endpoint, { tls, credentials: { username, password } }: MemberAccess): Client {
   const closing = new AbortController();
-  let managedChannel: ManagedChannel | null = null;
+  let managedChannel: ManagedGrpcChannel | null = null;
   let client: Etcd3 | null = null;
   let isInvalid = false;
   let token: { readonly text: string | null; readonly at: number } | null = null;
@@ -68,7 +74,7 @@ function openClient(endpoint: Endpoint, { tls, credentials: { username, password
       if (client === null) {
         await checkTcpConnect(endpoint, closing.signal);
         closing.signal.throwIfAborted();
-        managedChannel = openChannel(endpoint, tls);
+        managedChannel = openGrpcChannel(endpoint, tls);
         client = openEtcd3(endpoint, managedChannel, () => token?.text ?? null);
       }
       if (username !== null && password !== null && (token === null || performance.now() - token.at > tokenRefreshMs)) {
@@ -105,7 +111,7 @@ async function authenticate(client: Etcd3, name: string, password: string, deadl
 }
 
 /** Creates an etcd3 client for one member, without retries or the circuit breaker, which would hide an outage. */
-function openEtcd3(endpoint: Endpoint, { channel }: ManagedChannel, token: () => string | null): Etcd3 {
+function openEtcd3(endpoint: Endpoint, { channel }: ManagedGrpcChannel, token: () => string | null): Etcd3 {
   return new Etcd3({
     hosts: `${endpoint.host}:${endpoint.port}`,
     faultHandling: { host: () => noop, global: noop },
@@ -132,14 +138,14 @@ const sendToken =
 /** Classifies a gRPC error by its message and class, which are all that etcd3 preserves. */
 function explain(error: unknown, subject: string): StackError | null {
   const text = messageOf(error);
-  if (error instanceof GRPCDeadlineExceededError) return failure('timeout', subject, error);
+  if (error instanceof GRPCDeadlineExceededError) return createProbeError('timeout', subject, error);
   if (/user name is empty/.test(text)) return missingPasswordError(subject, error);
-  if (/auth|permission denied/i.test(text)) return failure('unauthorized', subject, error);
-  if (/ECONNREFUSED/.test(text)) return failure('refused', subject, error);
+  if (/auth|permission denied/i.test(text)) return createProbeError('unauthorized', subject, error);
+  if (/ECONNREFUSED/.test(text)) return createProbeError('refused', subject, error);
   if (/ECONNRESET|EPIPE|Connection dropped|Failed to connect|closed|GOAWAY/i.test(text))
-    return failure('closed', subject, error);
-  if (/etcdserver:/.test(text)) return failure('rejected', subject, error, text);
-  if (/SSL|TLS|Protocol error/.test(text)) return failure('garbage', subject, error);
-  if (error instanceof GRPCGenericError) return failure('garbage', subject, error, text);
+    return createProbeError('closed', subject, error);
+  if (/etcdserver:/.test(text)) return createProbeError('rejected', subject, error, text);
+  if (/SSL|TLS|Protocol error/.test(text)) return createProbeError('garbage', subject, error);
+  if (error instanceof GRPCGenericError) return createProbeError('garbage', subject, error, text);
   return null;
 }

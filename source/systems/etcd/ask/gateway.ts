@@ -1,22 +1,22 @@
 import { countdown } from '../../../base/countdown.ts';
 import { StackError } from '../../../base/errors.ts';
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
-import type { Access } from '../../../engine/types.ts';
-import { subjectOf } from '../../kit/connection.ts';
-import { failure, noEndpointError } from '../../kit/failures.ts';
-import { type Fields, fieldsOf, textOf } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { formatMemberLabel } from '../../kit/connection.ts';
+import { createProbeError, noEndpointError } from '../../kit/failures.ts';
+import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { type HttpJsonResponse, openJsonClient } from '../../kit/http.ts';
 import { gatewayErrorText, toGatewayError } from './responses.ts';
 
 export type EtcdGateway = {
   readonly subject: string;
   /** Sends one request, such as `/v3/kv/range`, with a timeout. @throws StackError with etcd's own message */
-  call(path: string, body: unknown, deadlineMs: number): Promise<Fields>;
+  call(path: string, body: unknown, deadlineMs: number): Promise<UnknownRecord>;
   /**
    * Watches keys and passes each message, `{ header, events? }`, including the `created` one, to `onMessage`. Resolves
    * when etcd ends the watch. @throws StackError, or the socket error
    */
-  watch(request: EtcdWatch, onMessage: (result: Fields) => void): Promise<void>;
+  watch(request: EtcdWatchRequest, onMessage: (result: UnknownRecord) => void): Promise<void>;
   /** Streams the member's whole database, followed by a 32-byte SHA-256 digest. @throws StackError, or the socket error */
   snapshot(onBytes: (bytes: Buffer) => Promise<void>, signal: AbortSignal): Promise<void>;
   close(): void;
@@ -25,15 +25,15 @@ export type EtcdGateway = {
 /** The keys from `key` up to but excluding `range_end`, both in base64. Without `range_end`, only `key` itself. */
 export type EtcdRange = { readonly key: string; readonly range_end?: string };
 /** With `progress_notify`, etcd reports the delivered revision every ten minutes (etcd api/etcdserverpb/rpc.proto). */
-export type EtcdWatch = EtcdRange & { readonly start_revision?: string; readonly progress_notify?: boolean };
+export type EtcdWatchRequest = EtcdRange & { readonly start_revision?: string; readonly progress_notify?: boolean };
 
 /**
  * Opens a client for one member's JSON gateway, with optional TLS and credentials (etcd-io/website,
  * dev-guide/api_grpc_gateway). The auth token is fetched on the first call and expires after 5 minutes without use.
  */
-export function openEtcdGateway(access: Access): EtcdGateway {
+export function openEtcdGateway(access: MemberAccess): EtcdGateway {
   const { credentials, endpoint, tls } = access;
-  const subject = subjectOf(access.member.name, endpoint);
+  const subject = formatMemberLabel(access.member.name, endpoint);
   if (endpoint === null) throw noEndpointError(subject);
   let token: Promise<string | null> | null = null;
   let currentToken: string | null = null;
@@ -59,9 +59,9 @@ export function openEtcdGateway(access: Access): EtcdGateway {
     const { username, password } = credentials;
     if (username === null || password === null) return null;
     const { status, body } = await post('/v3/auth/authenticate', { name: username, password }, deadlineMs);
-    if (status === 200) return textOf(fieldsOf(body).token);
+    if (status === 200) return stringOrEmpty(recordOrEmpty(body).token);
     if (/not enabled/.test(gatewayErrorText(body))) return null;
-    throw failure('unauthorized', subject);
+    throw createProbeError('unauthorized', subject);
   }
 
   /** Runs a request after authenticating. A rejected token is discarded, so that the next request fetches a new one. */
@@ -85,20 +85,21 @@ export function openEtcdGateway(access: Access): EtcdGateway {
       withToken(deadlineMs, async () => {
         const answer = await post(path, body, deadlineMs);
         if (answer.status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
-        if (answer.status === 200) return fieldsOf(answer.body);
+        if (answer.status === 200) return recordOrEmpty(answer.body);
         throw toGatewayError(answer.body, subject);
       }),
     watch: (request, onMessage) =>
       withToken(2_000, () => {
-        const onLine = (line: unknown) => onMessage(fieldsOf(fieldsOf(line).result));
+        const onLine = (line: unknown) => onMessage(recordOrEmpty(recordOrEmpty(line).result));
         return client.stream('/v3/watch', { create_request: request }, onLine, closing.signal);
       }),
     snapshot: (onBytes, signal) =>
       withToken(2_000, () => {
         const onLine = async (line: unknown) => {
-          const { result, error } = fieldsOf(line);
-          if (error !== undefined) throw failure('rejected', subject, undefined, textOf(fieldsOf(error).message));
-          await onBytes(Buffer.from(textOf(fieldsOf(result).blob), 'base64'));
+          const { result, error } = recordOrEmpty(line);
+          if (error !== undefined)
+            throw createProbeError('rejected', subject, undefined, stringOrEmpty(recordOrEmpty(error).message));
+          await onBytes(Buffer.from(stringOrEmpty(recordOrEmpty(result).blob), 'base64'));
         };
         return client.stream('/v3/maintenance/snapshot', {}, onLine, AbortSignal.any([signal, closing.signal]));
       }),
@@ -109,16 +110,16 @@ export function openEtcdGateway(access: Access): EtcdGateway {
   };
 }
 
-export const base64 = (text: string): string => Buffer.from(text).toString('base64');
-export const fromBase64 = (value: unknown): string => Buffer.from(textOf(value), 'base64').toString();
+export const toBase64 = (text: string): string => Buffer.from(text).toString('base64');
+export const fromBase64 = (value: unknown): string => Buffer.from(stringOrEmpty(value), 'base64').toString();
 
 /** Returns the range of all keys with this prefix. */
 export function etcdPrefixRange(prefix: string): EtcdRange {
   const end = Buffer.from(prefix);
   end[end.length - 1] = (end.at(-1) ?? 0) + 1;
-  return { key: base64(prefix), range_end: end.toString('base64') };
+  return { key: toBase64(prefix), range_end: end.toString('base64') };
 }
 
 /** Returns the range from `key` up to but excluding `until`, or only `key` if `until` is omitted. */
 export const etcdKeyRange = (key: string, until?: string): EtcdRange =>
-  until === undefined ? { key: base64(key) } : { key: base64(key), range_end: base64(until) };
+  until === undefined ? { key: toBase64(key) } : { key: toBase64(key), range_end: toBase64(until) };

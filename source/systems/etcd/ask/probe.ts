@@ -1,34 +1,34 @@
 import { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../../../base/usage.ts';
-import type { Access } from '../../../engine/types.ts';
-import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { memberListIntervalMs, parseEtcdMemberList, parseStatus, toGatewayError } from './responses.ts';
+import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus, toGatewayError } from './responses.ts';
 
 /**
  * Polls a member's status, and its member list every 5 s. Both are local reads that work without a quorum, unlike the
  * alarm API, so alarms come from the status. The JSON gateway (on by default) needs half the CPU time of gRPC and 18 MB
  * less memory; gRPC is used if the gateway is disabled or if credentials or TLS are required.
  */
-export function openEtcdProbe(access: Access, deadlineMs: number): Probe<EtcdProbeResult> {
+export function openEtcdProbe(access: MemberAccess, deadlineMs: number): Probe<EtcdProbeResult> {
   const plain = !access.tls && access.credentials.password === null;
   let probe: Probe<EtcdProbeResult> | null = plain ? openGatewayProbe(access, deadlineMs) : null;
   let usesGateway = plain;
   let closed = false;
 
   const openGrpcProbe = async (): Promise<Probe<EtcdProbeResult>> => {
-    const { openEtcdClientProbe } = await import('./client.ts');
-    const opened = openEtcdClientProbe(access, deadlineMs);
+    const { openEtcdGrpcProbe } = await import('./client.ts');
+    const opened = openEtcdGrpcProbe(access, deadlineMs);
     if (closed) opened.close();
     return opened;
   };
   return {
-    async ask() {
+    async query() {
       probe ??= await openGrpcProbe();
       try {
-        return await probe.ask();
+        return await probe.query();
       } catch (error) {
         // With a separate HTTP port (`--listen-client-http-urls`), etcd serves only gRPC on this port.
         const needsGrpc =
@@ -37,7 +37,7 @@ export function openEtcdProbe(access: Access, deadlineMs: number): Probe<EtcdPro
         usesGateway = false;
         probe.close();
         probe = await openGrpcProbe();
-        return probe.ask();
+        return probe.query();
       }
     },
     close() {
@@ -47,17 +47,17 @@ export function openEtcdProbe(access: Access, deadlineMs: number): Probe<EtcdPro
   };
 }
 
-function openGatewayProbe(access: Access, deadlineMs: number): Probe<EtcdProbeResult> {
-  const subject = subjectOf(access.member.name, access.endpoint);
+function openGatewayProbe(access: MemberAccess, deadlineMs: number): Probe<EtcdProbeResult> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
   let memberListFetchedAt = Number.NEGATIVE_INFINITY;
 
   return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
-    deadlineMs,
+    timeoutMs: deadlineMs,
     open: (endpoint) => openJsonClient(endpoint, false, subject),
-    async ask(client) {
+    async query(client) {
       const startedAt = performance.now();
       const { status, body } = await client.post('/v3/maintenance/status', {});
       if (status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
@@ -69,7 +69,7 @@ function openGatewayProbe(access: Access, deadlineMs: number): Probe<EtcdProbeRe
         roster = answer?.status === 200 ? parseEtcdMemberList(answer.body) : answer === null ? roster : null;
         memberListFetchedAt = performance.now();
       }
-      return { ...parseStatus(body, subject), roster };
+      return { ...parseEtcdStatus(body, subject), roster };
     },
   });
 }

@@ -1,9 +1,9 @@
 import { mostFrequent } from '../../../base/members.ts';
 import type { PushNotification } from '../../../base/push.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import type { LeaderKeyWatch } from '../../patroni/ask/watch-leader-key.ts';
 import { type EtcdGateway, openEtcdGateway } from './gateway.ts';
-import { parseStatus } from './responses.ts';
+import { parseEtcdStatus } from './responses.ts';
 
 const pollIntervalMs = 100;
 const pollTimeoutMs = 300;
@@ -19,12 +19,12 @@ export type EtcdLeaderResponse = { readonly memberId: string; readonly leaderId:
  * Polls each etcd member for its leader every 100 ms, because etcd does not push leader changes. Each member has its
  * own connection and a 300 ms timeout, so a hung member delays no other. Resolves once each has responded or failed.
  */
-export async function watchEtcd(
-  access: readonly Access[],
+export async function watchEtcdLeader(
+  access: readonly MemberAccess[],
   emit: (push: PushNotification) => void,
 ): Promise<LeaderKeyWatch> {
   const etcd = etcdOf(access);
-  const reader = createStatusReader(namesOf(etcd), emit);
+  const reader = createEtcdElectionTracker(namesOf(etcd), emit);
   const polls = etcd.map((connection) => poll(openEtcdGateway(connection), connection.member.name, reader));
   await Promise.all(polls.map(({ first }) => first));
   return {
@@ -34,18 +34,18 @@ export async function watchEtcd(
   };
 }
 
-const etcdOf = (access: readonly Access[]): readonly Access[] =>
+const etcdOf = (access: readonly MemberAccess[]): readonly MemberAccess[] =>
   access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
-const namesOf = (access: readonly Access[]): readonly string[] => access.map(({ member }) => member.name);
+const namesOf = (access: readonly MemberAccess[]): readonly string[] => access.map(({ member }) => member.name);
 
 const fastPollDurationMs = 5_000;
 
 /**
- * A cheaper `watchEtcd` for continuous monitoring: it polls fast only for 5 s after `attend` signals a possible change,
+ * A cheaper `watchEtcdLeader` for continuous monitoring: it polls fast only for 5 s after `pollFaster` signals a possible change,
  * and once when the members change. The regular one-second poll covers the time in between.
  */
-export function watchEtcdOnDemand(emit: (push: PushNotification) => void) {
-  let etcd: readonly Access[] = [];
+export function watchEtcdLeaderOnDemand(emit: (push: PushNotification) => void) {
+  let etcd: readonly MemberAccess[] = [];
   let read: StatusReader | null = null;
   let polls: readonly { readonly first: Promise<void>; close(): void }[] = [];
   let timer: NodeJS.Timeout | null = null;
@@ -55,7 +55,7 @@ export function watchEtcdOnDemand(emit: (push: PushNotification) => void) {
     for (const { close } of polls) close();
     polls = [];
   };
-  const attend = (forMs = fastPollDurationMs): void => {
+  const pollFaster = (forMs = fastPollDurationMs): void => {
     if (timer !== null) clearTimeout(timer);
     timer = setTimeout(stopPolling, forMs);
     const reader = read;
@@ -63,21 +63,21 @@ export function watchEtcdOnDemand(emit: (push: PushNotification) => void) {
     polls = etcd.map((connection) => poll(openEtcdGateway(connection), connection.member.name, reader));
   };
   return {
-    attend,
-    follow(access: readonly Access[]): void {
+    pollFaster,
+    follow(access: readonly MemberAccess[]): void {
       const found = etcdOf(access);
       if (JSON.stringify(found) === JSON.stringify(etcd)) return;
       const same = namesOf(found).join() === namesOf(etcd).join();
       etcd = found;
       stopPolling();
-      if (!same || read === null) read = createStatusReader(namesOf(etcd), emit);
-      attend(pollIntervalMs);
+      if (!same || read === null) read = createEtcdElectionTracker(namesOf(etcd), emit);
+      pollFaster(pollIntervalMs);
     },
     close: stopPolling,
   };
 }
 
-type StatusReader = ReturnType<typeof createStatusReader>;
+type StatusReader = ReturnType<typeof createEtcdElectionTracker>;
 
 function poll(gateway: EtcdGateway, name: string, read: StatusReader) {
   let busy = false;
@@ -87,7 +87,7 @@ function poll(gateway: EtcdGateway, name: string, read: StatusReader) {
     busy = true;
     try {
       const status = await gateway.call('/v3/maintenance/status', {}, timeoutMs);
-      read(name, parseStatus(status, name), performance.now());
+      read(name, parseEtcdStatus(status, name), performance.now());
     } catch {
       read(name, null, performance.now()); // no response is not a vote: the other members decide
     } finally {
@@ -109,7 +109,7 @@ function poll(gateway: EtcdGateway, name: string, read: StatusReader) {
  * Turns status responses into signals. `detected`: a responding member has no leader or a different one. `elected`: a
  * majority of all members agree on a leader in a later term. A member that does not respond counts for no leader.
  */
-export function createStatusReader(names: readonly string[], emit: (push: PushNotification) => void) {
+export function createEtcdElectionTracker(names: readonly string[], emit: (push: PushNotification) => void) {
   const latest = new Map<string, EtcdLeaderResponse | null>();
   const nameById = new Map<string, string>();
   const needed = Math.floor(names.length / 2) + 1;

@@ -1,8 +1,8 @@
-import { bytes, duration, list, plural } from '../../../base/format.ts';
+import { formatBytes, formatDuration, formatList, plural } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Check, CheckProblem } from '../../kit/check.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
-import { etcdRejoinRemedy } from '../../kit/restart-causes.ts';
+import { etcdRejoinFix } from '../../kit/restart-causes.ts';
 import type { EtcdFacts } from './facts.ts';
 
 const docs = 'https://etcd.io/docs/v3.5';
@@ -19,13 +19,13 @@ const nearlyFullRatio = 0.8;
 const manyChangesPerHour = 10;
 const hourMs = 3_600_000;
 
-export const etcdChecks: readonly Check[] = [
+export const etcdChecks: readonly DoctorCheck[] = [
   {
     id: 'etcd.slow-disk',
     area: 'etcd',
     what: 'disk writes are fast enough',
     why: 'Every write waits for the disks of a majority; if they are slower than the heartbeat, members start elections and leases expire.',
-    mend: 'Move the data to a faster disk or give each member its own disk, and keep image builds and large copies off that disk.',
+    fix: 'Move the data to a faster disk or give each member its own disk, and keep image builds and large copies off that disk.',
     source: `${docs}/faq/ (wal_fsync_duration_seconds, p99 below 10 ms); ${docs}/tuning/#disk`,
     find: ({ etcd }) => slowDisks(etcd),
   },
@@ -34,7 +34,7 @@ export const etcdChecks: readonly Check[] = [
     area: 'etcd',
     what: 'the database has room to grow',
     why: 'At its quota, etcd raises the NOSPACE alarm and rejects writes: Patroni keeps its leader but cannot fail over.',
-    mend: 'In the UI, press `x` on etcd and choose "Free space". Or compact, defragment one member at a time (the leader last) and disarm the alarm. As a long-term fix, raise --quota-backend-bytes.',
+    fix: 'In the UI, press `x` on etcd and choose "Free space". Or compact, defragment one member at a time (the leader last) and disarm the alarm. As a long-term fix, raise --quota-backend-bytes.',
     source: `${docs}/op-guide/maintenance/#space-quota`,
     find: (facts) => [...alarms(facts), ...facts.etcd.flatMap(nearQuota)],
   },
@@ -43,7 +43,7 @@ export const etcdChecks: readonly Check[] = [
     area: 'etcd',
     what: 'all members belong to one cluster',
     why: 'Members of different clusters never agree: each group elects its own leader, or no group has a quorum.',
-    mend: etcdRejoinRemedy,
+    fix: etcdRejoinFix,
     source: `${docs}/op-guide/clustering/ (initial-cluster-token)`,
     find: ({ etcd }) => clusters(etcd),
   },
@@ -52,7 +52,7 @@ export const etcdChecks: readonly Check[] = [
     area: 'etcd',
     what: 'the leader is stable',
     why: 'Each leader change stops writes for a second or more and restarts every lease, which delays failovers.',
-    mend: 'Check for a slow disk (fsync), an overloaded CPU or a slow network between the members.',
+    fix: 'Check for a slow disk (fsync), an overloaded CPU or a slow network between the members.',
     source: `${docs}/metrics/ (leader_changes_seen_total); ${docs}/tuning/`,
     find: ({ etcd }) => churn(etcd),
   },
@@ -61,7 +61,7 @@ export const etcdChecks: readonly Check[] = [
     area: 'etcd',
     what: 'the number of voters is odd',
     why: 'An even number of voters tolerates no more failures than one voter fewer, but requires a larger majority.',
-    mend: 'Add a member or remove one: etcdctl member add NAME --peer-urls=URL, or etcdctl member remove ID.',
+    fix: 'Add a member or remove one: etcdctl member add NAME --peer-urls=URL, or etcdctl member remove ID.',
     source: `${docs}/faq/ (why an odd number of cluster members)`,
     find: ({ etcd }) => evenVoters(etcd),
   },
@@ -70,7 +70,7 @@ export const etcdChecks: readonly Check[] = [
     area: 'etcd',
     what: 'every member votes',
     why: 'A learner replicates all data but does not count toward the quorum until it is promoted.',
-    mend: 'Run etcdctl member promote ID when the learner has caught up.',
+    fix: 'Run etcdctl member promote ID when the learner has caught up.',
     source: `${docs}/learning/design-learner/`,
     find: ({ etcd }) => learners(etcd),
   },
@@ -82,35 +82,33 @@ function slowDisks(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   const device = slow[0]?.device ?? null;
   const sharing = device === null ? [] : etcd.filter((member) => member.device === device);
   const each = slow.map(({ member, fsyncP99Ms }) => `${member} (${formatFsyncTime(fsyncP99Ms ?? 0)})`);
-  const shared = sharing.length < 2 ? '' : `; ${list(sharing.map(({ member }) => member))} share one disk`;
-  const text = `fsync is slow (99th percentile) on ${list(each)}${shared}`;
+  const shared = sharing.length < 2 ? '' : `; ${formatList(sharing.map(({ member }) => member))} share one disk`;
+  const text = `fsync is slow (99th percentile) on ${formatList(each)}${shared}`;
   const how = 'GET /metrics: etcd_disk_wal_fsync_duration_seconds, since each member started';
   return [{ level: 'warning', subject: null, text, how }];
 }
 
-const formatFsyncTime = (ms: number): string => (ms > 10 * hourMs ? 'over 8 s' : `up to ${duration(ms)}`);
+const formatFsyncTime = (ms: number): string => (ms > 10 * hourMs ? 'over 8 s' : `up to ${formatDuration(ms)}`);
 
 function alarms(facts: DoctorFacts): readonly CheckProblem[] {
   const statuses = probeResultsOf(facts, 'etcd');
-  const raised = new Set(statuses.flatMap(({ claim: status }) => status.alarms.map(({ alarm }) => alarm)));
+  const raised = new Set(statuses.flatMap(({ status }) => status.alarms.map(({ alarm }) => alarm)));
   return [...raised].map((alarm) => {
     const ids = new Set(
-      statuses.flatMap(({ claim: status }) =>
-        status.alarms.filter((one) => one.alarm === alarm).map((one) => one.memberId),
-      ),
+      statuses.flatMap(({ status }) => status.alarms.filter((one) => one.alarm === alarm).map((one) => one.memberId)),
     );
-    const names = statuses.filter(({ claim: status }) => ids.has(status.memberId)).map(({ member }) => member);
-    const by = names.length === 0 ? '' : `, raised by ${list(names)}`;
+    const names = statuses.filter(({ status }) => ids.has(status.memberId)).map(({ member }) => member);
+    const by = names.length === 0 ? '' : `, raised by ${formatList(names)}`;
     const text = alarm === 'NOSPACE' ? `etcd rejects writes: NOSPACE alarm${by}` : `${alarm} alarm${by}`;
     const how = 'POST /v3/maintenance/status: errors';
-    return { level: 'bad', subject: null, text, how, ...(alarm === 'CORRUPT' ? { mend: etcdRejoinRemedy } : {}) };
+    return { level: 'bad', subject: null, text, how, ...(alarm === 'CORRUPT' ? { fix: etcdRejoinFix } : {}) };
   });
 }
 
 function nearQuota({ member, dbBytes, quotaBytes }: EtcdFacts): readonly CheckProblem[] {
   if (dbBytes === null || quotaBytes === null || dbBytes < nearlyFullRatio * quotaBytes) return [];
   const part = Math.floor((100 * dbBytes) / quotaBytes);
-  const text = `the database uses ${bytes(dbBytes)}, ${part} % of its ${bytes(quotaBytes)} quota`;
+  const text = `the database uses ${formatBytes(dbBytes)}, ${part} % of its ${formatBytes(quotaBytes)} quota`;
   return [{ level: 'warning', subject: member, text, how: 'GET /metrics: etcd_server_quota_backend_bytes' }];
 }
 
@@ -120,7 +118,7 @@ function clusters(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
     if (clusterId !== null) ids.set(clusterId, [...(ids.get(clusterId) ?? []), member]);
   }
   if (ids.size < 2) return [];
-  const text = `the members belong to ${ids.size} clusters: ${[...ids].map(([id, names]) => `${list(names)} in ${id}`).join(', ')}`;
+  const text = `the members belong to ${ids.size} clusters: ${[...ids].map(([id, names]) => `${formatList(names)} in ${id}`).join(', ')}`;
   return [{ level: 'bad', subject: null, text, how: 'POST /v3/maintenance/status: header.cluster_id' }];
 }
 
@@ -133,14 +131,14 @@ function churn(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   });
   const [worstMember] = counted.toSorted((a, b) => b.perHour - a.perHour);
   if (worstMember === undefined || worstMember.perHour < manyChangesPerHour) return [];
-  const text = `${worstMember.member} has seen ${plural(worstMember.changes, 'leader change')} in ${duration(worstMember.uptimeMs)}`;
+  const text = `${worstMember.member} has seen ${plural(worstMember.changes, 'leader change')} in ${formatDuration(worstMember.uptimeMs)}`;
   return [{ level: 'warning', subject: null, text, how: 'GET /metrics: etcd_server_leader_changes_seen_total' }];
 }
 
 /** Checks each distinct member list, because members that were split into separate clusters have different lists. */
 function evenVoters(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
-  const lists = etcd.flatMap(({ roster }) => {
-    const voters = (roster ?? []).filter(({ learner }) => !learner).map(({ memberId }) => memberId);
+  const lists = etcd.flatMap(({ memberList }) => {
+    const voters = (memberList ?? []).filter(({ learner }) => !learner).map(({ memberId }) => memberId);
     return voters.length % 2 === 0 && voters.length > 0 ? [voters.toSorted().join()] : [];
   });
   return [...new Set(lists)].map((ids) => {
@@ -151,7 +149,7 @@ function evenVoters(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
 }
 
 function learners(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
-  const known = etcd.flatMap(({ roster }) => roster ?? []).filter(({ learner }) => learner);
+  const known = etcd.flatMap(({ memberList }) => memberList ?? []).filter(({ learner }) => learner);
   // A member that has never started has no name yet.
   const names = new Set(known.map(({ name, memberId }) => name || memberId));
   return [...names].map((member) => {

@@ -1,9 +1,9 @@
-import type { Examination } from '../../system.ts';
+import type { SystemDoctor } from '../../system.ts';
 import { etcdChecks } from './checks.ts';
-import { readEtcd } from './examine.ts';
+import { readEtcdFacts } from './examine.ts';
 import type { EtcdFacts } from './facts.ts';
 
-export const examination: Examination<EtcdFacts> = {
+export const etcdDoctor: SystemDoctor<EtcdFacts> = {
   checks: etcdChecks,
-  read: (member, { now, unread }) => readEtcd(member, now, unread),
+  read: (member, { now, readFailures }) => readEtcdFacts(member, now, readFailures),
 };

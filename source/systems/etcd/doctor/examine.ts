@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access, ContainerDetails, Engine } from '../../../engine/types.ts';
-import { commandsOf, optionValue } from '../../find/command.ts';
-import { subjectOf } from '../../kit/connection.ts';
-import { failure, noEndpointError, socketFailure } from '../../kit/failures.ts';
-import { fieldsOf, numberOrNull, textOf } from '../../kit/fields.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../../../engine/types.ts';
+import { extractCommands, optionValue } from '../../find/command.ts';
+import { formatMemberLabel } from '../../kit/connection.ts';
+import { createProbeError, noEndpointError, socketFailure } from '../../kit/failures.ts';
+import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
 import type { ExaminedMember } from '../../system.ts';
@@ -15,7 +15,11 @@ import type { EtcdFacts } from './facts.ts';
 const minFsyncSamples = 100;
 
 /** Reads a member's status, metrics and data device. Returns null if neither status nor metrics can be read. */
-export async function readEtcd(examined: ExaminedMember, now: number, unread: ReadFailures): Promise<EtcdFacts | null> {
+export async function readEtcdFacts(
+  examined: ExaminedMember,
+  now: number,
+  unread: ReadFailures,
+): Promise<EtcdFacts | null> {
   const { access, details, engine } = examined;
   const { name } = access.member;
   const [status, metrics, device] = await Promise.all([
@@ -27,23 +31,23 @@ export async function readEtcd(examined: ExaminedMember, now: number, unread: Re
   return {
     member: name,
     clusterId: status?.clusterId ?? null,
-    roster: status?.roster ?? null,
+    memberList: status?.memberList ?? null,
     dbBytes: status?.dbBytes ?? null,
     ...parseEtcdMetrics(metrics ?? '', now),
     device,
   };
 }
 
-async function readStatus(access: Access): Promise<Pick<EtcdFacts, 'clusterId' | 'dbBytes' | 'roster'>> {
+async function readStatus(access: MemberAccess): Promise<Pick<EtcdFacts, 'clusterId' | 'dbBytes' | 'memberList'>> {
   const gateway = openEtcdGateway(access);
   try {
     const status = await gateway.call('/v3/maintenance/status', {}, doctorQueryTimeoutMs);
-    const id = textOf(fieldsOf(status.header).cluster_id);
+    const id = stringOrEmpty(recordOrEmpty(status.header).cluster_id);
     const list = () => gateway.call('/v3/cluster/member/list', { linearizable: false }, doctorQueryTimeoutMs);
     return {
       clusterId: /^\d+$/.test(id) ? BigInt(id).toString(16) : null,
       dbBytes: numberOrNull(status.dbSize),
-      roster: status.isLearner === true ? null : parseEtcdMemberList(await list()),
+      memberList: status.isLearner === true ? null : parseEtcdMemberList(await list()),
     };
   } catch (error) {
     throw socketFailure(gateway.subject, error);
@@ -52,17 +56,17 @@ async function readStatus(access: Access): Promise<Pick<EtcdFacts, 'clusterId' |
   }
 }
 
-async function readMetrics({ endpoint, member, tls }: Access): Promise<string> {
-  const subject = subjectOf(member.name, endpoint);
+async function readMetrics({ endpoint, member, tls }: MemberAccess): Promise<string> {
+  const subject = formatMemberLabel(member.name, endpoint);
   if (endpoint === null) throw noEndpointError(subject);
   const client = openJsonClient(endpoint, tls, subject);
   const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
   try {
     const { status, text } = await client.getText('/metrics', signal);
-    if (status !== 200) throw failure('rejected', subject, undefined, `HTTP ${status} for /metrics`);
+    if (status !== 200) throw createProbeError('rejected', subject, undefined, `HTTP ${status} for /metrics`);
     return text;
   } catch (error) {
-    throw signal.aborted ? failure('timeout', subject, error) : socketFailure(subject, error);
+    throw signal.aborted ? createProbeError('timeout', subject, error) : socketFailure(subject, error);
   } finally {
     client.close();
   }
@@ -94,7 +98,7 @@ function percentile99(text: string, name: string): number | null {
 
 /** Returns the kernel's device number for the data directory. Fails if the image has no `stat`. */
 async function readDevice(engine: Engine, { argv, env, mounts, container }: ContainerDetails): Promise<string | null> {
-  const args = commandsOf(argv, env).flatMap((command) => command.args);
+  const args = extractCommands(argv, env).flatMap((command) => command.args);
   const only = mounts?.length === 1 ? mounts[0]?.destination : undefined;
   const folder = optionValue(args, 'data-dir') ?? env.ETCD_DATA_DIR ?? only;
   if (folder === undefined)

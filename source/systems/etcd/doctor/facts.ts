@@ -5,7 +5,7 @@ export type EtcdFacts = {
   readonly member: string;
   readonly clusterId: string | null;
   /** The member list according to this member; null if unavailable, which is always the case for a learner. */
-  readonly roster: readonly EtcdPeer[] | null;
+  readonly memberList: readonly EtcdPeer[] | null;
   readonly dbBytes: number | null;
   readonly quotaBytes: number | null;
   readonly leaderChanges: number | null;

@@ -1,44 +1,44 @@
-import { byName } from '../../../base/topology.ts';
+import { compareByName } from '../../../base/topology.ts';
 import type { ContainerDetails } from '../../../engine/types.ts';
 import { optionValue } from '../../find/command.ts';
 import {
   type DrillSupport,
-  holdFor,
+  expectNewLeader,
+  expectNoDowntime,
+  faultObservationMs,
+  holdFaultFor,
   holdUntilRecovered,
-  listOfName,
-  newLeader,
-  noDowntime,
+  nameToList,
   nothingToUndo,
-  observationMs,
 } from '../../kit/drills/breakable.ts';
-import { defaultElectionTimeoutMs, predictEtcd } from './predict.ts';
+import { defaultElectionTimeoutMs, predictEtcdDowntime } from './predict.ts';
 
 /** Long enough for Patroni, with its default loop_wait and retry_timeout, to demote the primary, in ms. */
 const untilReadOnlyMs = 30_000;
 const noLeader = 'etcd has no leader: wait until one is elected';
 
-export const drills: DrillSupport = {
+export const etcdDrills: DrillSupport = {
   roles: {
-    leader: { of: ({ etcd }) => listOfName(etcd?.leader), missing: noLeader },
+    leader: { membersIn: ({ etcd }) => nameToList(etcd?.leader), missingMessage: noLeader },
     follower: {
-      of: ({ etcd }) =>
+      membersIn: ({ etcd }) =>
         (etcd?.members ?? [])
           .filter((row) => row.name !== etcd?.leader && !row.learner && row.reading === 'ok')
-          .toSorted(byName)
+          .toSorted(compareByName)
           .slice(0, 1)
           .map(({ name }) => name),
-      missing: 'no etcd follower is responding: start another member',
+      missingMessage: 'no etcd follower is responding: start another member',
     },
     /** The leader comes first. */
     majority: {
-      of({ etcd }) {
+      membersIn({ etcd }) {
         if (etcd?.leader == null) return [];
-        const voters = etcd.members.filter((row) => !row.learner && row.name !== etcd.leader).toSorted(byName);
+        const voters = etcd.members.filter((row) => !row.learner && row.name !== etcd.leader).toSorted(compareByName);
         // Kill just enough members to lose the quorum. In an even-sized cluster, half of them is enough.
         const lost = etcd.quorum.size - etcd.quorum.needed + 1;
         return [etcd.leader, ...voters.map((row) => row.name)].slice(0, lost);
       },
-      missing: noLeader,
+      missingMessage: noLeader,
     },
   },
   drills: [
@@ -47,7 +47,7 @@ export const drills: DrillSupport = {
       label: 'kill leader',
       does: 'Kills the container of the etcd leader; the others elect a new one, and Patroni keeps its leader.',
       breaks: [{ fault: { kind: 'kill' }, target: 'etcd.leader' }],
-      expects: { etcd: newLeader, patroni: noDowntime },
+      expects: { etcd: expectNewLeader, patroni: expectNoDowntime },
       ...holdUntilRecovered,
     },
     {
@@ -55,15 +55,15 @@ export const drills: DrillSupport = {
       label: 'kill follower',
       does: 'Kills an etcd follower; etcd keeps its quorum and writes continue.',
       breaks: [{ fault: { kind: 'kill' }, target: 'etcd.follower' }],
-      expects: { etcd: noDowntime, patroni: noDowntime },
-      ...holdFor(observationMs),
+      expects: { etcd: expectNoDowntime, patroni: expectNoDowntime },
+      ...holdFaultFor(faultObservationMs),
     },
     {
       id: 'etcd-move-leader',
       label: 'move leader',
       does: 'Asks the etcd leader to transfer leadership to a follower.',
       breaks: [{ fault: { kind: 'etcd-move-leader' }, target: 'etcd.leader' }],
-      expects: { etcd: { ...newLeader, outage: 'none' }, patroni: noDowntime },
+      expects: { etcd: { ...expectNewLeader, outage: 'none' }, patroni: expectNoDowntime },
       ...nothingToUndo,
     },
     {
@@ -80,7 +80,7 @@ export const drills: DrillSupport = {
     },
   ],
   facts: (containers) => ({ etcdElectionMs: Math.max(...containers.map(electionMs), 0) || defaultElectionTimeoutMs }),
-  predict: predictEtcd,
+  predict: predictEtcdDowntime,
 };
 
 const electionMs = ({ env, argv }: ContainerDetails): number =>

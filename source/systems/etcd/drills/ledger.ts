@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
@@ -9,18 +9,23 @@ import {
   type WriteOutcome,
 } from '../../kit/drills/ledger-store.ts';
 import { messageOf, socketFailure } from '../../kit/failures.ts';
-import { type Fields, fieldsOf, listOf, textOf } from '../../kit/fields.ts';
-import { base64, etcdPrefixRange, fromBase64, openEtcdGateway } from '../ask/gateway.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+import { etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../ask/gateway.ts';
 
 /** Keeps each response of the final read well below 1 MiB. */
 const pageSize = 2000;
 
 /** A ledger store with one key per id, written through etcd's JSON gateway. Any member accepts writes for the cluster. */
-export function openEtcdStore(access: readonly Access[], run: string): LedgerStore {
+export function openEtcdLedgerStore(access: readonly MemberAccess[], run: string): LedgerStore {
   const prefix = `paws-top/ledger/${run}/`;
   const range = etcdPrefixRange(prefix);
 
-  const send = async (connection: Access, path: string, body: Fields, timeoutMs = ledgerRequestTimeoutMs) => {
+  const send = async (
+    connection: MemberAccess,
+    path: string,
+    body: UnknownRecord,
+    timeoutMs = ledgerRequestTimeoutMs,
+  ) => {
     const gateway = openEtcdGateway(connection);
     try {
       return await gateway.call(path, body, timeoutMs);
@@ -30,7 +35,7 @@ export function openEtcdStore(access: readonly Access[], run: string): LedgerSto
       gateway.close();
     }
   };
-  const sendToAnyMember = async (path: string, body: Fields): Promise<Fields> => {
+  const sendToAnyMember = async (path: string, body: UnknownRecord): Promise<UnknownRecord> => {
     let last: unknown = null;
     for (const connection of access) {
       try {
@@ -44,8 +49,8 @@ export function openEtcdStore(access: readonly Access[], run: string): LedgerSto
 
   return {
     system: 'etcd',
-    spread: true,
-    mostHung: Number.POSITIVE_INFINITY,
+    isMultiWriter: true,
+    maxHungWrites: Number.POSITIVE_INFINITY,
     connect: (member) => openLedgerConnection(ledgerAccessOf(access, member), prefix),
     /** There is nothing to create, but this fails early if the gateway is missing or rejects our credentials. */
     async prepare() {
@@ -62,7 +67,7 @@ export function openEtcdStore(access: readonly Access[], run: string): LedgerSto
         for (const key of page.keys) ids.add(key.slice(prefix.length));
         const last = page.keys.at(-1);
         if (!page.more || last === undefined) return ids;
-        const rest = { ...request, key: base64(`${last}\0`), revision };
+        const rest = { ...request, key: toBase64(`${last}\0`), revision };
         page = parsePage(await send(connection, '/v3/kv/range', rest, finalReadTimeoutMs));
       }
     },
@@ -73,15 +78,15 @@ export function openEtcdStore(access: readonly Access[], run: string): LedgerSto
   };
 }
 
-function parsePage({ header, kvs, more }: Fields) {
+function parsePage({ header, kvs, more }: UnknownRecord) {
   return {
-    revision: textOf(fieldsOf(header).revision),
-    keys: listOf(kvs).map((kv) => fromBase64(fieldsOf(kv).key)),
+    revision: stringOrEmpty(recordOrEmpty(header).revision),
+    keys: arrayOrEmpty(kvs).map((kv) => fromBase64(recordOrEmpty(kv).key)),
     more: more === true,
   };
 }
 
-function openLedgerConnection(connection: Access, prefix: string): LedgerConnection {
+function openLedgerConnection(connection: MemberAccess, prefix: string): LedgerConnection {
   const gateway = openEtcdGateway(connection);
   let dead = false;
   return {
@@ -92,7 +97,7 @@ function openLedgerConnection(connection: Access, prefix: string): LedgerConnect
     },
     async write(id) {
       try {
-        await gateway.call('/v3/kv/put', { key: base64(prefix + id), value: base64('1') }, ledgerRequestTimeoutMs);
+        await gateway.call('/v3/kv/put', { key: toBase64(prefix + id), value: toBase64('1') }, ledgerRequestTimeoutMs);
         return { outcome: 'acked' };
       } catch (error) {
         dead = true;

@@ -1,35 +1,35 @@
-import { isSilentFault, makesUnavailable } from '../../kit/drills/fault-kinds.ts';
+import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import { predictNetworkFaults } from '../../kit/drills/prediction-network.ts';
 import {
   formatSecondsRange,
-  healingStep,
+  healingPredictionStep,
   type PredictionInput,
   type PredictionStep,
-  predictionOf,
   predictionStep,
   predictNoDowntime,
+  sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
-import type { Fault, Prediction } from '../../kit/drills/types.ts';
+import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
 
 /** etcd's default election timeout (etcd server/embed/config.go), in ms. */
 export const defaultElectionTimeoutMs = 1_000;
 
-/** `leader` is the fault on the leader; `stands` is true if a quorum remains. */
+/** `leader` is the fault on the leader; `hasQuorum` is true if a quorum remains. */
 type Impact = {
-  readonly leader: Fault | null;
-  readonly stands: boolean;
-  readonly left: number;
+  readonly leaderFault: Fault | null;
+  readonly hasQuorum: boolean;
+  readonly remaining: number;
   readonly needed: number;
 };
 
 /** Describes how a drill's faults affect etcd's leader and quorum. */
-export function etcdLoss({ broken, seen }: PredictionInput): Impact {
-  const etcd = seen.report.etcd;
-  const lost = broken.filter(({ fault, system }) => system === 'etcd' && makesUnavailable(fault));
-  const leader = lost.find(({ name }) => name === etcd?.leader)?.fault ?? null;
-  const left = (etcd?.quorum.healthy ?? 0) - lost.length;
+export function assessEtcdFaultImpact({ faultedMembers, stackState }: PredictionInput): Impact {
+  const etcd = stackState.report.etcd;
+  const lost = faultedMembers.filter(({ fault, system }) => system === 'etcd' && makesMemberUnavailable(fault));
+  const leaderFault = lost.find(({ name }) => name === etcd?.leader)?.fault ?? null;
+  const remaining = (etcd?.quorum.healthy ?? 0) - lost.length;
   const needed = etcd?.quorum.needed ?? 0;
-  return { leader, stands: lost.length === 0 || left >= needed, left, needed };
+  return { leaderFault, hasQuorum: lost.length === 0 || remaining >= needed, remaining, needed };
 }
 
 /** Followers wait one to two election timeouts from the last heartbeat (every tenth of one) before they vote (etcd raft). */
@@ -48,25 +48,33 @@ export const etcdReelectionStep = (electionMs: number): PredictionStep =>
   );
 
 /** Predicts the downtime of writes to etcd. */
-export function predictEtcd(scenario: PredictionInput): Prediction {
-  const { broken, facts } = scenario;
+export function predictEtcdDowntime(scenario: PredictionInput): DowntimePrediction {
+  const { faultedMembers, facts } = scenario;
   const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
-  const { leader, stands, left, needed } = etcdLoss(scenario);
-  if (!stands) {
-    const short = `etcd loses its quorum (${left} left, ${needed} required) and rejects writes`;
-    return predictionOf([predictionStep(0, 0, short), healingStep(scenario), etcdReelectionStep(etcdElectionMs)]);
+  const { leaderFault, hasQuorum, remaining, needed } = assessEtcdFaultImpact(scenario);
+  if (!hasQuorum) {
+    const short = `etcd loses its quorum (${remaining} left, ${needed} required) and rejects writes`;
+    return sumPredictionSteps([
+      predictionStep(0, 0, short),
+      healingPredictionStep(scenario),
+      etcdReelectionStep(etcdElectionMs),
+    ]);
   }
-  if (leader?.kind === 'stop' || leader?.kind === 'restart') {
-    return predictionOf([predictionStep(0, etcdElectionMs, 'the etcd leader transfers leadership before it stops')]);
+  if (leaderFault?.kind === 'stop' || leaderFault?.kind === 'restart') {
+    return sumPredictionSteps([
+      predictionStep(0, etcdElectionMs, 'the etcd leader transfers leadership before it stops'),
+    ]);
   }
-  if (leader !== null) {
-    const late = isSilentFault(leader) ? [predictionStep(0, 500, 'clients time out and try another member')] : [];
-    return predictionOf([etcdElectionStep(etcdElectionMs), ...late]);
+  if (leaderFault !== null) {
+    const late = causesPeerTimeouts(leaderFault)
+      ? [predictionStep(0, 500, 'clients time out and try another member')]
+      : [];
+    return sumPredictionSteps([etcdElectionStep(etcdElectionMs), ...late]);
   }
-  if (broken.some(({ fault }) => fault.kind === 'etcd-move-leader')) {
+  if (faultedMembers.some(({ fault }) => fault.kind === 'etcd-move-leader')) {
     return predictNoDowntime('leadership is transferred within one or two heartbeats, without an election timeout');
   }
-  const own = broken.filter(({ system }) => system === 'etcd');
+  const own = faultedMembers.filter(({ system }) => system === 'etcd');
   const network = predictNetworkFaults(own, 'answers');
   if (network !== null) return network;
   if (own.length === 0) return predictNoDowntime('the drill does not affect etcd');

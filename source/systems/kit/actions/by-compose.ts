@@ -16,18 +16,18 @@ export async function runComposeCommand(
   { what, ...options }: CommandOptions,
 ): Promise<void> {
   const compose = await dependencies.compose();
-  const run = compose.with(profilesOf(compose.project.file));
+  const run = compose.withProfiles(profilesOf(compose.project.file));
   requireSuccess(await run(args, { timeoutMs: composeTimeoutMs, ...options }), what);
 }
 
 /** Whether this Compose command for one container would also start or recreate others; true if that cannot be checked. */
-export async function reachesFurther(
+export async function wouldAffectOtherContainers(
   dependencies: ActionDependencies,
   args: readonly string[],
   container: string,
 ): Promise<boolean> {
   const compose = await dependencies.compose();
-  const run = compose.with(profilesOf(compose.project.file));
+  const run = compose.withProfiles(profilesOf(compose.project.file));
   return affectsOtherContainers(run, args, container).catch(fallbackOnStackError(true));
 }
 

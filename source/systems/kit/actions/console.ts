@@ -1,4 +1,4 @@
-import type { Access, ContainerDetails } from '../../../engine/types.ts';
+import type { ContainerDetails, MemberAccess } from '../../../engine/types.ts';
 
 /** A command to run inside a container. Secrets appear only in `env`; the command line contains just their names. */
 export type ConsoleCommand = {
@@ -7,13 +7,13 @@ export type ConsoleCommand = {
   /** The display name, such as `psql` or `bash`. */
   readonly name: string;
   /** A hint on how to exit the console. */
-  readonly leave: string;
+  readonly exitHint: string;
   /** True if the exit status is the command's own; a shell exits with the status of the last command typed. */
-  readonly ownStatus: boolean;
+  readonly hasOwnExitStatus: boolean;
 };
 
 export type ConsoleContext = {
-  readonly access: Access;
+  readonly access: MemberAccess;
   readonly details: ContainerDetails;
   /** The client program found in the image. */
   readonly client: string;
@@ -34,9 +34,9 @@ export const shellExitHint = 'exit or Ctrl+D';
 export function commandsThenShell(
   commands: readonly string[],
   { shell }: ConsoleContext,
-): Pick<ConsoleCommand, 'argv' | 'leave' | 'ownStatus'> {
-  if (shell === null) return { argv: commands[0]?.split(' ') ?? [], leave: '', ownStatus: true };
+): Pick<ConsoleCommand, 'argv' | 'exitHint' | 'hasOwnExitStatus'> {
+  if (shell === null) return { argv: commands[0]?.split(' ') ?? [], exitHint: '', hasOwnExitStatus: true };
   const runner = shell[0] === 'busybox' ? shell : ['sh'];
   const script = [...commands, `exec ${shell.join(' ')}`].join('; ');
-  return { argv: [...runner, '-c', script], leave: shellExitHint, ownStatus: false };
+  return { argv: [...runner, '-c', script], exitHint: shellExitHint, hasOwnExitStatus: false };
 }

@@ -1,6 +1,6 @@
 import type { SystemName } from '../../../base/topology.ts';
-import type { ActionRunContext, StackState, Target } from '../types.ts';
-import type { Operations } from './operations.ts';
+import type { ActionRunContext, ActionTarget, StackState } from '../types.ts';
+import type { SystemOperations } from './operations.ts';
 import { containerRow, memberOfTarget } from './targets.ts';
 
 /** Time allowed for a started member to become healthy, in ms. */
@@ -15,7 +15,7 @@ const maskedReasonsOf = ({ report }: StackState): ReadonlySet<string> =>
   new Set(report.verdict.reasons.map(({ text }) => maskNumbers(text)));
 
 /** Whether the container is healthy and its member has responded after `since` (epoch ms) with only `known` problems. */
-function isHealthy(target: Target, seen: StackState, since: number, known: ReadonlySet<string>): boolean {
+function isHealthy(target: ActionTarget, seen: StackState, since: number, known: ReadonlySet<string>): boolean {
   const row = containerRow(target, seen);
   if (row?.state !== 'running' || row.health === 'starting' || row.health === 'unhealthy') return false;
   const member = memberOfTarget(target, seen);
@@ -30,14 +30,14 @@ function isHealthy(target: Target, seen: StackState, since: number, known: Reado
 
 /** Waits until the target is healthy, ignoring problems that it already had in `before`. @throws StackError `timeout` */
 export async function waitUntilHealthy(
-  { means, signal }: ActionRunContext,
-  target: Target,
+  { dependencies, signal }: ActionRunContext,
+  target: ActionTarget,
   since: number,
   before?: StackState,
 ): Promise<StackState> {
   const known = before === undefined ? new Set<string>() : maskedReasonsOf(before);
-  return means.until((seen) => isHealthy(target, seen, since, known), {
-    deadlineMs: healthyTimeoutMs,
+  return dependencies.waitUntil((seen) => isHealthy(target, seen, since, known), {
+    timeoutMs: healthyTimeoutMs,
     what: `${target.name} is healthy again`,
     signal,
   });
@@ -50,16 +50,16 @@ export const clusterReasons = (system: SystemName, { report }: StackState): read
     .map(({ text }) => text);
 
 /** Waits until the system as a whole has no problems other than those it had before. @throws StackError `timeout` */
-export async function untilSettled(
-  { means, signal }: ActionRunContext,
+export async function waitUntilSystemStable(
+  { dependencies, signal }: ActionRunContext,
   system: SystemName,
-  options: { readonly before: StackState; readonly since: number; readonly settled?: Operations['settled'] },
+  options: { readonly before: StackState; readonly since: number; readonly isStable?: SystemOperations['isStable'] },
 ): Promise<StackState> {
-  const { before, since, settled = () => true } = options;
+  const { before, since, isStable = () => true } = options;
   const known = new Set(clusterReasons(system, before).map(maskNumbers));
   const fulfilled = (seen: StackState): boolean =>
     seen.snapshot.at >= since &&
     clusterReasons(system, seen).every((text) => known.has(maskNumbers(text))) &&
-    settled(before, seen, since);
-  return means.until(fulfilled, { deadlineMs: settleTimeoutMs, what: `${system} is stable`, signal });
+    isStable(before, seen, since);
+  return dependencies.waitUntil(fulfilled, { timeoutMs: settleTimeoutMs, what: `${system} is stable`, signal });
 }

@@ -1,14 +1,14 @@
 import type { SystemName } from '../../../base/topology.ts';
 import type { ComposeService } from '../../../engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../engine/run.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 
 /** A member that the compose file defines, whether or not it is running. */
 export type DeclaredMember = {
   readonly service: string;
   readonly role: SystemName;
   /** The member belongs to the requested profile. */
-  readonly stays: boolean;
+  readonly isInProfile: boolean;
   /** The member's data still exists; true if that cannot be determined. */
   readonly hasData: boolean;
   /** The names and addresses by which other members may know it, in lower case. */
@@ -27,13 +27,15 @@ export const noRequiredMembers: RequiredMembers = { services: [], why: null };
 /** Determines which members a system needs in order to restart from its old data. Used only if absent members have data. */
 export type RestartRequirements = {
   /** Decides from the stored data, before anything starts; null if the data is inconclusive. */
-  readonly byData?: (context: RestartContext) => Promise<RequiredMembers | null>;
+  readonly fromStoredData?: (context: RestartContext) => Promise<RequiredMembers | null>;
   /** Decides by querying the profile's members once they run; null if none responds. */
-  readonly byMembers: (context: RestartContext & { access: readonly Access[] }) => Promise<RequiredMembers | null>;
+  readonly fromRunningMembers: (
+    context: RestartContext & { access: readonly MemberAccess[] },
+  ) => Promise<RequiredMembers | null>;
 };
 
 export type RestartContext = {
-  readonly roster: readonly DeclaredMember[];
+  readonly declaredMembers: readonly DeclaredMember[];
   readonly services: readonly ComposeService[];
   readonly running: ReadonlySet<string | null>;
   /** Maps volume keys in the compose file to the engine's volume names. */
@@ -42,8 +44,8 @@ export type RestartContext = {
   readonly cli: RunSubprocess;
   readonly signal?: AbortSignal | undefined;
   /** How long a member that has just been started may take to respond. */
-  readonly deadlineMs: number;
+  readonly timeoutMs: number;
 };
 
-export const servicesOf = (members: readonly DeclaredMember[]): readonly string[] =>
+export const serviceNamesOfMembers = (members: readonly DeclaredMember[]): readonly string[] =>
   members.map(({ service }) => service);

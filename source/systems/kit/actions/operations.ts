@@ -1,4 +1,4 @@
-import { list } from '../../../base/format.ts';
+import { formatList } from '../../../base/format.ts';
 import type { Report } from '../../../stack/report.ts';
 import type { ConnectionStringsBuilder } from '../connection-parts.ts';
 import type { Action, ActionChoice, ActionDependencies, ActionRunContext, StackState } from '../types.ts';
@@ -7,42 +7,42 @@ import type { RestartRequirements } from './needed.ts';
 import type { ScaleDownRules } from './scale-down.ts';
 
 /** Describes how a system is operated and how that affects its clients. A system omits the parts it does not support. */
-export type Operations = {
+export type SystemOperations = {
   /** The system's own actions, listed above and below the rolling restart that every system has. */
   readonly actions?: { readonly above?: readonly Action[]; readonly below?: readonly Action[] };
   /** Returns a sentence on the impact on clients while other members take over from these. */
-  readonly spares: (names: readonly string[], away: MemberOutage, seen: StackState) => string;
+  readonly describeImpact: (names: readonly string[], away: MemberOutage, seen: StackState) => string;
   /** Describes what fails when only `left` members respond, as a clause without a period; null if the system keeps working. */
-  readonly breaks: (left: number, away: MemberOutage, seen: StackState) => string | null;
+  readonly describeOutage: (left: number, away: MemberOutage, seen: StackState) => string | null;
   /** Describes the impact when a system that this one depends on fails, as the end of a sentence. */
-  readonly bereft?: (seen: StackState) => string;
+  readonly dependencyLossImpact?: (seen: StackState) => string;
   /** Describes the impact of pausing every process of the stack. */
-  readonly asleep?: {
+  readonly pauseImpact?: {
     /** The sentence shown before the pause. */
     readonly before: (seen: StackState) => string;
     /** The clause shown after the pause, without a period. */
     readonly after: string;
     /** Whether the system is still recovering from the pause. If omitted, it recovers immediately. */
-    readonly dazed?: (report: Report) => boolean;
+    readonly isRecovering?: (report: Report) => boolean;
   };
-  readonly leadership?: Leadership;
+  readonly leadership?: LeadershipOperations;
   /** Rules for restarting from existing data with only some of the members. */
-  readonly needed?: RestartRequirements;
+  readonly restartRequirements?: RestartRequirements;
   /** Rules for adding and removing members permanently. */
-  readonly leaving?: ScaleDownRules;
+  readonly scaleDown?: ScaleDownRules;
   /** An extra check, beyond the report, that the system has stabilised. Uses the state observed after `since` (epoch ms). */
-  readonly settled?: (before: StackState, now: StackState, since: number) => boolean;
+  readonly isStable?: (before: StackState, now: StackState, since: number) => boolean;
   /** Dumps all of the system's data to a file, and restores it. */
-  readonly dump?: Dump;
+  readonly dump?: DumpOperations;
   readonly console?: SystemConsole;
   /** The console for managing the whole cluster; defaults to `console`. */
   readonly clusterConsole?: SystemConsole;
   readonly connections?: ConnectionStringsBuilder;
 };
 
-export type Dump = {
+export type DumpOperations = {
   /** Selects the member to dump from. @throws StackError if none is available */
-  readonly from: (dependencies: ActionDependencies) => Promise<{
+  readonly selectSource: (dependencies: ActionDependencies) => Promise<{
     readonly member: string;
     /** Writes the file completely or not at all. Returns a message describing the dump. @throws StackError */
     readonly write: (
@@ -60,43 +60,47 @@ export type Dump = {
 export const inPlaceChoice: ActionChoice = { id: 'in-place', label: 'drop the old data, then restore' };
 
 /** Describes a system's leader, its failover candidates, and how to do a graceful switchover. */
-export type Leadership = {
+export type LeadershipOperations = {
   /** Null if there is no leader. */
   readonly leader: (report: Report) => string | null;
   /** Returns the failover candidates that could take over now, best first, excluding those in `without`. */
-  readonly heirs: (seen: StackState, without: readonly string[]) => readonly string[];
+  readonly candidates: (seen: StackState, without: readonly string[]) => readonly string[];
   /** Returns the member that becomes a candidate once the current candidates are gone. If omitted, there is none. */
-  readonly nextHeir?: (seen: StackState, without: readonly string[]) => string | undefined;
+  readonly nextCandidate?: (seen: StackState, without: readonly string[]) => string | undefined;
   /** Whether commits wait for this member's acknowledgement (a synchronous standby). */
-  readonly confirms?: (name: string, report: Report) => boolean;
-  /** Describes the impact on clients if the leader stops without a switchover. `heir`: a failover candidate exists. */
-  readonly stops: (leader: string, options: { away: MemberOutage; heir: boolean }, seen: StackState) => string;
+  readonly isSyncStandby?: (name: string, report: Report) => boolean;
+  /** Describes the impact on clients if the leader stops without a switchover. `hasCandidate`: a failover candidate exists. */
+  readonly describeLeaderLoss: (
+    leader: string,
+    options: { outage: MemberOutage; hasCandidate: boolean },
+    seen: StackState,
+  ) => string;
   /** Describes the impact of a switchover, as the rest of a sentence that begins with the leader's name. */
-  readonly handsOver: string;
+  readonly switchoverImpact: string;
   /** Returns the exact requests that a switchover sends. */
-  readonly literal: (move: HandOver, seen: StackState) => readonly string[];
+  readonly switchoverCommands: (move: SwitchoverMembers, seen: StackState) => readonly string[];
   /** Sends the switchover request. @throws StackError */
-  readonly move: (running: SwitchoverContext, move: HandOver) => Promise<void>;
+  readonly switchover: (running: SwitchoverContext, move: SwitchoverMembers) => Promise<void>;
 };
 
-export type HandOver = { readonly leader: string; readonly candidate: string };
-export type SwitchoverContext = Pick<ActionRunContext, 'means' | 'say' | 'signal'>;
+export type SwitchoverMembers = { readonly leader: string; readonly candidate: string };
+export type SwitchoverContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal'>;
 
 /** How members are taken out of service. `verb` is used in messages such as "then stop". */
 export type MemberOutage = {
   readonly verb: 'stop' | 'restart' | 'pause' | 'recreate' | 'remove';
   /** The members come back automatically, one at a time. */
-  readonly passing: boolean;
+  readonly isTemporary: boolean;
   /** The members are stopped gracefully, so they hand over their roles themselves. */
-  readonly orderly: boolean;
+  readonly isGraceful: boolean;
   /** The leader always hands over first, without prompting the user. */
-  readonly always?: boolean;
+  readonly alwaysSwitchesOver?: boolean;
 };
 
 /** Formats a message such as `etcd3: etcd keeps its quorum and its leader, but redundancy is reduced.` */
-export const describeToleratedLoss = (names: readonly string[], what: string, { passing }: MemberOutage): string =>
-  `${list(names)}: ${what}${passing ? '' : ', but redundancy is reduced'}.`;
+export const describeToleratedLoss = (names: readonly string[], what: string, { isTemporary }: MemberOutage): string =>
+  `${formatList(names)}: ${what}${isTemporary ? '' : ', but redundancy is reduced'}.`;
 
 /** Describes how long the downtime lasts when no member takes over. */
-export const describeDowntimeEnd = ({ passing }: MemberOutage): string =>
-  passing ? 'until it is back' : 'until a failover candidate is available';
+export const describeDowntimeEnd = ({ isTemporary }: MemberOutage): string =>
+  isTemporary ? 'until it is back' : 'until a failover candidate is available';

@@ -1,5 +1,5 @@
 import { errorCodeOf, StackError, toProblem } from '../../../base/errors.ts';
-import type { Access, Engine } from '../../../engine/types.ts';
+import type { Engine, MemberAccess } from '../../../engine/types.ts';
 import type { RunUndo } from '../../system.ts';
 import type { ActionDependencies, ActionRunContext, StackState, SystemUndo } from '../types.ts';
 import { findMemberAccess } from './targets.ts';
@@ -16,11 +16,11 @@ type Change = {
  * may still have taken effect. The journal entry remains until the rollback is verified. @throws StackError
  */
 export async function withRollback<T>(
-  dependencies: Pick<ActionDependencies, 'keep'>,
+  dependencies: Pick<ActionDependencies, 'journalUndo'>,
   { what, steps, undo }: Change,
   apply: () => Promise<T>,
 ): Promise<T> {
-  const release = await dependencies.keep(what, steps);
+  const release = await dependencies.journalUndo(what, steps);
   let result: T;
   try {
     result = await apply();
@@ -30,7 +30,7 @@ export async function withRollback<T>(
     try {
       for (const step of steps.toReversed()) await undo(step);
     } catch (error) {
-      await release({ left: true });
+      await release({ keepEntry: true });
       const left = `the ${what} may still be in effect because the rollback failed (${toProblem(error).message})`;
       throw new StackError(code, `${message}; ${left}: run paws-top heal`, { cause });
     }
@@ -42,8 +42,8 @@ export async function withRollback<T>(
 }
 
 /** Wraps the undo of an in-memory change. It is skipped if the container has stopped, because the change is then gone. */
-export const undoInMemory =
-  (undo: (access: Access, step: SystemUndo) => Promise<string | null>): RunUndo =>
+export const undoIfStillRunning =
+  (undo: (access: MemberAccess, step: SystemUndo) => Promise<string | null>): RunUndo =>
   async (step, { engine, access }) => {
     const { member, container } = step.data;
     const isListed = access.some((one) => one.member.container === container);
@@ -61,12 +61,12 @@ async function hasEnded(engine: Engine, name: string, isListed: boolean): Promis
 const displayTimeoutMs = 3_000;
 
 /** Waits for a poll to show a change that is already confirmed, so that the menu offers the opposite action. */
-export async function untilDisplayed(
-  { means, signal }: ActionRunContext,
+export async function waitUntilDisplayed(
+  { dependencies, signal }: ActionRunContext,
   isDisplayed: (seen: StackState) => boolean,
 ): Promise<void> {
-  await means
-    .until(isDisplayed, { deadlineMs: displayTimeoutMs, what: 'a poll shows the change', signal })
+  await dependencies
+    .waitUntil(isDisplayed, { timeoutMs: displayTimeoutMs, what: 'a poll shows the change', signal })
     .catch((error) => {
       if (!(error instanceof StackError) && !signal.aborted) throw error;
     });

@@ -1,7 +1,7 @@
 import type { SystemName } from '../../../base/topology.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import type { Reason } from '../../../stack/report.ts';
-import type { Fields } from '../fields.ts';
+import type { UnknownRecord } from '../fields.ts';
 import type { ActionDependencies, ActionUndo, StackState } from '../types.ts';
 
 /** One step of a profile change. Steps run in order, and each must meet its condition before the next begins. */
@@ -23,30 +23,34 @@ export type ProfileStep = {
 /** A system's checks and steps for removing members permanently, as in a profile change. */
 export type ScaleDownRules = {
   /** Reads the live settings that a plan depends on. @throws StackError if no member responds */
-  readonly settings?: (access: readonly Access[]) => Promise<Fields>;
+  readonly settings?: (access: readonly MemberAccess[]) => Promise<UnknownRecord>;
   /** Whether an earlier change is still taking effect, so that the plan may soon be different. */
-  readonly settling?: (seen: StackState, settings: Fields) => boolean;
+  readonly isChangePending?: (seen: StackState, settings: UnknownRecord) => boolean;
   /** Returns a message explaining why the members cannot be removed, regardless of the leader; null if they can. */
   readonly obstacle?: (context: ScaleDownContext) => string | null;
   /** Plans a switchover if the leader is removed. Returns a message if that is impossible, or null if none is needed. */
-  readonly move?: (context: ScaleDownContext) => PlannedSwitchover | string | null;
+  readonly planSwitchover?: (context: ScaleDownContext) => PlannedSwitchover | string | null;
   /** Returns messages about other effects on clients and about lost redundancy. */
   readonly effects?: (seen: StackState | null, sizes: MemberCountChange) => readonly string[];
   readonly forget?: ForgetRemovedMembers;
 };
 
 export type ScaleDownContext = {
-  readonly seen: StackState;
+  readonly stackState: StackState;
   /** Whether the member with this name remains. */
-  readonly stays: (name: string) => boolean;
+  readonly remains: (name: string) => boolean;
   /** True if members of a system that depends on this one remain. */
-  readonly needed: boolean;
+  readonly hasDependents: boolean;
   /** Empty if the settings were not queried. */
-  readonly settings: Fields;
+  readonly settings: UnknownRecord;
 };
 
-/** Whether any members are removed (`leave`) or added (`come`), and how many there are afterwards (`left`). */
-export type MemberCountChange = { readonly leave: boolean; readonly come: boolean; readonly left: number };
+/** Whether any members are removed (`removesMembers`) or added (`addsMembers`), and how many there are afterwards (`remaining`). */
+export type MemberCountChange = {
+  readonly removesMembers: boolean;
+  readonly addsMembers: boolean;
+  readonly remaining: number;
+};
 
 /** A planned switchover. `from` and `to` are member names. */
 export type PlannedSwitchover = {
@@ -57,30 +61,30 @@ export type PlannedSwitchover = {
   readonly ready: boolean;
   /** A message describing the effect on clients. */
   readonly effect: string;
-  readonly steps: (settings: Fields) => readonly ProfileStep[];
+  readonly steps: (settings: UnknownRecord) => readonly ProfileStep[];
   /** Reads the current state of the settings that the switchover will change. @throws StackError */
-  readonly begin: (access: readonly Access[]) => Promise<PreparedSwitchover>;
+  readonly begin: (access: readonly MemberAccess[]) => Promise<PreparedSwitchover>;
   /** Whether the former leader can be stopped without leaving work unfinished. If omitted, it can be stopped at once. */
-  readonly follows?: (seen: StackState) => boolean;
+  readonly canStopOldLeader?: (seen: StackState) => boolean;
 };
 
 export type PreparedSwitchover = {
   /** The journal step that undoes the temporary changes; null if there are none. */
   readonly undo: ActionUndo | null;
   /** Reverts the temporary changes, whatever the outcome. Returns a message, or null if not needed. @throws StackError */
-  readonly putBack: () => Promise<string | null>;
+  readonly revert: () => Promise<string | null>;
   /** Resolves once the new leader has taken over. @throws StackError */
   readonly run: (moving: SwitchoverDependencies) => Promise<void>;
 };
 
 export type SwitchoverDependencies = {
-  readonly means: ActionDependencies;
-  readonly say: (text: string) => void;
+  readonly dependencies: ActionDependencies;
+  readonly log: (text: string) => void;
   readonly signal: AbortSignal;
   /** Called with the kind of each step as it begins. */
   readonly onStep: (kind: string) => void;
   /** Await this before affecting clients, so that switchovers run one at a time. Rejects if the previous one failed. */
-  readonly turn: () => Promise<void>;
+  readonly waitForTurn: () => Promise<void>;
 };
 
 /** Makes the remaining members forget the members that were permanently removed. */
@@ -89,12 +93,17 @@ export type ForgetRemovedMembers = {
   /** `names` are the remaining running services. Returns null if there is nothing to forget. */
   step(names: readonly string[], gone: ReadonlySet<string | null>, seen: StackState | null): ProfileStep | null;
   /** Returns a message if forgetting the removed members would resolve all of these verdict reasons, otherwise null. */
-  readonly cures: (reasons: readonly Reason[]) => string | null;
-  run(dependencies: ActionDependencies, options: Pick<SwitchoverDependencies, 'say' | 'signal'>): Promise<unknown>;
+  readonly resolves: (reasons: readonly Reason[]) => string | null;
+  run(dependencies: ActionDependencies, options: Pick<SwitchoverDependencies, 'log' | 'signal'>): Promise<unknown>;
 };
 
 /** Returns a warning such as `Redis has only one member and no redundancy` if removing members leaves at most one. */
-export function redundancyWarnings(systemTitle: string, { leave, left }: MemberCountChange): readonly string[] {
-  if (!leave || left > 1) return [];
-  return [left === 0 ? `${systemTitle} is removed completely` : `${systemTitle} has only one member and no redundancy`];
+export function redundancyWarnings(
+  systemTitle: string,
+  { removesMembers, remaining }: MemberCountChange,
+): readonly string[] {
+  if (!removesMembers || remaining > 1) return [];
+  return [
+    remaining === 0 ? `${systemTitle} is removed completely` : `${systemTitle} has only one member and no redundancy`,
+  ];
 }

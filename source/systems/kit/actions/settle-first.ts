@@ -5,6 +5,6 @@ const timeoutMs = 20_000;
 
 /** Waits until earlier changes are undone. Retries, because a member may have only just started. @throws StackError */
 export async function undoLeftoverChanges(dependencies: ActionDependencies): Promise<void> {
-  const settled = () => dependencies.settle().then(() => true as const);
-  await pollUntil(settled, { everyMs: 500, deadlineMs: timeoutMs, what: 'an earlier change is undone' });
+  const settled = () => dependencies.undoLeftovers().then(() => true as const);
+  await pollUntil(settled, { intervalMs: 500, timeoutMs: timeoutMs, what: 'an earlier change is undone' });
 }

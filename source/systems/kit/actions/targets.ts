@@ -1,16 +1,16 @@
 import { StackError } from '../../../base/errors.ts';
-import { list } from '../../../base/format.ts';
+import { formatList } from '../../../base/format.ts';
 import type { SystemName } from '../../../base/topology.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import type { ContainerRow } from '../../../stack/report.ts';
-import type { ActionDependencies, StackState, Target } from '../types.ts';
-import type { Leadership } from './operations.ts';
+import type { ActionDependencies, ActionTarget, StackState } from '../types.ts';
+import type { LeadershipOperations } from './operations.ts';
 
 export type SystemMemberRef = { readonly system: SystemName; readonly name: string };
 
 /** Returns the member in a target's container; null if the container holds no monitored member. */
 export function memberOfTarget(
-  { container }: Pick<Target, 'container'>,
+  { container }: Pick<ActionTarget, 'container'>,
   { snapshot }: StackState,
 ): SystemMemberRef | null {
   const role = snapshot.containers.find(({ name }) => name === container)?.role ?? null;
@@ -19,26 +19,28 @@ export function memberOfTarget(
   return found ? { system, name: found.name } : null;
 }
 
-export const containerRow = ({ container }: Pick<Target, 'container'>, { report }: StackState): ContainerRow | null =>
-  report.containers.find(({ name }) => name === container) ?? null;
+export const containerRow = (
+  { container }: Pick<ActionTarget, 'container'>,
+  { report }: StackState,
+): ContainerRow | null => report.containers.find(({ name }) => name === container) ?? null;
 
-export function memberTarget(system: SystemName, name: string, { snapshot }: StackState): Target {
+export function memberTarget(system: SystemName, name: string, { snapshot }: StackState): ActionTarget {
   const container = snapshot[system]?.find((member) => member.name === name)?.container ?? null;
   return { name, system, member: name, container };
 }
 
 /** Sorts targets into the safest shutdown order: ordinary members first, then synchronous standbys, then leaders. */
 export function sortForShutdown(
-  targets: readonly Target[],
+  targets: readonly ActionTarget[],
   seen: StackState,
-  leadershipOf: (system: SystemName) => Leadership | undefined,
-): readonly Target[] {
-  const rank = (target: Target): number => {
+  leadershipOf: (system: SystemName) => LeadershipOperations | undefined,
+): readonly ActionTarget[] {
+  const rank = (target: ActionTarget): number => {
     const member = memberOfTarget(target, seen);
     const leadership = member === null ? undefined : leadershipOf(member.system);
     if (member === null || leadership === undefined) return 0;
     if (leadership.leader(seen.report) === member.name) return 2;
-    return leadership.confirms?.(member.name, seen.report) ? 1 : 0;
+    return leadership.isSyncStandby?.(member.name, seen.report) ? 1 : 0;
   };
   return targets.toSorted((a, b) => rank(a) - rank(b));
 }
@@ -48,7 +50,7 @@ export async function findMemberAccess(
   { access }: Pick<ActionDependencies, 'access'>,
   system: SystemName,
   name: string,
-): Promise<Access> {
+): Promise<MemberAccess> {
   const memberAccess = (await access()).find(({ member }) => member.system === system && member.name === name);
   if (memberAccess === undefined) throw new StackError('unreachable.unknown-member', `no address is known for ${name}`);
   return memberAccess;
@@ -57,4 +59,5 @@ export async function findMemberAccess(
 export const respondingMembers = (system: SystemName, { report }: StackState): readonly string[] =>
   (report[system]?.members ?? []).filter(({ reading }) => reading === 'ok').map(({ name }) => name);
 
-export const namesOf = (targets: readonly Target[]): string => list(targets.map(({ name }) => name));
+export const formatTargetNames = (targets: readonly ActionTarget[]): string =>
+  formatList(targets.map(({ name }) => name));

@@ -6,25 +6,28 @@ import type { PreparedSwitchover } from './scale-down.ts';
  * order. If restoring fails, the journal entry remains. @throws the error of `work`, or StackError
  */
 export async function withTemporaryChanges<T>(
-  { means, say }: { readonly means: Pick<ActionDependencies, 'keep'>; readonly say: (text: string) => void },
+  {
+    dependencies,
+    log,
+  }: { readonly dependencies: Pick<ActionDependencies, 'journalUndo'>; readonly log: (text: string) => void },
   what: string,
-  changes: readonly Pick<PreparedSwitchover, 'undo' | 'putBack'>[],
+  changes: readonly Pick<PreparedSwitchover, 'undo' | 'revert'>[],
   work: () => Promise<T>,
 ): Promise<T> {
   const undoSteps = changes.flatMap(({ undo }) => undo ?? []);
-  const release = await means.keep(what, undoSteps);
+  const release = await dependencies.journalUndo(what, undoSteps);
   try {
     return await work();
   } finally {
-    let left = true;
+    let keepEntry = true;
     try {
-      for (const { putBack } of changes.toReversed()) {
-        const done = await putBack();
-        if (done !== null) say(done);
+      for (const { revert } of changes.toReversed()) {
+        const done = await revert();
+        if (done !== null) log(done);
       }
-      left = false;
+      keepEntry = false;
     } finally {
-      await release({ left });
+      await release({ keepEntry });
     }
   }
 }

@@ -6,7 +6,7 @@ const watchdogGraceMs = 30_000;
 const minHoldMs = 25_000;
 
 /** Timeout in ms for a drill with nothing to undo, so that it ends even if writes never resume. */
-export const noHoldMs = 60_000;
+export const recoveryTimeoutWithoutUndoMs = 60_000;
 
 type Timed = Pick<DrillPlan, 'drill' | 'predictions'>;
 
@@ -24,7 +24,7 @@ const lastFaultOffsetMs = (plan: DrillPlan): number => Math.max(0, ...plan.break
 export function recoveryWaitMs(plan: Timed, system: MeasuredSystem): number {
   const { hold, expects } = plan.drill;
   const { targetMs = 0, outage } = expects[system] ?? {};
-  if (hold === 'none') return Math.max(noHoldMs, targetMs);
+  if (hold === 'none') return Math.max(recoveryTimeoutWithoutUndoMs, targetMs);
   const needsHealing = outage === 'until-healed' || plan.predictions[system]?.untilHealed === true;
   return Math.max(minHoldMs, longestPredictionMs(plan), needsHealing ? 0 : targetMs);
 }
@@ -33,7 +33,7 @@ const longestWaitMs = (plan: Timed): number =>
   Math.max(0, ...Object.keys(plan.drill.expects).map((system) => recoveryWaitMs(plan, system)));
 
 /** Maximum time that a fault stays in place, in ms. The hold can end earlier when writes resume. */
-export function holdDownMs(plan: Timed): number {
+export function maxFaultHoldMs(plan: Timed): number {
   const { hold } = plan.drill;
   if (hold === 'none') return 0;
   return hold === 'recovered' ? longestWaitMs(plan) : hold.ms;
@@ -42,7 +42,7 @@ export function holdDownMs(plan: Timed): number {
 /** When the watchdog undoes the fault, in ms from injection: the predicted time, the hold time and 30 s. */
 export function watchdogDelayMs(plan: DrillPlan): number {
   const { hold } = plan.drill;
-  if (hold === 'recovered') return lastFaultOffsetMs(plan) + holdDownMs(plan) + watchdogGraceMs;
+  if (hold === 'recovered') return lastFaultOffsetMs(plan) + maxFaultHoldMs(plan) + watchdogGraceMs;
   const holdMs = hold === 'none' ? longestWaitMs(plan) : hold.ms;
   return lastFaultOffsetMs(plan) + longestPredictionMs(plan) + holdMs + watchdogGraceMs;
 }

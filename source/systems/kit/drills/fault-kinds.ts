@@ -1,15 +1,16 @@
 import type { ActionUndo } from '../types.ts';
-import type { Fault, Undo } from './types.ts';
+import type { Fault, UndoStep } from './types.ts';
 
 /** Whether the fault makes the member unavailable until it is undone. */
-export const makesUnavailable = ({ kind }: Fault): boolean =>
+export const makesMemberUnavailable = ({ kind }: Fault): boolean =>
   ['kill', 'stop', 'restart', 'pause', 'partition', 'isolate'].includes(kind);
 
 /** Whether the fault degrades a member's network without disconnecting it. */
-export const isNetworkFault = ({ kind }: Fault): boolean => kind === 'delay' || kind === 'loss' || kind === 'rate';
+export const isNetworkDegradation = ({ kind }: Fault): boolean =>
+  kind === 'delay' || kind === 'loss' || kind === 'rate';
 
 /** Whether peers see timeouts rather than a closed connection. */
-export const isSilentFault = ({ kind }: Fault): boolean =>
+export const causesPeerTimeouts = ({ kind }: Fault): boolean =>
   kind === 'pause' || kind === 'partition' || kind === 'isolate';
 
 /** Formats a fault for use in a sentence: `kill`, `partition from etcd and patroni`, `delay of 100 ms`. */
@@ -29,4 +30,5 @@ export function faultName(fault: Fault): string {
 }
 
 /** Whether the undo step must be run by a system's own code, such as `redis-settle`. */
-export const isSystemUndoStep = (undo: Undo): undo is ActionUndo => undo.op === 'system' || undo.op.endsWith('-settle');
+export const isSystemUndoStep = (undo: UndoStep): undo is ActionUndo =>
+  undo.op === 'system' || undo.op.endsWith('-settle');

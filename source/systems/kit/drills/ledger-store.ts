@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import type { MeasuredSystem } from './types.ts';
 
 /** The outcome of a write. `readOnly` is true if the member responded that it does not accept writes. */
@@ -23,11 +23,11 @@ export type LedgerConnection = {
 export type LedgerStore = {
   readonly system: MeasuredSystem;
   /** Every member accepts writes for the whole cluster, so the write rate is divided among them. */
-  readonly spread: boolean;
+  readonly isMultiWriter: boolean;
   /** The members are proxies: one connection may hang or reach a read-only server while the next one succeeds. */
-  readonly passes?: true;
+  readonly isProxy?: true;
   /** After this many consecutive abandoned writes, each of which leaves a server process waiting, the rate is reduced. */
-  readonly mostHung: number;
+  readonly maxHungWrites: number;
   connect(member: string): LedgerConnection;
   /** @throws StackError */
   prepare(): Promise<void>;
@@ -46,7 +46,7 @@ export const ledgerRequestTimeoutMs = 5000;
 export const finalReadTimeoutMs = 15_000;
 
 /** Finds the connection details of a ledger member. @throws StackError if there is no member of that name */
-export function ledgerAccessOf(access: readonly Access[], member: string): Access {
+export function ledgerAccessOf(access: readonly MemberAccess[], member: string): MemberAccess {
   const memberAccess = access.find((one) => one.member.name === member);
   if (memberAccess === undefined) throw new StackError('unreachable', `cannot write to ${member}: it is not reachable`);
   return memberAccess;

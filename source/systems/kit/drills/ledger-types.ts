@@ -1,4 +1,4 @@
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import type { MeasuredSystem } from './types.ts';
 
 /** One attempted write. Times are ms on the process's monotonic clock (`performance.now()`). */
@@ -9,7 +9,7 @@ export type WriteAttempt = {
   readonly endedAt: number | null;
   readonly outcome: 'acked' | 'failed' | 'indeterminate' | null;
   /** The write was deliberately sent to the old primary. */
-  readonly viaOld: boolean;
+  readonly isToOldPrimary: boolean;
   /** Why the write was not acknowledged. */
   readonly why: string | null;
 };
@@ -29,7 +29,7 @@ export type WriteCounts = {
 export type Ledger = {
   readonly system: MeasuredSystem;
   /** Any member accepts writes for the whole cluster. */
-  readonly spread: boolean;
+  readonly isMultiWriter: boolean;
   /** The database that holds the ids, if they are written through a proxy. */
   readonly database?: string;
   /** Checks that the writable member accepts the ids, and sets up storage if needed. @throws StackError */
@@ -39,7 +39,7 @@ export type Ledger = {
    * From now on, also writes to this member even if it reports being read-only: over one connection with the normal
    * timeout, and over another with no timeout, like a client that waits indefinitely.
    */
-  insist(member: string): void;
+  forceWrites(member: string): void;
   /** Returns the attempts so far in sending order. It is always the same array, which keeps growing. */
   attempts(): readonly WriteAttempt[];
   counts(): WriteCounts;
@@ -57,12 +57,12 @@ export type Ledger = {
 };
 
 export type LedgerOptions = {
-  readonly access: readonly Access[];
+  readonly access: readonly MemberAccess[];
   /** Unique to the run; letters and digits. */
   readonly run: string;
   readonly perSecond: number;
   /** The client-side timeout for one attempt. */
-  readonly deadlineMs: number;
+  readonly timeoutMs: number;
   /** The maximum number of attempts to keep. The ledger stops when it is reached. */
-  readonly most: number;
+  readonly maxAttempts: number;
 };

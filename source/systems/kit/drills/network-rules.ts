@@ -47,7 +47,7 @@ export type PeerAddress = { readonly address: string; readonly mac: string | nul
  * members of a new network on the same subnet see each other under the gateway's address, which is also the host's.
  * @throws StackError `internal` for an invalid address
  */
-export function cutScript(peers: readonly PeerAddress[]): string {
+export function partitionScript(peers: readonly PeerAddress[]): string {
   const addresses = peers.map(({ address }) => address);
   const macs = [...new Set(peers.flatMap(({ mac }) => mac ?? []))];
   const wrong =
@@ -70,7 +70,7 @@ const macPattern = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/i;
  * For a host's own namespace: drops all traffic with these addresses, including traffic forwarded to its containers,
  * except on the TCP ports that are needed to undo the fault.
  */
-export function hostCutScript(addresses: readonly string[], exemptPorts: readonly number[]): string {
+export function hostPartitionScript(addresses: readonly string[], exemptPorts: readonly number[]): string {
   const exemptRules = [...new Set(exemptPorts)].flatMap((port) => [
     `-p tcp --dport ${port} -j RETURN`,
     `-p tcp --sport ${port} -j RETURN`,
@@ -86,7 +86,7 @@ const dropRules = (addresses: readonly string[]): readonly string[] =>
   addresses.flatMap((address) => [`-s ${address} -j DROP`, `-d ${address} -j DROP`]);
 
 /** Drops packets at random, independently in each direction. Loopback traffic is exempt. */
-export function lossScript(percent: number): string {
+export function packetLossScript(percent: number): string {
   const probability = requireInRange(percent, 0, 100) / 100;
   const rules = inChain(lossChain, [
     '-i lo -j RETURN',
@@ -98,7 +98,7 @@ export function lossScript(percent: number): string {
 }
 
 /** Limits the member's outgoing traffic to this rate, queueing at most one second of data. */
-export function rateScript(kbit: number): string {
+export function rateLimitScript(kbit: number): string {
   const rate = Math.ceil(requireInRange(kbit, 1, 10_000_000));
   // The burst is 1/50 s of data, and at least two full packets, or nothing would pass (tc-tbf(8), "burst").
   const burst = Math.max(Math.ceil((rate * 1000) / 8 / 50), 3200);
@@ -106,7 +106,7 @@ export function rateScript(kbit: number): string {
 }
 
 /** Delays the member's outgoing traffic. Requires the kernel's sch_netem. */
-export function delayScript(ms: number, jitterMs: number): string {
+export function packetDelayScript(ms: number, jitterMs: number): string {
   const jitter = jitterMs > 0 ? ` ${requireInRange(jitterMs, 0, 60_000)}ms` : '';
   return queueScript(`netem delay ${requireInRange(ms, 0, 60_000)}ms${jitter} limit 10000`, delayQueue, rateQueue);
 }
@@ -158,11 +158,11 @@ if [ -z "$readable$failed" ]; then
   rules=$(iptables-legacy -w 5 -S 2>&1) && ! ours || fail "iptables cannot list the rules: $rules"
 fi`;
 
-export const clearHostScript = `${removeChainsScript([hostChain])}
+export const clearHostFirewallScript = `${removeChainsScript([hostChain])}
 [ -z "$failed" ]`;
 
 /** Removes all our chains and qdiscs from a member's namespace; exits 0 only if they are confirmed to be gone. */
-export const clearScript = `${removeChainsScript([cutChain, lossChain, macChain])}
+export const clearNetworkRulesScript = `${removeChainsScript([cutChain, lossChain, macChain])}
 has_queue() {
   queues=$(tc qdisc show dev $link 2>&1) || { fail "tc cannot list the queues of $link: $queues"; return 1; }
   echo "$queues" | grep -qE "^qdisc [^ ]+ (${delayQueue}|${rateQueue}): "
@@ -175,7 +175,7 @@ done
 [ -z "$failed" ]`;
 
 /** Exits 0 if the kernel has sch_netem. It tests on a temporary veth pair, so that no traffic is affected. */
-export const netemScript = `
+export const netemCheckScript = `
 ip link del paws-netem0 2>/dev/null
 ip link add paws-netem0 type veth peer name paws-netem1 || exit 1
 tc qdisc add dev paws-netem0 root netem delay 1ms
@@ -184,7 +184,7 @@ ip link del paws-netem0
 exit $result`;
 
 /** Parses when a script took effect, in epoch ms by the engine's clock; null if the output has no such time. */
-export function effectTime(output: string): number | null {
+export function parseInjectionTime(output: string): number | null {
   const match = /^at (\d+\.\d+)$/m.exec(output);
   return match === null ? null : Number(match[1]) * 1000;
 }

@@ -1,6 +1,6 @@
-import { isNetworkFault } from './fault-kinds.ts';
-import { type FaultedMember, predictionOf, predictionStep, predictNoDowntime } from './prediction-steps.ts';
-import type { Fault, Prediction } from './types.ts';
+import { isNetworkDegradation } from './fault-kinds.ts';
+import { type FaultedMember, predictionStep, predictNoDowntime, sumPredictionSteps } from './prediction-steps.ts';
+import type { DowntimePrediction, Fault } from './types.ts';
 
 /** Delay in ms for four lost segments in a row: TCP retransmits after 0.2 s, then doubles (RFC 6298; Linux TCP_RTO_MIN). */
 const fourRetransmitsMs = 3000;
@@ -8,16 +8,16 @@ const fourRetransmitsMs = 3000;
 const maxTolerableDelayMs = 1000;
 
 /** Predicts the effect of delay, loss and rate faults; null if there are none. `waits` names what a write waits for. */
-export function predictNetworkFaults(broken: readonly FaultedMember[], waits: string): Prediction | null {
-  const faults = broken.map(({ fault }) => fault).filter(isNetworkFault);
+export function predictNetworkFaults(broken: readonly FaultedMember[], waits: string): DowntimePrediction | null {
+  const faults = broken.map(({ fault }) => fault).filter(isNetworkDegradation);
   if (faults.length === 0) return null;
   if (faults.some(({ kind }) => kind === 'loss')) {
     const text = `lost ${waits} are retransmitted after 0.2 s, doubling each time; four losses in a row take 3 s`;
-    return predictionOf([predictionStep(0, fourRetransmitsMs, text)]);
+    return sumPredictionSteps([predictionStep(0, fourRetransmitsMs, text)]);
   }
   const worst = Math.max(...faults.map(connectDelayMs));
   const why = `no failover is expected; ${waits} are only delayed`;
-  return worst <= maxTolerableDelayMs ? predictNoDowntime(why) : predictionOf([predictionStep(0, worst, why)]);
+  return worst <= maxTolerableDelayMs ? predictNoDowntime(why) : sumPredictionSteps([predictionStep(0, worst, why)]);
 }
 
 /** The added delay for a new connection, which takes a few round trips. */

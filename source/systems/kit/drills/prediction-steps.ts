@@ -1,5 +1,5 @@
 import type { SystemName } from '../../../base/topology.ts';
-import type { Drill, DrillFacts, Fault, Prediction, StackState } from './types.ts';
+import type { DowntimePrediction, Drill, DrillFacts, Fault, StackState } from './types.ts';
 
 /** One step that must finish before writes resume. Steps are sequential, so their times (ms) add up. */
 export type PredictionStep = {
@@ -15,7 +15,7 @@ export const predictionStep = (minMs: number, maxMs: number, text: string): Pred
 const clientAllowanceMs = 1000;
 
 /** Adds up the steps. The maximum includes a client allowance of one second, capped at half of the computed bound. */
-export function predictionOf(steps: readonly PredictionStep[]): Prediction {
+export function sumPredictionSteps(steps: readonly PredictionStep[]): DowntimePrediction {
   const sum = (of: (one: PredictionStep) => number) => Math.round(steps.reduce((total, one) => total + of(one), 0));
   const boundMs = sum((one) => one.maxMs);
   return {
@@ -27,7 +27,7 @@ export function predictionOf(steps: readonly PredictionStep[]): Prediction {
   };
 }
 
-export const predictNoDowntime = (why: string): Prediction => ({ minMs: 0, maxMs: 0, boundMs: 0, why });
+export const predictNoDowntime = (why: string): DowntimePrediction => ({ minMs: 0, maxMs: 0, boundMs: 0, why });
 
 /** Formats a time or range in seconds with at most one decimal: `18–20 s`, `0.5 s`, `20 s`. */
 export function formatSecondsRange(minMs: number, maxMs: number = minMs): string {
@@ -38,16 +38,16 @@ export function formatSecondsRange(minMs: number, maxMs: number = minMs): string
 export type FaultedMember = { readonly fault: Fault; readonly name: string; readonly system: SystemName };
 
 export type PredictionInput = {
-  readonly broken: readonly FaultedMember[];
+  readonly faultedMembers: readonly FaultedMember[];
   readonly hold: Drill['hold'];
-  readonly seen: StackState;
+  readonly stackState: StackState;
   readonly facts: DrillFacts;
 };
 
 /** The step that covers holding the fault and then undoing it. */
-export function healingStep({ hold, broken }: PredictionInput): PredictionStep {
+export function healingPredictionStep({ hold, faultedMembers }: PredictionInput): PredictionStep {
   const holdMs = typeof hold === 'object' ? hold.ms : 0;
-  const needsStart = broken.some(({ fault }) => fault.kind === 'kill' || fault.kind === 'stop');
+  const needsStart = faultedMembers.some(({ fault }) => fault.kind === 'kill' || fault.kind === 'stop');
   const held = holdMs === 0 ? 'the fault stays until healing' : `the fault is held for ${formatSecondsRange(holdMs)}`;
   const text = `${held}, then ${needsStart ? 'the restart takes up to 5 s' : 'undoing it takes up to 1.5 s'}`;
   return { ...predictionStep(holdMs, holdMs + (needsStart ? 5000 : 1500), text), isHealing: true };

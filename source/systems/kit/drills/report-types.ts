@@ -1,22 +1,22 @@
 import type { StrandedClient } from '../../../stack/snapshot.ts';
 import type { ClientRemedy } from '../sessions.ts';
 import type { WriteCounts } from './ledger-types.ts';
-import type { DrillPlan, MeasuredSystem, Prediction } from './types.ts';
+import type { DowntimePrediction, DrillPlan, MeasuredSystem } from './types.ts';
 
 /** Why a drill failed, was inconclusive or could not run. `code` is stable; each is listed in manual/codes.md. */
 export type DrillReason = { readonly code: string; readonly text: string };
 
 /** An event during a drill, from any source. `at` is monotonic ms. */
-export type DrillMoment = { readonly at: number; readonly source: string; readonly text: string };
+export type DrillTimelineEvent = { readonly at: number; readonly source: string; readonly text: string };
 
 /** A failover event. The first `detected` and `elected` after injection define the phases; a `note` is informational. */
-export type FailoverSignal = DrillMoment & {
+export type FailoverSignal = DrillTimelineEvent & {
   readonly kind: 'detected' | 'elected' | 'note';
   readonly system: MeasuredSystem;
   readonly leader?: string;
 };
 
-export type Phases = {
+export type RecoveryPhases = {
   readonly detectedMs: number | null;
   readonly electedMs: number | null;
   readonly writableMs: number | null;
@@ -24,7 +24,7 @@ export type Phases = {
 };
 
 /** Write attempts per time slice, for the chart in the UI and the HTML page. `fromMs`: the first slice, from injection. */
-export type WriteLane = {
+export type WriteHistogram = {
   readonly sliceMs: number;
   readonly fromMs: number;
   readonly acked: readonly number[];
@@ -32,11 +32,11 @@ export type WriteLane = {
   readonly indeterminate: readonly number[];
 };
 
-export type SystemResult = {
+export type SystemDrillResult = {
   readonly system: MeasuredSystem;
   readonly targetMs: number;
-  readonly predicted: Prediction;
-  readonly phases: Phases;
+  readonly predicted: DowntimePrediction;
+  readonly phases: RecoveryPhases;
   /** Downtime: the longest gap between surviving acknowledged writes; null if none survived or the final read failed. */
   readonly outageMs: number | null;
   readonly writes: WriteCounts & {
@@ -59,22 +59,22 @@ export type SystemResult = {
   readonly failures: readonly string[];
   /** The code of each entry of `failures`. Reports of version 0.1.0 have no codes, here or elsewhere. */
   readonly failureCodes?: readonly string[];
-  readonly lane: WriteLane;
+  readonly lane: WriteHistogram;
 };
 
 /** Upper limits for a system, from `expect` in a drill file. An absent field means no limit. */
-export type Limits = {
+export type DrillLimits = {
   readonly outageMs?: number;
   readonly writableMs?: number;
   /** The maximum number of lost acknowledged writes. */
   readonly lost?: number;
 };
-export type AppLimits = Pick<Limits, 'outageMs'> & { readonly failedPercent?: number };
+export type AppLimits = Pick<DrillLimits, 'outageMs'> & { readonly failedPercent?: number };
 /** `app` applies to each application. */
-export type LimitsBySystem = Readonly<Record<MeasuredSystem, Limits>> & { readonly app?: AppLimits };
+export type LimitsBySystem = Readonly<Record<MeasuredSystem, DrillLimits>> & { readonly app?: AppLimits };
 
 /** The result for an application that was health-checked throughout the drill. Times are ms. */
-export type AppResult = {
+export type AppDrillResult = {
   /** The application's URL or command, with secrets redacted. */
   readonly app: string;
   readonly requests: number;
@@ -124,9 +124,9 @@ export type DrillReport = {
   readonly healed: boolean;
   /** When healing began, from injection; null if there was nothing to undo. */
   readonly healedMs?: number | null;
-  readonly systems: readonly SystemResult[];
+  readonly systems: readonly SystemDrillResult[];
   /** Absent if no application was checked. */
-  readonly apps?: readonly AppResult[];
+  readonly apps?: readonly AppDrillResult[];
   /** Absent if no client was stranded. */
   readonly stranded?: readonly StrandedClient[];
   /** Known remedies for stranded clients and slow-to-recover applications; absent if there is nothing to fix. */
@@ -151,10 +151,10 @@ export type DrillProgress = {
   /** Epoch ms. */
   readonly startedAt: number;
   readonly injectedAt: number | null;
-  readonly phases: Readonly<Record<MeasuredSystem, Phases>>;
+  readonly phases: Readonly<Record<MeasuredSystem, RecoveryPhases>>;
   readonly counts: Readonly<Record<MeasuredSystem, WriteCounts>>;
   /** In slices of 250 ms. */
-  readonly lanes: Readonly<Record<MeasuredSystem, WriteLane>>;
+  readonly lanes: Readonly<Record<MeasuredSystem, WriteHistogram>>;
   /** Times are ms from injection, and negative before it. */
   readonly timeline: DrillReport['timeline'];
   readonly report: DrillReport | null;

@@ -1,6 +1,6 @@
 import type { App } from '../../../base/app.ts';
 import type { SystemName } from '../../../base/topology.ts';
-import type { Access, Engine, NetworkSettings } from '../../../engine/types.ts';
+import type { Engine, MemberAccess, NetworkSettings } from '../../../engine/types.ts';
 import type { ActionUndo, ContainerUndo, StackState } from '../types.ts';
 import type { DrillProgress, LimitsBySystem } from './report-types.ts';
 
@@ -42,7 +42,7 @@ export type FaultInjection = { readonly fault: Fault; readonly target: TargetSel
  * guarantees no data loss, or `as-configured` if it depends on the durability settings and is only reported. `outage`:
  * `expected`, `none` (at most a few delayed writes), or `until-healed` (the purpose of the drill).
  */
-export type Expectation = {
+export type DrillExpectation = {
   readonly targetMs: number;
   readonly change: 'new-leader' | 'same-leader' | 'either';
   readonly loss: 'none' | 'as-configured';
@@ -56,7 +56,7 @@ export type Drill = {
   /** One sentence describing the fault and its target. */
   readonly does: string;
   readonly breaks: readonly FaultInjection[];
-  readonly expects: Readonly<Record<MeasuredSystem, Expectation>>;
+  readonly expects: Readonly<Record<MeasuredSystem, DrillExpectation>>;
   /** When the fault is undone: `recovered` (writable again, or target time passed), after `ms`, or `none` (no undo). */
   readonly hold: 'recovered' | 'none' | { readonly ms: number };
   /** The drill deliberately exceeds the cluster's fault tolerance. */
@@ -73,7 +73,7 @@ export type DrillTarget = {
   readonly containerId: string;
 };
 
-export type Prediction = {
+export type DowntimePrediction = {
   /** The time from injection to the first durable write. Both are 0 if no downtime is expected. */
   readonly minMs: number;
   readonly maxMs: number;
@@ -93,7 +93,7 @@ export type DrillPlan = {
     readonly targets: readonly DrillTarget[];
     readonly afterMs?: number;
   }[];
-  readonly predictions: Readonly<Record<MeasuredSystem, Prediction>>;
+  readonly predictions: Readonly<Record<MeasuredSystem, DowntimePrediction>>;
   /** For each system, how many more members can be lost at the same time. */
   readonly tolerance: Readonly<Partial<Record<SystemName, number>>>;
   /** Messages about unmet preconditions; empty if the drill can run. */
@@ -120,7 +120,7 @@ export type DrillFacts = {
 };
 
 /** A step that undoes a fault. It is idempotent, and safe to run even if the fault was never injected. */
-export type Undo =
+export type UndoStep =
   | ContainerUndo
   | { readonly op: 'unpause'; readonly container: string; readonly name: string }
   | {
@@ -159,7 +159,7 @@ export type JournalEntry = {
   readonly createdAt: number;
   /** When the watchdog undoes the fault. */
   readonly deadlineAt: number;
-  readonly undo: readonly Undo[];
+  readonly undo: readonly UndoStep[];
   /** `--sslmode` and `--sslrootcert` of the writing process, so that a later `heal` verifies members just as strictly. */
   readonly ssl?: { readonly mode?: string | undefined; readonly rootCert?: string | undefined };
   /** The writing process's current directory, if it has a project file, because a later `heal` needs that file too. */
@@ -184,9 +184,9 @@ export type DrillMonitor = {
 export type DrillContext = {
   readonly engine: Engine;
   /** Discovers the members and their connection details afresh on every call. */
-  readonly survey: () => Promise<readonly Access[]>;
+  readonly survey: () => Promise<readonly MemberAccess[]>;
   /** The monitor is stopped when the drill that opened it ends. */
-  readonly openWatch: () => Promise<DrillMonitor>;
+  readonly openMonitor: () => Promise<DrillMonitor>;
   /** The applications that the project defines, if any. */
   readonly apps: () => Promise<readonly App[]>;
   readonly project: string;
@@ -195,7 +195,7 @@ export type DrillContext = {
 };
 
 /** The drill interface used by the UI and the CLI. Only one drill runs at a time. */
-export type Drills = {
+export type DrillController = {
   /** Plans every drill for this state; cheap. Null until `refresh` has inspected the engine and the journal. */
   plans(state: StackState): readonly DrillPlan[] | null;
   refresh(): Promise<void>;
@@ -206,7 +206,7 @@ export type Drills = {
   /** Resolves the roles again and starts the drill; see `progress` for the result. @throws StackError if one is running */
   start(plan: DrillPlan): void;
   /** Printable names of the applications that are health-checked during a drill; omitted if there are none. */
-  asks?(): readonly string[];
+  appNames?(): readonly string[];
   /** Heals and ends the running drill; resolves when that is done. */
   stop(): Promise<void>;
   /** Clears a finished drill. */

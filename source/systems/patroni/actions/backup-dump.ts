@@ -11,7 +11,7 @@ const idleTimeoutMs = 60_000;
 const leaderCheckTimeoutMs = 5_000;
 const noFile = 'no backup was saved';
 
-export const dumpArgv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'] as const;
+export const pgDumpallArgv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'] as const;
 
 /**
  * A shell script that runs its arguments and kills them and their children when stdin closes, that is, when paws-top
@@ -30,7 +30,7 @@ kill $watch
 exit $code`;
 
 type DumpLeaderOptions = {
-  readonly means: ActionDependencies;
+  readonly dependencies: ActionDependencies;
   readonly leader: PostgresLeader;
   readonly path: string;
   readonly signal: AbortSignal;
@@ -42,9 +42,15 @@ type DumpLeaderOptions = {
  * Runs pg_dumpall on the leader and writes the output to a file atomically, compressed if the name ends in `.gz`.
  * @throws StackError that gives the cause and states that no file was kept
  */
-export async function dumpLeader({ means, leader, path, signal, onBytes }: DumpLeaderOptions): Promise<DumpSummary> {
+export async function dumpLeader({
+  dependencies,
+  leader,
+  path,
+  signal,
+  onBytes,
+}: DumpLeaderOptions): Promise<DumpSummary> {
   return writeFileAtomically(path, async (file) => {
-    const process = await execOnLeader(means, leader, killOnDisconnectScript, dumpArgv);
+    const process = await execOnLeader(dependencies, leader, killOnDisconnectScript, pgDumpallArgv);
     const dump = createDumpScanner();
     const idleTimeout = new AbortController();
     const timer = setTimeout(() => idleTimeout.abort(), idleTimeoutMs);
@@ -66,16 +72,16 @@ export async function dumpLeader({ means, leader, path, signal, onBytes }: DumpL
       if (signal.aborted) throw new StackError('precondition.interrupted', `interrupted; ${noFile}`, { cause: error });
       if ((error as { syscall?: unknown }).syscall !== undefined) throw error; // a file system error
       const reason = idleTimeout.signal.aborted ? `sent no data for ${idleTimeoutMs / 1_000} s` : 'was disconnected';
-      throw await incompleteDumpError(means, leader, reason, error);
+      throw await incompleteDumpError(dependencies, leader, reason, error);
     } finally {
       clearTimeout(timer);
       process.stdio.destroy();
     }
-    const facts = dump.facts();
+    const facts = dump.summary();
     if (process.exitCode() !== 0)
-      throw await incompleteDumpError(means, leader, `failed: ${lastErrorLine(process.said())}`);
-    if (!facts.complete) throw await incompleteDumpError(means, leader, 'exited before the dump was complete');
-    const currentLeader = await fetchCurrentLeader(means);
+      throw await incompleteDumpError(dependencies, leader, `failed: ${lastErrorLine(process.stderrTail())}`);
+    if (!facts.complete) throw await incompleteDumpError(dependencies, leader, 'exited before the dump was complete');
+    const currentLeader = await fetchCurrentLeader(dependencies);
     if (currentLeader !== leader.member) throw leaderChangedError(leader, currentLeader);
     return facts;
   });
@@ -84,8 +90,10 @@ export async function dumpLeader({ means, leader, path, signal, onBytes }: DumpL
 /** Returns the leader according to the next snapshot, or null if there is no leader. */
 async function fetchCurrentLeader(means: ActionDependencies): Promise<string | null> {
   const since = Date.now();
-  const waitOptions = { deadlineMs: leaderCheckTimeoutMs, what: 'the leader has been polled again' };
-  const state = await means.until(({ snapshot }) => snapshot.at >= since, waitOptions).catch(() => means.seen());
+  const waitOptions = { timeoutMs: leaderCheckTimeoutMs, what: 'the leader has been polled again' };
+  const state = await means
+    .waitUntil(({ snapshot }) => snapshot.at >= since, waitOptions)
+    .catch(() => means.stackState());
   return state?.report.patroni?.leader ?? null;
 }
 

@@ -1,18 +1,18 @@
 import { basename } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
-import { bytes, list, sanitizeLine } from '../../../base/format.ts';
-import type { Dump } from '../../kit/actions/operations.ts';
+import { formatBytes, formatList, sanitizeLine } from '../../../base/format.ts';
+import type { DumpOperations } from '../../kit/actions/operations.ts';
 import { checkOutputPath, resolveUserPath } from '../../kit/atomic-file.ts';
-import { cancelChoice, cancelledMessage, previewOf, refusedPreview } from '../../kit/preview.ts';
+import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionChoice, StackState } from '../../kit/types.ts';
-import { dumpArgv, dumpLeader } from './backup-dump.ts';
+import { dumpLeader, pgDumpallArgv } from './backup-dump.ts';
 import type { DumpSummary } from './dump-summary.ts';
 import { findPostgresLeader } from './postgres-leader.ts';
 
 const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };
 
 const describeDump = (path: string, { databases, bytes: size }: DumpSummary, member: string): string =>
-  `${basename(path)}: ${list(databases.map(({ name }) => sanitizeLine(name)).filter((name) => name !== 'template1'))}, ${bytes(size)} of SQL, from ${member}`;
+  `${basename(path)}: ${formatList(databases.map(({ name }) => sanitizeLine(name)).filter((name) => name !== 'template1'))}, ${formatBytes(size)} of SQL, from ${member}`;
 
 /** Returns why backup and restore are unavailable in this state, or null if they are available. */
 export function backupUnavailableReason({ report }: StackState): string | null {
@@ -20,49 +20,49 @@ export function backupUnavailableReason({ report }: StackState): string | null {
   return report.patroni.leader === null ? 'Patroni has no leader' : null;
 }
 
-export const prepareLeaderDump: Dump['from'] = async (means) => {
-  const leader = await findPostgresLeader(means);
+export const prepareLeaderDump: DumpOperations['selectSource'] = async (dependencies) => {
+  const leader = await findPostgresLeader(dependencies);
   return {
     member: leader.member,
     write: async (path, options) =>
-      describeDump(path, await dumpLeader({ means, leader, path, ...options }), leader.member),
+      describeDump(path, await dumpLeader({ dependencies, leader, path, ...options }), leader.member),
   };
 };
 
 export const backupAction: Action = {
   id: 'patroni.backup',
   label: 'Back up database',
-  does: 'Saves all databases and roles to a file by running pg_dumpall on the leader.',
+  description: 'Saves all databases and roles to a file by running pg_dumpall on the leader.',
   scope: 'cluster',
   system: 'patroni',
   danger: 'safe',
-  many: false,
-  ask: { what: 'File', hint: 'backup.sql, or backup.sql.gz to compress it', initial: '' },
+  acceptsMultiple: false,
+  prompt: { label: 'File', hint: 'backup.sql, or backup.sql.gz to compress it', initial: '' },
   unavailable: (_target, seen) => backupUnavailableReason(seen),
-  async preview({ seen, input }) {
+  async preview({ stackState, input }) {
     if (input.trim() === '') return refusedPreview('enter a file name');
     const path = resolveUserPath(input.trim());
     const { exists, obstacle } = await checkOutputPath(path);
     if (obstacle !== null) return refusedPreview(obstacle);
-    const leader = seen.report.patroni?.leader ?? null;
+    const leader = stackState.report.patroni?.leader ?? null;
     if (leader === null) return refusedPreview('Patroni has no leader');
-    return previewOf({
+    return createActionPreview({
       effects: [
         `The backup is read from ${leader} while it keeps serving clients; they are not blocked.`,
         ...(exists ? [`${path} already exists. It is replaced once the new backup is complete.`] : []),
       ],
-      literal: [`${dumpArgv.join(' ')}   # on ${leader}, into ${path}`],
+      commands: [`${pgDumpallArgv.join(' ')}   # on ${leader}, into ${path}`],
       choices: exists ? [cancelChoice, replaceChoice] : [{ id: 'go', label: 'back up' }],
     });
   },
-  async run({ means, input, choice, signal, say }) {
+  async run({ dependencies, input, choice, signal, log }) {
     if (choice === cancelChoice.id) return cancelledMessage;
     const path = resolveUserPath(input.trim());
     if (choice !== replaceChoice.id && (await checkOutputPath(path)).exists) {
       throw new StackError('precondition.file-exists', `${path} was created in the meantime; no backup was saved`);
     }
-    const { member, write } = await prepareLeaderDump(means);
-    say(`reading from ${member}`);
+    const { member, write } = await prepareLeaderDump(dependencies);
+    log(`reading from ${member}`);
     return write(path, { signal });
   },
 };

@@ -1,5 +1,5 @@
-import type { Access } from '../../../engine/types.ts';
-import { readSyncNodeCount, setSyncNodeCount, syncNodeCount } from './sync.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { readSyncNodeCount, setSyncNodeCount, syncNodeCountSetting } from './sync.ts';
 
 /** A journal undo step that restores the Patroni setting that a profile change modifies temporarily. */
 export type PatroniConfigUndo = {
@@ -10,9 +10,9 @@ export type PatroniConfigUndo = {
 };
 
 /** Creates an undo step from the current value. @throws StackError if no member answers */
-export async function createPatroniConfigUndo(access: readonly Access[]): Promise<PatroniConfigUndo> {
+export async function createPatroniConfigUndo(access: readonly MemberAccess[]): Promise<PatroniConfigUndo> {
   const patch = { synchronous_node_count: await readSyncNodeCount(access) };
-  return { op: 'patroni-settle', name: syncNodeCount, patch };
+  return { op: 'patroni-settle', name: syncNodeCountSetting, patch };
 }
 
 /**
@@ -21,11 +21,11 @@ export async function createPatroniConfigUndo(access: readonly Access[]): Promis
  */
 export async function undoPatroniConfigChange(
   { patch }: PatroniConfigUndo,
-  access: readonly Access[],
+  access: readonly MemberAccess[],
 ): Promise<string | null> {
   const wanted = patch.synchronous_node_count;
   const reported = await readSyncNodeCount(access);
   // Always write: a member reports the value from its last HA cycle, which may predate the change.
   await setSyncNodeCount(access, null, wanted);
-  return reported === wanted ? null : `${syncNodeCount} is ${wanted ?? 'unset'} again`;
+  return reported === wanted ? null : `${syncNodeCountSetting} is ${wanted ?? 'unset'} again`;
 }

@@ -9,14 +9,14 @@ export type DumpPiece =
   | { readonly kind: 'rows'; readonly bytes: Buffer };
 
 /** Lines are limited because they are held in memory. Rows are streamed and have no limit. */
-export const maxLineBytes = 16 * 1024 * 1024;
+export const maxDumpLineBytes = 16 * 1024 * 1024;
 const maxQuotedNewlines = 200_000;
 
 const newline = 10;
 const copyTerminator = Buffer.from('\n\\.\n');
 
 /** Creates the error for an invalid dump. Its message is worded to follow the file name in a sentence. */
-export const invalidDump = (reason: string): StackError => new StackError('garbage.invalid-dump', reason);
+export const invalidDumpError = (reason: string): StackError => new StackError('garbage.invalid-dump', reason);
 
 /** Splits the output of pg_dumpall, chunk by chunk. @throws StackError `garbage` for content that pg_dumpall never writes */
 export function createDumpSplitter() {
@@ -47,8 +47,10 @@ export function createDumpSplitter() {
       const end = pending.indexOf(newline);
       unscanned += pending.toString('latin1', 0, end < 0 ? pending.length : end);
       pending = pending.subarray(end < 0 ? pending.length : end + 1);
-      if (scanned.length + unscanned.length > maxLineBytes || quotedNewlines > maxQuotedNewlines) {
-        throw invalidDump(`has a statement longer than ${maxLineBytes / 1024 / 1024} MB or ${maxQuotedNewlines} lines`);
+      if (scanned.length + unscanned.length > maxDumpLineBytes || quotedNewlines > maxQuotedNewlines) {
+        throw invalidDumpError(
+          `has a statement longer than ${maxDumpLineBytes / 1024 / 1024} MB or ${maxQuotedNewlines} lines`,
+        );
       }
       if (end < 0) return null;
       // The arguments of a psql command are not SQL.
@@ -63,7 +65,7 @@ export function createDumpSplitter() {
   return {
     *push(chunk: Buffer): Generator<DumpPiece> {
       // PostgreSQL's text types cannot hold a NUL byte, and bytea is written in hex.
-      if (chunk.includes(0)) throw invalidDump('contains NUL bytes, so it is damaged or not a pg_dumpall dump');
+      if (chunk.includes(0)) throw invalidDumpError('contains NUL bytes, so it is damaged or not a pg_dumpall dump');
       pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
       for (;;) {
         if (inRows) {
@@ -97,7 +99,7 @@ function openQuoteAfter(text: string, openBefore: string | null): string | null 
     token.lastIndex = at;
     open = token.exec(text)?.[0] ?? null;
     if (open === null || open === '--') return null;
-    if (open === '\\') throw invalidDump('has a backslash outside quotes, which pg_dumpall does not write');
+    if (open === '\\') throw invalidDumpError('has a backslash outside quotes, which pg_dumpall does not write');
     at = token.lastIndex;
   }
   return open;

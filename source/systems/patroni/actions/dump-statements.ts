@@ -1,5 +1,5 @@
 /** Parses the cluster-wide statements of a dump. The patterns follow pg_dumpall.c and pg_dump.c, dumpDatabase. */
-import { invalidDump } from './dump-lines.ts';
+import { invalidDumpError } from './dump-lines.ts';
 
 /** Names have at most 63 bytes, each of which may be a doubled quote. */
 const identifier = String.raw`"(?:[^"]|""){1,200}"|[^\s";]{1,200}`;
@@ -10,17 +10,17 @@ function unquoteIdentifier(rawName: string): string {
   return text.startsWith('"') ? text.slice(1, -1).replaceAll('""', '"') : text;
 }
 
-export const quoteName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
-export const quoteText = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
+export const quoteSqlIdentifier = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+export const quoteSqlLiteral = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
 
 /** Returns the database of a `\connect` line, else null. @throws StackError `garbage` for an unexpected psql command */
-export function connectTarget(text: string): string | null {
+export function parseConnectCommand(text: string): string | null {
   if (!text.startsWith('\\') || /^\\(restrict|unrestrict|encoding) \w+$/.test(text)) return null;
   const plain = new RegExp(String.raw`^\\connect (${identifier})$`).exec(text)?.[1];
   if (plain !== undefined) return unquoteIdentifier(plain);
   // The form for names with special characters (string_utils.c, appendPsqlMetaConnect).
   const quoted = /^\\connect -reuse-previous=on "dbname='(.{1,400})'"$/.exec(text)?.[1];
-  if (quoted === undefined) throw invalidDump('has a psql command that pg_dumpall does not write');
+  if (quoted === undefined) throw invalidDumpError('has a psql command that pg_dumpall does not write');
   return unquoteIdentifier(`"${quoted}"`).replace(/\\(.)/g, '$1');
 }
 

@@ -1,14 +1,14 @@
 import { StackError } from '../../../base/errors.ts';
-import { createDumpSplitter, invalidDump, maxLineBytes } from './dump-lines.ts';
-import { connectTarget, namesInStatement, parseDatabaseStatement } from './dump-statements.ts';
-import { isTemporaryName } from './restore-names.ts';
+import { createDumpSplitter, invalidDumpError, maxDumpLineBytes } from './dump-lines.ts';
+import { namesInStatement, parseConnectCommand, parseDatabaseStatement } from './dump-statements.ts';
+import { isTemporaryRestoreName } from './restore-names.ts';
 
 export type DumpDatabase = {
   readonly name: string;
   /** The text after the name in CREATE DATABASE; null for `postgres` and `template1`, which pg_dumpall expects to exist. */
-  readonly create: string | null;
+  readonly createOptions: string | null;
   /** The text after the name in the ALTER DATABASE statements that set the connection limit and the template flag. */
-  readonly opening: readonly string[];
+  readonly openStatements: readonly string[];
 };
 
 /** A summary of a pg_dumpall dump. SQL text is decoded as latin1, as in `DumpPiece`. */
@@ -44,7 +44,7 @@ const reencodedMessage = (how: string): string =>
 /** Summarises a dump as it is streamed, in bounded memory. After the first problem it only checks for the footer. */
 export function createDumpScanner() {
   const pieces = createDumpSplitter();
-  const databases = new Map<string, { name: string; create: string | null; opening: string[] }>();
+  const databases = new Map<string, { name: string; createOptions: string | null; openStatements: string[] }>();
   const globals: string[] = [];
   let [bytes, rows, globalBytes, emptyLines] = [0, 0, 0, 0];
   let [head, tail] = ['', Buffer.alloc(0)];
@@ -55,33 +55,34 @@ export function createDumpScanner() {
   function readHeader(chunk: Buffer): void {
     head += chunk.toString('latin1', 0, headerBytes);
     // A UTF-16 byte order mark, as written by `>` in Windows PowerShell.
-    if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDump(reencodedMessage('in UTF-16'));
+    if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDumpError(reencodedMessage('in UTF-16'));
     const match = header.exec(head);
-    if (match?.[1] === '\r') throw invalidDump(reencodedMessage('with Windows line endings'));
+    if (match?.[1] === '\r') throw invalidDumpError(reencodedMessage('with Windows line endings'));
     hasHeader = match !== null;
-    if (!hasHeader && head.length >= headerBytes) throw invalidDump(notADump);
+    if (!hasHeader && head.length >= headerBytes) throw invalidDumpError(notADump);
   }
 
   function readLine(text: string): void {
     emptyLines = text === '' ? emptyLines + 1 : 0;
-    if (emptyLines > maxEmptyLines) throw invalidDump(`has more than ${maxEmptyLines} empty lines in a row`);
+    if (emptyLines > maxEmptyLines) throw invalidDumpError(`has more than ${maxEmptyLines} empty lines in a row`);
     if (text === '') return;
     if (/^DROP (DATABASE|ROLE|TABLESPACE) /.test(text)) {
-      throw invalidDump('was created with --clean, which drops databases that are in use; omit that option');
+      throw invalidDumpError('was created with --clean, which drops databases that are in use; omit that option');
     }
     version ??= /^-- Dumped from database version (\S+)/.exec(text)?.[1] ?? null;
     hasPgCron ||= text.startsWith('CREATE EXTENSION IF NOT EXISTS pg_cron ');
     const statement = parseDatabaseStatement(text);
-    const name = statement?.database ?? connectTarget(text);
+    const name = statement?.database ?? parseConnectCommand(text);
     if (name !== null) {
-      const database = databases.get(name) ?? { name, create: null, opening: [] };
+      const database = databases.get(name) ?? { name, createOptions: null, openStatements: [] };
       databases.set(name, database);
-      if (statement?.kind === 'creates') database.create = statement.after;
-      if (statement?.kind === 'opens') database.opening.push(statement.after);
+      if (statement?.kind === 'creates') database.createOptions = statement.after;
+      if (statement?.kind === 'opens') database.openStatements.push(statement.after);
     } else if (databases.size === 0) {
       // The 64 bytes account for the string's header and its array slot.
       globalBytes += text.length + 64;
-      if (globalBytes > maxLineBytes) throw invalidDump('has more than 16 MB of SQL before its first database');
+      if (globalBytes > maxDumpLineBytes)
+        throw invalidDumpError('has more than 16 MB of SQL before its first database');
       globals.push(text);
     }
   }
@@ -98,7 +99,7 @@ export function createDumpScanner() {
     if (!hasHeader) return notADump;
     if (!complete || !pieces.isBalanced()) return 'is truncated: its last line is missing';
     const missing = [...databases.values()].find(
-      ({ name, create }) => create === null && !builtInDatabases.includes(name),
+      ({ name, createOptions }) => createOptions === null && !builtInDatabases.includes(name),
     );
     return missing === undefined ? null : `uses the database ${JSON.stringify(missing.name)} but does not create it`;
   }
@@ -116,14 +117,16 @@ export function createDumpScanner() {
       }
       return problem === null;
     },
-    facts(): DumpSummary {
+    summary(): DumpSummary {
       const complete = hasHeader && footer.test(tail.toString('latin1'));
       return {
         problem: problem ?? finalProblem(complete),
         complete,
         // A backup taken during a restore also contains the temporary objects of that restore.
-        databases: [...databases.values()].filter(({ name }) => !isTemporaryName(name)),
-        roles: globals.flatMap((text) => namesInStatement('createRole', text)).filter((name) => !isTemporaryName(name)),
+        databases: [...databases.values()].filter(({ name }) => !isTemporaryRestoreName(name)),
+        roles: globals
+          .flatMap((text) => namesInStatement('createRole', text))
+          .filter((name) => !isTemporaryRestoreName(name)),
         globals,
         version,
         hasPgCron,

@@ -1,13 +1,13 @@
 import { StackError } from '../../../base/errors.ts';
-import { list } from '../../../base/format.ts';
-import type { Access } from '../../../engine/types.ts';
-import type { Fields } from '../../kit/fields.ts';
-import { previewOf, refusedPreview } from '../../kit/preview.ts';
+import { formatList } from '../../../base/format.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import type { UnknownRecord } from '../../kit/fields.ts';
+import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../../kit/types.ts';
 import { pollUntil } from '../../kit/until.ts';
 import { patroniSettings } from '../drills/settings.ts';
-import { type PostgresParameter, readParameter, validateParameterValue } from './parameter.ts';
-import { changePatroni, formatPatroniRequest, patroniConnections, readPatroni } from './rest.ts';
+import { type PostgresParameter, readPostgresParameter, validateParameterValue } from './parameter.ts';
+import { fetchPatroniJson, formatPatroniRequest, patroniConnections, sendPatroniChange } from './rest.ts';
 import {
   currentSettingValue,
   parameterNameOf,
@@ -23,16 +23,16 @@ const requestTimeoutMs = 10_000;
 /** Each member applies a change in its next HA cycle (loop_wait). This timeout also allows for a longer loop_wait. */
 const applyTimeoutMs = 45_000;
 
-export const patroniEdit: Action = {
+export const editPatroniSettingAction: Action = {
   id: 'patroni.edit',
   label: 'Edit setting',
-  does: 'Changes a Patroni or PostgreSQL setting for the whole cluster, and shows the diff first.',
+  description: 'Changes a Patroni or PostgreSQL setting for the whole cluster, and shows the diff first.',
   scope: 'cluster',
   system: 'patroni',
   danger: 'disrupts',
-  many: false,
-  ask: {
-    what: 'Setting and value',
+  acceptsMultiple: false,
+  prompt: {
+    label: 'Setting and value',
     hint: 'max_connections = 60   work_mem = 4MB   ttl = 30   log_checkpoints =',
     initial: '',
   },
@@ -42,9 +42,9 @@ export const patroniEdit: Action = {
   run,
 };
 
-async function preview({ input, seen, means }: ActionContext): Promise<ActionPreview> {
-  const leader = seen.report.patroni?.leader ?? null;
-  const [access] = patroniConnections(await means.access(), leader);
+async function preview({ input, stackState, dependencies }: ActionContext): Promise<ActionPreview> {
+  const leader = stackState.report.patroni?.leader ?? null;
+  const [access] = patroniConnections(await dependencies.access(), leader);
   let setting: SettingChange;
   try {
     setting = parseSetting(input);
@@ -52,7 +52,7 @@ async function preview({ input, seen, means }: ActionContext): Promise<ActionPre
     if (error instanceof StackError && error.kind === 'usage') return refusedPreview(error.message);
     throw error;
   }
-  const config = await readPatroni(access, '/config');
+  const config = await fetchPatroniJson(access, '/config');
   const diff = settingDiffOf(config, setting);
   if (diff.length === 0) return refusedPreview(`${setting.path.at(-1)} already has that value`);
   const name = parameterNameOf(setting);
@@ -63,18 +63,18 @@ async function preview({ input, seen, means }: ActionContext): Promise<ActionPre
     if (reason !== null) return refusedPreview(reason);
   }
   const redacted = { ...setting, value: redactSettingValue(setting.value) };
-  return previewOf({
+  return createActionPreview({
     effects: [...describeEffects(setting, parameter, config), ...timingWarnings(config, setting)],
-    literal: [formatPatroniRequest('PATCH', '/config', toConfigPatch(setting))],
-    kept: [formatPatroniRequest('PATCH', '/config', toConfigPatch(redacted))],
+    commands: [formatPatroniRequest('PATCH', '/config', toConfigPatch(setting))],
+    redactedCommands: [formatPatroniRequest('PATCH', '/config', toConfigPatch(redacted))],
     diff,
     choices: [{ id: 'go', label: 'apply' }],
   });
 }
 
 /** Returns `unknown` if Postgres cannot be queried, and null if it has no such parameter. */
-const tryReadParameter = (access: Access, name: string): Promise<PostgresParameter | 'unknown' | null> =>
-  readParameter(access, name).catch((error: unknown) => {
+const tryReadParameter = (access: MemberAccess, name: string): Promise<PostgresParameter | 'unknown' | null> =>
+  readPostgresParameter(access, name).catch((error: unknown) => {
     if (error instanceof StackError) return 'unknown';
     throw error;
   });
@@ -82,7 +82,7 @@ const tryReadParameter = (access: Access, name: string): Promise<PostgresParamet
 function describeEffects(
   setting: SettingChange,
   parameter: PostgresParameter | 'unknown' | null,
-  config: Fields,
+  config: UnknownRecord,
 ): readonly string[] {
   if (parameter === null) {
     const resetNote = setting.value === null ? 'The setting returns to its default. ' : '';
@@ -95,9 +95,9 @@ function describeEffects(
   }
   if (parameter === 'unknown')
     return ['PostgreSQL could not be queried, so it is unknown whether the value is valid and requires a restart.'];
-  const { name, shown, context } = parameter;
+  const { name, displayValue, context } = parameter;
   const now =
-    currentSettingValue(config, setting) === undefined ? [`${name} is currently ${shown} (the default).`] : [];
+    currentSettingValue(config, setting) === undefined ? [`${name} is currently ${displayValue} (the default).`] : [];
   const needs =
     context === 'postmaster'
       ? 'The change requires a restart of every member: use "Restart pending" afterwards.'
@@ -106,42 +106,42 @@ function describeEffects(
 }
 
 async function run(running: ActionRunContext): Promise<string> {
-  const { input, means, seen, say } = running;
+  const { input, dependencies, stackState, log } = running;
   const setting = parseSetting(input);
-  const connections = patroniConnections(await means.access(), seen.report.patroni?.leader ?? null);
+  const connections = patroniConnections(await dependencies.access(), stackState.report.patroni?.leader ?? null);
   const answering = new Set(
-    (seen.report.patroni?.members ?? []).filter(({ reading }) => reading === 'ok').map(({ name }) => name),
+    (stackState.report.patroni?.members ?? []).filter(({ reading }) => reading === 'ok').map(({ name }) => name),
   );
   const responsive = connections.filter(({ member }) => answering.has(member.name));
   const name = parameterNameOf(setting);
   const before = await Promise.all(responsive.map((access) => readBaseline(access, name)));
   const body = toConfigPatch(setting);
-  await changePatroni(connections[0], { method: 'PATCH', path: '/config', body }, requestTimeoutMs);
-  say(`${connections[0].member.name} accepted the change`);
-  const settleSeconds = 2 * (patroniSettings(seen).loopWaitMs / 1_000) + 2;
+  await sendPatroniChange(connections[0], { method: 'PATCH', path: '/config', body }, requestTimeoutMs);
+  log(`${connections[0].member.name} accepted the change`);
+  const settleSeconds = 2 * (patroniSettings(stackState).loopWaitMs / 1_000) + 2;
   const states = await Promise.all(
     responsive.map(async (access, index) => {
       const state = await waitUntilApplied(running, access, name, before[index] ?? unknownBaseline, settleSeconds);
-      say(`${access.member.name}: ${state}`);
+      log(`${access.member.name}: ${state}`);
       return { member: access.member.name, state };
     }),
   );
   const waiting = states.filter(({ state }) => state === pendingRestartText).map(({ member }) => member);
   const summary = `${setting.path.at(-1)} is ${redactSettingValue(setting.value) ?? 'unset'}`;
-  if (waiting.length === 0) return `${summary} on ${list(states.map(({ member }) => member))}`;
-  return `${summary}; ${list(waiting)} ${waiting.length === 1 ? 'requires' : 'require'} a restart`;
+  if (waiting.length === 0) return `${summary} on ${formatList(states.map(({ member }) => member))}`;
+  return `${summary}; ${formatList(waiting)} ${waiting.length === 1 ? 'requires' : 'require'} a restart`;
 }
 
 const pendingRestartText = 'restart pending';
 
 /** A member's state before the change: its `dcs_last_seen` (seconds, by its own clock) and the parameter's value. */
-type MemberBaseline = { readonly lastSeen: number; readonly shown: string | null };
-const unknownBaseline: MemberBaseline = { lastSeen: 0, shown: null };
+type MemberBaseline = { readonly lastSeen: number; readonly displayValue: string | null };
+const unknownBaseline: MemberBaseline = { lastSeen: 0, displayValue: null };
 
-async function readBaseline(access: Access, name: string | null): Promise<MemberBaseline> {
-  const shown = name === null ? null : await readParameter(access, name).catch(() => null);
-  const { dcs_last_seen: lastSeen } = await readPatroni(access, '/patroni').catch((): Fields => ({}));
-  return { lastSeen: Number(lastSeen ?? 0), shown: shown?.shown ?? null };
+async function readBaseline(access: MemberAccess, name: string | null): Promise<MemberBaseline> {
+  const shown = name === null ? null : await readPostgresParameter(access, name).catch(() => null);
+  const { dcs_last_seen: lastSeen } = await fetchPatroniJson(access, '/patroni').catch((): UnknownRecord => ({}));
+  return { lastSeen: Number(lastSeen ?? 0), displayValue: shown?.displayValue ?? null };
 }
 
 /**
@@ -150,21 +150,21 @@ async function readBaseline(access: Access, name: string | null): Promise<Member
  */
 function waitUntilApplied(
   { signal }: ActionRunContext,
-  access: Access,
+  access: MemberAccess,
   name: string | null,
   before: MemberBaseline,
   settleSeconds: number,
 ): Promise<string> {
   const check = async (): Promise<string | null> => {
     signal.throwIfAborted();
-    const status = await readPatroni(access, '/patroni');
+    const status = await fetchPatroniJson(access, '/patroni');
     const elapsedSeconds = Number(status.dcs_last_seen ?? 0) - before.lastSeen;
     if (name === null) return elapsedSeconds > 0 ? 'applied' : null;
     if (status.pending_restart === true && elapsedSeconds > 0) return pendingRestartText;
-    const parameter = await readParameter(access, name);
-    const changed = parameter !== null && parameter.shown !== before.shown;
+    const parameter = await readPostgresParameter(access, name);
+    const changed = parameter !== null && parameter.displayValue !== before.displayValue;
     if (!changed && elapsedSeconds < settleSeconds) return null;
-    return parameter === null ? 'applied' : `${parameter.name} is ${redactSettingValue(parameter.shown)}`;
+    return parameter === null ? 'applied' : `${parameter.name} is ${redactSettingValue(parameter.displayValue)}`;
   };
-  return pollUntil(check, { everyMs: 300, deadlineMs: applyTimeoutMs, what: `${access.member.name} has applied it` });
+  return pollUntil(check, { intervalMs: 300, timeoutMs: applyTimeoutMs, what: `${access.member.name} has applied it` });
 }

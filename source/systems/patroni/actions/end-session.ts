@@ -1,10 +1,10 @@
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { redactSql } from '../../../base/redact/sql.ts';
-import type { Access } from '../../../engine/types.ts';
-import { textOf, textOrNull } from '../../kit/fields.ts';
-import { cancelChoice, previewOf, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionDependencies, Target } from '../../kit/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { stringOrEmpty, stringOrNull } from '../../kit/fields.ts';
+import { cancelChoice, createActionPreview, refusedPreview } from '../../kit/preview.ts';
+import type { Action, ActionDependencies, ActionTarget } from '../../kit/types.ts';
 import { pollUntil } from '../../kit/until.ts';
 import { queryPostgresOnce } from '../ask/query-once.ts';
 import { patroniConnectionTo } from './rest.ts';
@@ -19,40 +19,41 @@ from pg_stat_activity where pid = $1::int`;
 
 const endTimeoutMs = 10_000;
 
-const accessOf = async (means: ActionDependencies, { member, name }: Target): Promise<Access> =>
+const accessOf = async (means: ActionDependencies, { member, name }: ActionTarget): Promise<MemberAccess> =>
   patroniConnectionTo(await means.access(), member ?? name);
 
-const readSession = async (access: Access, pid: string) => (await queryPostgresOnce(access, query, [pid]))[0];
+const readSession = async (access: MemberAccess, pid: string) => (await queryPostgresOnce(access, query, [pid]))[0];
 
 /** These functions only send a signal (PostgreSQL manual, Server Signaling Functions), so the action polls for the result. */
 const signalFunctions = { cancel: 'pg_cancel_backend', end: 'pg_terminate_backend' } as const;
 
-export const endSession: Action = {
+export const endPostgresSessionAction: Action = {
   id: 'patroni.end-session',
   label: 'End a session',
-  does: 'Cancels the query of a session on this member, or terminates the session.',
+  description: 'Cancels the query of a session on this member, or terminates the session.',
   scope: 'member',
   system: 'patroni',
   danger: 'disrupts',
-  many: false,
-  ask: { what: 'Process', hint: 'the pid, as shown in Sessions (Q) and pg_stat_activity', initial: '' },
+  acceptsMultiple: false,
+  prompt: { label: 'Process', hint: 'the pid, as shown in Sessions (Q) and pg_stat_activity', initial: '' },
   unavailable: patroniUnavailableReason,
-  async preview({ targets: [target], input, means }) {
+  async preview({ targets: [target], input, dependencies }) {
     if (target === undefined || !/^\d{1,9}$/.test(input)) return refusedPreview('the pid must be a number');
-    const row = await readSession(await accessOf(means, target), input);
+    const row = await readSession(await accessOf(dependencies, target), input);
     if (row === undefined) return refusedPreview(`${target.name} has no session with pid ${input}`);
-    const application = sanitizeLine(textOf(row.application));
-    const owner = textOf(row.kind) !== 'client backend' ? 'PostgreSQL' : /^(Patroni|paws-top)\b/.exec(application)?.[0];
+    const application = sanitizeLine(stringOrEmpty(row.application));
+    const owner =
+      stringOrEmpty(row.kind) !== 'client backend' ? 'PostgreSQL' : /^(Patroni|paws-top)\b/.exec(application)?.[0];
     if (owner !== undefined) return refusedPreview(`session ${input} belongs to ${owner} itself`);
-    const runs = textOrNull(row.runs);
+    const runs = stringOrNull(row.runs);
     const applicationNote = application === '' ? '' : `, as "${application}"`;
-    return previewOf({
+    return createActionPreview({
       effects: [
-        `${sanitizeLine(textOf(row.user))} is connected to ${sanitizeLine(textOf(row.database))}${applicationNote}, since ${textOf(row.since)} UTC.`,
+        `${sanitizeLine(stringOrEmpty(row.user))} is connected to ${sanitizeLine(stringOrEmpty(row.database))}${applicationNote}, since ${stringOrEmpty(row.since)} UTC.`,
         ...(runs === null ? [] : [`Cancelling makes this query fail: ${sanitizeLine(redactSql(runs, true))}`]),
         'Ending the session rolls back its open transaction, and the client must reconnect.',
       ],
-      literal: [
+      commands: [
         ...(runs === null ? [] : [`select ${signalFunctions.cancel}(${input})   -- cancel`]),
         `select ${signalFunctions.end}(${input})   -- end`,
       ],
@@ -63,10 +64,10 @@ export const endSession: Action = {
       ],
     });
   },
-  async run({ targets: [target], input, means, choice }) {
+  async run({ targets: [target], input, dependencies, choice }) {
     if (target === undefined) throw new StackError('internal', 'no member is selected');
     const cancels = choice === 'cancel';
-    const access = await accessOf(means, target);
+    const access = await accessOf(dependencies, target);
     const before = await readSession(access, input);
     await queryPostgresOnce(access, `select ${signalFunctions[cancels ? 'cancel' : 'end']}($1::int)`, [input]);
     const what = cancels ? `the query of session ${input} has ended` : `session ${input} has ended`;
@@ -74,7 +75,7 @@ export const endSession: Action = {
       const now = await readSession(access, input);
       return now === undefined || now.since !== before?.since || (cancels && now.runs === null) ? true : null;
     };
-    await pollUntil(checkEnded, { everyMs: 100, deadlineMs: endTimeoutMs, what });
+    await pollUntil(checkEnded, { intervalMs: 100, timeoutMs: endTimeoutMs, what });
     return what;
   },
 };

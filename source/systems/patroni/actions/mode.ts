@@ -1,23 +1,23 @@
-import { previewOf } from '../../kit/preview.ts';
+import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, ActionRunContext, StackState } from '../../kit/types.ts';
-import { changePatroni, formatPatroniRequest, patroniConnections } from './rest.ts';
+import { formatPatroniRequest, patroniConnections, sendPatroniChange } from './rest.ts';
 
 const requestTimeoutMs = 10_000;
 /** Each member reads the setting once per loop_wait, and paws-top fetches its cluster view only on every third poll. */
 const confirmTimeoutMs = 60_000;
 
-const base = { scope: 'cluster', system: 'patroni', many: false, ask: null } as const;
+const base = { scope: 'cluster', system: 'patroni', acceptsMultiple: false, prompt: null } as const;
 const path = '/config';
 
 /** Sends PATCH /config and waits until every responsive member reports the new mode (patroni docs/pause.rst). */
-async function setPaused({ means, seen, say, signal }: ActionRunContext, paused: boolean): Promise<void> {
+async function setPaused({ dependencies, stackState, log, signal }: ActionRunContext, paused: boolean): Promise<void> {
   const body = bodyFor(paused);
-  const [access] = patroniConnections(await means.access(), seen.report.patroni?.leader ?? null);
+  const [access] = patroniConnections(await dependencies.access(), stackState.report.patroni?.leader ?? null);
   const since = Date.now();
-  await changePatroni(access, { method: 'PATCH', path, body }, requestTimeoutMs);
-  say(`${access.member.name} accepted the change`);
-  await means.until((now) => allMembersReportMode(paused, now, since), {
-    deadlineMs: confirmTimeoutMs,
+  await sendPatroniChange(access, { method: 'PATCH', path, body }, requestTimeoutMs);
+  log(`${access.member.name} accepted the change`);
+  await dependencies.waitUntil((now) => allMembersReportMode(paused, now, since), {
+    timeoutMs: confirmTimeoutMs,
     what: `every member ${paused ? 'is in maintenance mode' : 'has left maintenance mode'}`,
     signal,
   });
@@ -31,18 +31,18 @@ function allMembersReportMode(paused: boolean, { snapshot, report }: StackState,
   return responsive.length > 0 && all && report.patroni?.paused === paused;
 }
 
-export const patroniModeActions: readonly Action[] = [
+export const maintenanceModeActions: readonly Action[] = [
   {
     ...base,
     id: 'patroni.pause',
     label: 'Maintenance on',
-    does: 'Puts Patroni into maintenance mode: automatic failover is turned off.',
+    description: 'Puts Patroni into maintenance mode: automatic failover is turned off.',
     danger: 'disrupts',
     unavailable: (_target, { report }) => (report.patroni?.paused ? 'maintenance mode is already on' : null),
     preview: async () =>
-      previewOf({
+      createActionPreview({
         effects: ['Writes continue, but Patroni will not replace a failed leader or start a stopped Postgres.'],
-        literal: [formatPatroniRequest('PATCH', path, bodyFor(true))],
+        commands: [formatPatroniRequest('PATCH', path, bodyFor(true))],
         choices: [{ id: 'go', label: 'maintenance mode on' }],
       }),
     async run(running) {
@@ -54,17 +54,17 @@ export const patroniModeActions: readonly Action[] = [
     ...base,
     id: 'patroni.resume',
     label: 'Maintenance off',
-    does: 'Ends maintenance mode: automatic failover is turned back on.',
+    description: 'Ends maintenance mode: automatic failover is turned back on.',
     danger: 'safe',
     unavailable: (_target, { report }) => (report.patroni?.paused ? null : 'maintenance mode is already off'),
-    preview: async ({ seen }) =>
-      previewOf({
+    preview: async ({ stackState }) =>
+      createActionPreview({
         effects: [
-          seen.report.patroni?.leader == null
+          stackState.report.patroni?.leader == null
             ? 'Patroni elects a leader immediately, and starts any stopped Postgres.'
             : 'Automatic failover is turned back on, and Patroni starts any stopped Postgres.',
         ],
-        literal: [formatPatroniRequest('PATCH', path, bodyFor(false))],
+        commands: [formatPatroniRequest('PATCH', path, bodyFor(false))],
         choices: [{ id: 'go', label: 'maintenance mode off' }],
       }),
     async run(running) {

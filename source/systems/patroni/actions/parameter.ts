@@ -1,12 +1,12 @@
-import type { Access } from '../../../engine/types.ts';
-import { listOf, textOf } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { queryPostgresOnce } from '../ask/query-once.ts';
 
 /** A configuration parameter of one Postgres server (PostgreSQL documentation, view pg_settings). */
 export type PostgresParameter = {
   readonly name: string;
   /** The current value with its unit, as SHOW prints it. */
-  readonly shown: string;
+  readonly displayValue: string;
   /** `postmaster` means that a change requires a restart. */
   readonly context: string;
   /** `bool`, `enum`, `integer`, `real`, `string`. */
@@ -21,16 +21,16 @@ select name, current_setting(name) as shown, context, vartype, enumvals, min_val
 from pg_settings where lower(name) = lower($1)`;
 
 /** Returns null if the server has no parameter with that name. @throws StackError */
-export async function readParameter(access: Access, name: string): Promise<PostgresParameter | null> {
+export async function readPostgresParameter(access: MemberAccess, name: string): Promise<PostgresParameter | null> {
   const [row] = await queryPostgresOnce(access, query, [name]);
   if (row === undefined) return null;
   const number = (value: unknown) => (value === null || value === undefined ? null : Number(value));
   return {
-    name: textOf(row.name),
-    shown: textOf(row.shown),
-    context: textOf(row.context),
-    type: textOf(row.vartype),
-    allowed: listOf(row.enumvals).map(String),
+    name: stringOrEmpty(row.name),
+    displayValue: stringOrEmpty(row.shown),
+    context: stringOrEmpty(row.context),
+    type: stringOrEmpty(row.vartype),
+    allowed: arrayOrEmpty(row.enumvals).map(String),
     min: number(row.min_val),
     max: number(row.max_val),
   };

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
-import type { Access, ContainerDetails } from '../../../engine/types.ts';
+import type { ContainerDetails, MemberAccess } from '../../../engine/types.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 import { postgresEnv } from '../console.ts';
 
@@ -21,11 +21,11 @@ const maxStderrLength = 8_192;
 
 /** @throws StackError `precondition` if there is no Patroni, no leader, or no container for the leader */
 export async function findPostgresLeader(means: ActionDependencies): Promise<PostgresLeader> {
-  let patroni = means.seen()?.report.patroni ?? null;
+  let patroni = means.stackState()?.report.patroni ?? null;
   if (patroni?.leader === null) {
     // This may be the first poll, or an election may be in progress.
-    const waitOptions = { deadlineMs: leaderTimeoutMs, what: 'Patroni has a leader' };
-    const state = await means.until(({ report }) => report.patroni?.leader != null, waitOptions).catch(() => null);
+    const waitOptions = { timeoutMs: leaderTimeoutMs, what: 'Patroni has a leader' };
+    const state = await means.waitUntil(({ report }) => report.patroni?.leader != null, waitOptions).catch(() => null);
     patroni = state?.report.patroni ?? patroni;
   }
   if (patroni === null)
@@ -41,7 +41,7 @@ export async function findPostgresLeader(means: ActionDependencies): Promise<Pos
 
 /** Every Patroni member that has a container, whatever its role. */
 export function postgresMembers(
-  access: readonly Access[],
+  access: readonly MemberAccess[],
   containers: readonly ContainerDetails[],
 ): readonly PostgresLeader[] {
   return access.flatMap((memberAccess) => {
@@ -64,7 +64,7 @@ export type LeaderProcess = {
   /** The process's stdin and stdout. */
   readonly stdio: Duplex;
   /** Returns the tail of the process's stderr. */
-  said(): string;
+  stderrTail(): string;
   /** Returns null while the process is running. */
   exitCode(): number | null;
 };
@@ -88,7 +88,7 @@ export async function execOnLeader(
       exitCode = code;
     },
   });
-  return { stdio, said: () => stderr, exitCode: () => exitCode };
+  return { stdio, stderrTail: () => stderr, exitCode: () => exitCode };
 }
 
 /** Returns the last error line of stderr (or else its last line), with terminal control characters removed. */

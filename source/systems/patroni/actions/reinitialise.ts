@@ -1,10 +1,10 @@
 import { waitUntilHealthy } from '../../kit/actions/health.ts';
 import { memberTarget } from '../../kit/actions/targets.ts';
-import { previewOf } from '../../kit/preview.ts';
+import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
 import { pollUntil } from '../../kit/until.ts';
 import { patroniLeadership } from '../leadership.ts';
-import { changePatroni, formatPatroniRequest, patroniConnectionTo, readPatroni } from './rest.ts';
+import { fetchPatroniJson, formatPatroniRequest, patroniConnectionTo, sendPatroniChange } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';
 
 const requestTimeoutMs = 20_000;
@@ -18,57 +18,61 @@ const isStreamingSince = (member: string, { snapshot, report }: StackState, sinc
   (snapshot.patroni?.find(({ name }) => name === member)?.reading.at ?? 0) >= since &&
   report.patroni?.members.find(({ name }) => name === member)?.state === 'streaming';
 
-export const patroniReinitialise: Action = {
+export const reinitialiseReplicaAction: Action = {
   id: 'patroni.reinitialise',
   label: 'Reinitialise',
-  does: 'Deletes the data of this replica and copies it from the leader again.',
+  description: 'Deletes the data of this replica and copies it from the leader again.',
   scope: 'member',
   system: 'patroni',
   danger: 'destroys',
-  many: false,
-  ask: null,
+  acceptsMultiple: false,
+  prompt: null,
   unavailable(target, seen) {
     if (seen.report.patroni?.leader === (target.member ?? target.name)) return 'only for a replica, not the leader';
     if (seen.report.patroni?.leader == null) return 'there is no leader to copy from';
     return patroniUnavailableReason(target, seen);
   },
-  preview: async ({ targets, seen }) => {
+  preview: async ({ targets, stackState }) => {
     const name = targets[0]?.name ?? '';
-    const syncStandbyWarning = patroniLeadership.confirms?.(targets[0]?.member ?? name, seen.report)
+    const syncStandbyWarning = patroniLeadership.isSyncStandby?.(targets[0]?.member ?? name, stackState.report)
       ? ['It is the sync standby: commits wait until Patroni picks another; without one, they are only on the leader.']
       : [];
     const redundancyWarning =
-      (seen.report.patroni?.canLose ?? 0) < 2 ? ['Redundancy is reduced until the copy is complete.'] : [];
-    return previewOf({
+      (stackState.report.patroni?.canLose ?? 0) < 2 ? ['Redundancy is reduced until the copy is complete.'] : [];
+    return createActionPreview({
       effects: [
-        `The data directory of ${name} is deleted and copied from the leader, ${seen.report.patroni?.leader}. paws-top waits until it is streaming.`,
+        `The data directory of ${name} is deleted and copied from the leader, ${stackState.report.patroni?.leader}. paws-top waits until it is streaming.`,
         'The copy uses the replication user. If the log shows that its login fails, fix that first, or the replica is left empty.',
         ...syncStandbyWarning,
         ...redundancyWarning,
       ],
-      literal: [`${formatPatroniRequest('POST', path, body)}   # on ${name}`],
+      commands: [`${formatPatroniRequest('POST', path, body)}   # on ${name}`],
       choices: [{ id: 'go', label: 'reinitialise' }],
     });
   },
   async run(running) {
-    const { targets, means, say, seen, signal } = running;
+    const { targets, dependencies, log, stackState, signal } = running;
     const name = targets[0]?.member ?? targets[0]?.name ?? '';
-    const access = patroniConnectionTo(await means.access(), name);
-    const readStartTime = async () => (await readPatroni(access, '/patroni')).postmaster_start_time ?? null;
+    const access = patroniConnectionTo(await dependencies.access(), name);
+    const readStartTime = async () => (await fetchPatroniJson(access, '/patroni')).postmaster_start_time ?? null;
     const before = await readStartTime();
-    say(`${name}: ${await changePatroni(access, { method: 'POST', path, body }, requestTimeoutMs)}`);
+    log(`${name}: ${await sendPatroniChange(access, { method: 'POST', path, body }, requestTimeoutMs)}`);
     const checkRestarted = async (): Promise<true | null> => {
       signal.throwIfAborted(); // aborting only stops the wait; Patroni continues the copy
-      const now = await readPatroni(access, '/patroni');
+      const now = await fetchPatroniJson(access, '/patroni');
       const fresh = (now.postmaster_start_time ?? null) !== null && now.postmaster_start_time !== before;
       return fresh ? true : null;
     };
     const what = `${name} is streaming again`;
-    await pollUntil(checkRestarted, { everyMs: 500, deadlineMs: copyTimeoutMs, what });
+    await pollUntil(checkRestarted, { intervalMs: 500, timeoutMs: copyTimeoutMs, what });
     const since = Date.now();
-    await means.until((now) => isStreamingSince(name, now, since), { deadlineMs: copyTimeoutMs, what, signal });
-    say(what);
-    await waitUntilHealthy(running, memberTarget('patroni', name, seen), Date.now());
+    await dependencies.waitUntil((now) => isStreamingSince(name, now, since), {
+      timeoutMs: copyTimeoutMs,
+      what,
+      signal,
+    });
+    log(what);
+    await waitUntilHealthy(running, memberTarget('patroni', name, stackState), Date.now());
     return `${name} has a new copy of the data and is streaming`;
   },
 };

@@ -1,19 +1,19 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
-import { subjectOf } from '../../kit/connection.ts';
-import { failure, noEndpointError, socketFailure } from '../../kit/failures.ts';
-import { type Fields, fieldsOf } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { formatMemberLabel } from '../../kit/connection.ts';
+import { createProbeError, noEndpointError, socketFailure } from '../../kit/failures.ts';
+import { recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { basicAuthorization, type HttpTextResponse, type JsonClient, openJsonClient } from '../../kit/http.ts';
 
 const readTimeoutMs = 2_000;
 
 /** Opens an authenticated client for a member's REST API, passes it to `use`, and closes it afterwards. */
-export async function withPatroni<T>(access: Access, use: (client: JsonClient) => Promise<T>): Promise<T> {
+export async function withPatroniClient<T>(access: MemberAccess, use: (client: JsonClient) => Promise<T>): Promise<T> {
   const { endpoint, credentials, tls, member } = access;
   if (endpoint === null) throw noEndpointError(member.name);
   const { username, password } = credentials;
   const secret = username === null || password === null ? null : basicAuthorization(username, password);
-  const client = openJsonClient(endpoint, tls, subjectOf(member.name, endpoint), () => secret);
+  const client = openJsonClient(endpoint, tls, formatMemberLabel(member.name, endpoint), () => secret);
   try {
     return await use(client);
   } finally {
@@ -23,9 +23,9 @@ export async function withPatroni<T>(access: Access, use: (client: JsonClient) =
 
 /** Returns the connections to the Patroni members, with `first` at the front. @throws StackError `unreachable` if none */
 export function patroniConnections(
-  access: readonly Access[],
+  access: readonly MemberAccess[],
   first: string | null = null,
-): readonly [Access, ...Access[]] {
+): readonly [MemberAccess, ...MemberAccess[]] {
   const connections = access.filter(({ member, endpoint }) => member.system === 'patroni' && endpoint !== null);
   const [best, ...others] = connections.toSorted(
     (a, b) => Number(b.member.name === first) - Number(a.member.name === first),
@@ -34,16 +34,16 @@ export function patroniConnections(
   return [best, ...others];
 }
 
-export function patroniConnectionTo(access: readonly Access[], name: string): Access {
+export function patroniConnectionTo(access: readonly MemberAccess[], name: string): MemberAccess {
   const [connection] = patroniConnections(access, name);
   if (connection.member.name !== name) throw noEndpointError(name);
   return connection;
 }
 
 /** Fetches a JSON document from a member, ignoring the HTTP status. @throws StackError */
-export async function readPatroni(access: Access, path: string): Promise<Fields> {
-  return requestWithTimeout(access, readTimeoutMs, async (client, signal) =>
-    fieldsOf((await client.get(path, signal)).body),
+export async function fetchPatroniJson(access: MemberAccess, path: string): Promise<UnknownRecord> {
+  return requestPatroniWithTimeout(access, readTimeoutMs, async (client, signal) =>
+    recordOrEmpty((await client.get(path, signal)).body),
   );
 }
 
@@ -51,39 +51,42 @@ export async function readPatroni(access: Access, path: string): Promise<Fields>
  * Sends a request that changes state, and resolves with Patroni's response text.
  * @throws StackError `rejected`, including that text, unless the status is 2xx
  */
-export async function changePatroni(
-  access: Access,
+export async function sendPatroniChange(
+  access: MemberAccess,
   request: { readonly method: 'POST' | 'PATCH'; readonly path: string; readonly body: object },
   timeoutMs: number,
 ): Promise<string> {
   const { method, path, body } = request;
-  const response = await requestWithTimeout(access, timeoutMs, (client, signal) =>
+  const response = await requestPatroniWithTimeout(access, timeoutMs, (client, signal) =>
     method === 'PATCH' ? client.patchForText(path, body, signal) : client.postForText(path, body, signal),
   );
   if (response.status >= 200 && response.status < 300) return response.text.trim();
   throw patroniRejectionError(access, response);
 }
 
-export function patroniRejectionError({ member, endpoint }: Access, { status, text }: HttpTextResponse): StackError {
+export function patroniRejectionError(
+  { member, endpoint }: MemberAccess,
+  { status, text }: HttpTextResponse,
+): StackError {
   const detail = text.startsWith('<') ? '' : `, ${text.trim()}`; // omit Python's HTML error page for malformed requests
-  return failure('rejected', subjectOf(member.name, endpoint), undefined, `HTTP ${status}${detail}`);
+  return createProbeError('rejected', formatMemberLabel(member.name, endpoint), undefined, `HTTP ${status}${detail}`);
 }
 
 /** Formats a request for display in a dialog, such as `PATCH /config {"pause":true}`. */
 export const formatPatroniRequest = (method: 'POST' | 'PATCH', path: string, body: object): string =>
   `${method} ${path} ${JSON.stringify(body)}`;
 
-export async function requestWithTimeout<T>(
-  access: Access,
+export async function requestPatroniWithTimeout<T>(
+  access: MemberAccess,
   timeoutMs: number,
   send: (client: JsonClient, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const subject = subjectOf(access.member.name, access.endpoint);
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
   const expired = AbortSignal.timeout(timeoutMs);
   try {
-    return await withPatroni(access, (client) => send(client, expired));
+    return await withPatroniClient(access, (client) => send(client, expired));
   } catch (error) {
-    if (expired.aborted) throw failure('timeout', subject, error);
+    if (expired.aborted) throw createProbeError('timeout', subject, error);
     throw socketFailure(subject, error);
   }
 }

@@ -1,21 +1,21 @@
 import { StackError } from '../../../base/errors.ts';
-import { list } from '../../../base/format.ts';
-import type { Access } from '../../../engine/types.ts';
-import { healthyTimeoutMs, untilSettled, waitUntilHealthy } from '../../kit/actions/health.ts';
-import { memberTarget, namesOf, sortForShutdown } from '../../kit/actions/targets.ts';
-import { previewOf } from '../../kit/preview.ts';
-import type { Action, ActionRunContext, StackState, Target } from '../../kit/types.ts';
+import { formatList } from '../../../base/format.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
+import { formatTargetNames, memberTarget, sortForShutdown } from '../../kit/actions/targets.ts';
+import { createActionPreview } from '../../kit/preview.ts';
+import type { Action, ActionRunContext, ActionTarget, StackState } from '../../kit/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
-import { changePatroni, formatPatroniRequest, patroniConnectionTo, readPatroni } from './rest.ts';
+import { fetchPatroniJson, formatPatroniRequest, patroniConnectionTo, sendPatroniChange } from './rest.ts';
 
 const requestTimeoutMs = 10_000;
 /** Patroni responds only once Postgres is up again (patroni/api.py, do_POST_restart). */
 const restartTimeoutMs = 120_000;
 const pendingOnly = { restart_pending: true };
 
-const memberOf = (target: Target): string => target.member ?? target.name;
+const memberOf = (target: ActionTarget): string => target.member ?? target.name;
 
-export function patroniUnavailableReason(target: Target, { report }: StackState): string | null {
+export function patroniUnavailableReason(target: ActionTarget, { report }: StackState): string | null {
   const row = report.patroni?.members.find(({ name }) => name === memberOf(target));
   return row?.reading === 'ok' ? null : 'no answer from Patroni';
 }
@@ -24,15 +24,15 @@ const pendingMembers = ({ report }: StackState): readonly string[] =>
   (report.patroni?.members ?? []).filter(({ pendingRestart }) => pendingRestart).map(({ name }) => name);
 
 /** Restarts a member's Postgres through Patroni, which keeps the leader lock during the restart. */
-async function restartOne(running: ActionRunContext, name: string, body: object): Promise<Access> {
-  const { means, say } = running;
-  const connection = patroniConnectionTo(await means.access(), name);
-  const before = means.seen() ?? running.seen;
-  await changePatroni(connection, { method: 'POST', path: '/restart', body }, restartTimeoutMs);
+async function restartOne(running: ActionRunContext, name: string, body: object): Promise<MemberAccess> {
+  const { dependencies, log } = running;
+  const connection = patroniConnectionTo(await dependencies.access(), name);
+  const before = dependencies.stackState() ?? running.stackState;
+  await sendPatroniChange(connection, { method: 'POST', path: '/restart', body }, restartTimeoutMs);
   const since = Date.now();
   await waitUntilHealthy(running, memberTarget('patroni', name, before), since);
-  await untilSettled(running, 'patroni', { before, since, settled: isReplicationRestored });
-  say(`Postgres on ${name} restarted`);
+  await waitUntilSystemStable(running, 'patroni', { before, since, isStable: isReplicationRestored });
+  log(`Postgres on ${name} restarted`);
   return connection;
 }
 
@@ -50,81 +50,85 @@ export const patroniRestartActions: readonly Action[] = [
   {
     id: 'patroni.reload',
     label: 'Reload',
-    does: 'Makes Patroni on this member reload its configuration file.',
+    description: 'Makes Patroni on this member reload its configuration file.',
     scope: 'member',
     system: 'patroni',
     danger: 'safe',
-    many: true,
-    ask: null,
+    acceptsMultiple: true,
+    prompt: null,
     unavailable: patroniUnavailableReason,
     preview: async ({ targets }) =>
-      previewOf({
+      createActionPreview({
         effects: ['Clients are not affected. Settings that require a restart stay pending.'],
-        literal: targets.map((target) => `${formatPatroniRequest('POST', '/reload', {})}   # on ${target.name}`),
+        commands: targets.map((target) => `${formatPatroniRequest('POST', '/reload', {})}   # on ${target.name}`),
         choices: [{ id: 'go', label: 'reload' }],
       }),
-    async run({ targets, means, say }) {
-      const access = await means.access();
+    async run({ targets, dependencies, log }) {
+      const access = await dependencies.access();
       for (const target of targets) {
         const connection = patroniConnectionTo(access, memberOf(target));
-        const answer = await changePatroni(connection, { method: 'POST', path: '/reload', body: {} }, requestTimeoutMs);
-        say(`${target.name}: ${answer}`);
+        const answer = await sendPatroniChange(
+          connection,
+          { method: 'POST', path: '/reload', body: {} },
+          requestTimeoutMs,
+        );
+        log(`${target.name}: ${answer}`);
       }
-      return `configuration reload requested on ${namesOf(targets)}`;
+      return `configuration reload requested on ${formatTargetNames(targets)}`;
     },
   },
   {
     id: 'patroni.restart',
     label: 'Restart Postgres',
-    does: 'Restarts Postgres on this member through Patroni; the container keeps running.',
+    description: 'Restarts Postgres on this member through Patroni; the container keeps running.',
     scope: 'member',
     system: 'patroni',
     danger: 'disrupts',
-    many: true,
-    ask: null,
+    acceptsMultiple: true,
+    prompt: null,
     unavailable: patroniUnavailableReason,
-    preview: async ({ targets, seen }) => {
+    preview: async ({ targets, stackState }) => {
       const names = targets.map(memberOf);
-      const warnings = [...leaderRestartWarning(names, seen), ...syncStandbyWarnings(names, seen)];
-      return previewOf({
+      const warnings = [...leaderRestartWarning(names, stackState), ...syncStandbyWarnings(names, stackState)];
+      return createActionPreview({
         effects: [
-          ...(warnings.length === 0 ? [`Restarting ${list(names)} does not interrupt writes.`] : warnings),
+          ...(warnings.length === 0 ? [`Restarting ${formatList(names)} does not interrupt writes.`] : warnings),
           `paws-top waits up to ${healthyTimeoutMs / 1_000} s for each member to be healthy.`,
         ],
-        literal: sortForShutdown(targets, seen, () => patroniLeadership).map(
+        commands: sortForShutdown(targets, stackState, () => patroniLeadership).map(
           (target) => `${formatPatroniRequest('POST', '/restart', {})}   # on ${target.name}`,
         ),
         choices: [{ id: 'go', label: 'restart' }],
       });
     },
     async run(running) {
-      const ordered = sortForShutdown(running.targets, running.seen, () => patroniLeadership);
+      const ordered = sortForShutdown(running.targets, running.stackState, () => patroniLeadership);
       for (const target of ordered) {
         running.signal.throwIfAborted();
         await restartOne(running, memberOf(target), {});
       }
-      return `Postgres on ${namesOf(ordered)} restarted`;
+      return `Postgres on ${formatTargetNames(ordered)} restarted`;
     },
   },
   {
     id: 'patroni.restart-pending',
     label: 'Restart pending',
-    does: 'Restarts Postgres on the members with a pending restart: replicas first, the leader last.',
+    description: 'Restarts Postgres on the members with a pending restart: replicas first, the leader last.',
     scope: 'cluster',
     system: 'patroni',
     danger: 'disrupts',
-    many: false,
-    ask: null,
+    acceptsMultiple: false,
+    prompt: null,
     unavailable: (_target, seen) => (pendingMembers(seen).length > 0 ? null : 'no restart is pending'),
-    preview: async ({ seen }) => {
-      const names = pendingMembers(seen);
-      return previewOf({
+    preview: async ({ stackState }) => {
+      const names = pendingMembers(stackState);
+      return createActionPreview({
         effects: [
-          `A restart is pending on ${list(names)}.`,
-          ...leaderRestartWarning(names, seen),
-          ...syncStandbyWarnings(names, seen),
+          `A restart is pending on ${formatList(names)}.`,
+          ...leaderRestartWarning(names, stackState),
+          ...syncStandbyWarnings(names, stackState),
         ],
-        literal: orderedPending(seen).map(
+        commands: orderedPending(stackState).map(
           (name) => `${formatPatroniRequest('POST', '/restart', pendingOnly)}   # on ${name}`,
         ),
         choices: [{ id: 'go', label: 'restart' }],
@@ -146,19 +150,19 @@ const orderedPending = (seen: StackState): readonly string[] =>
  * before the leader lowers one still has a restart pending. In that case the leader goes next, then the replicas again.
  */
 async function restartPending(running: ActionRunContext): Promise<string> {
-  const { means, seen, signal } = running;
+  const { dependencies, stackState, signal } = running;
   const done: string[] = [];
-  let waiting = orderedPending(means.seen() ?? seen);
+  let waiting = orderedPending(dependencies.stackState() ?? stackState);
   for (let attemptsLeft = 2 * waiting.length + 1; waiting.length > 0; attemptsLeft -= 1) {
-    const pending = `a restart is still pending on ${list(waiting)}`;
+    const pending = `a restart is still pending on ${formatList(waiting)}`;
     if (signal.aborted) throw new StackError('precondition.interrupted', `interrupted: ${pending}`);
     if (attemptsLeft === 0) throw new StackError('rejected.restart-pending', `${pending} after restarting`);
     const [name = ''] = waiting;
     const connection = await restartOne(running, name, pendingOnly);
-    const isStillPending = (await readPatroni(connection, '/patroni')).pending_restart === true;
+    const isStillPending = (await fetchPatroniJson(connection, '/patroni')).pending_restart === true;
     if (!isStillPending) done.push(name);
     const rest = waiting.slice(1);
     waiting = isStillPending ? [...rest.toReversed(), name] : rest;
   }
-  return `Postgres on ${list(done)} restarted; no restart is pending any more`;
+  return `Postgres on ${formatList(done)} restarted; no restart is pending any more`;
 }

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
-import { list } from '../../../base/format.ts';
-import { quoteName } from './dump-statements.ts';
-import { temporaryNamePattern } from './restore-names.ts';
+import { formatList } from '../../../base/format.ts';
+import { quoteSqlIdentifier } from './dump-statements.ts';
+import { temporaryRestoreNamePattern } from './restore-names.ts';
 import { queryJson, type RestoreServer, runPsql } from './restore-psql.ts';
 
 type Leftovers = {
@@ -26,9 +26,9 @@ function dropScript({ databases, roles, subscriptions }: Leftovers): string {
     ALTER DATABASE ${database} ALLOW_CONNECTIONS true;
     \\connect ${database}
     SET session_replication_role = replica; -- event triggers do not fire
-    ALTER SUBSCRIPTION ${quoteName(name)} DISABLE;
-    ALTER SUBSCRIPTION ${quoteName(name)} SET (slot_name = NONE); -- the publisher is not ours to change
-    DROP SUBSCRIPTION ${quoteName(name)};
+    ALTER SUBSCRIPTION ${quoteSqlIdentifier(name)} DISABLE;
+    ALTER SUBSCRIPTION ${quoteSqlIdentifier(name)} SET (slot_name = NONE); -- the publisher is not ours to change
+    DROP SUBSCRIPTION ${quoteSqlIdentifier(name)};
     \\connect postgres`;
   const dropDatabase = (database: string): string => `
     SELECT 'ALTER DATABASE ${database} IS_TEMPLATE false' FROM pg_database WHERE datname = '${database}' AND datistemplate \\gexec
@@ -53,15 +53,18 @@ const maxFailures = 3;
  * Removes the sessions, databases and roles of one restore (or of all restores) until none remain. Resolves with the
  * stage that the restore had reached, or null if there was nothing to remove. @throws StackError if something remains
  */
-export async function removeLeftovers(server: RestoreServer, runId?: string) {
-  const query = leftoversQuery(temporaryNamePattern(runId));
+export async function removeRestoreLeftovers(server: RestoreServer, runId?: string) {
+  const query = leftoversQuery(temporaryRestoreNamePattern(runId));
   let reached: 'swapped' | 'not-swapped' | null = null;
   for (let round = 0, failures = 0; ; round++) {
     const leftovers = await queryJson<Leftovers>(server, query);
     const names = [...new Set([...leftovers.databases, ...leftovers.roles])];
     if (leftovers.sessions === 0 && names.length === 0) return reached;
     if (round === maxRounds)
-      throw new StackError('timeout.restore-cleanup', `the restore's temporary objects are in use: ${list(names)}`);
+      throw new StackError(
+        'timeout.restore-cleanup',
+        `the restore's temporary objects are in use: ${formatList(names)}`,
+      );
     if (leftovers.sessions > 0) {
       await sleep(250);
       continue;

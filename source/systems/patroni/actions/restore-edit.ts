@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { createDumpSplitter } from './dump-lines.ts';
-import { connectTarget, parseDatabaseStatement, quoteName } from './dump-statements.ts';
-import { incompleteRestoreSetting, isTemporaryName } from './restore-names.ts';
+import { parseConnectCommand, parseDatabaseStatement, quoteSqlIdentifier } from './dump-statements.ts';
+import { incompleteRestoreSetting, isTemporaryRestoreName } from './restore-names.ts';
 
 /** pg_dump's comment on each object, between two lines of `--` (pg_backup_archiver.c, _printTocEntry). */
 const objectComment = /^-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*); Owner: /;
@@ -9,14 +9,14 @@ const objectComment = /^-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*); O
 const pawsTopSchema = 'paws_top';
 
 /** Re-encodes a string as latin1 text of its UTF-8 bytes, the form in which dump lines are held. */
-export const asDumpText = (text: string): string => Buffer.from(text).toString('latin1');
+export const utf8AsLatin1 = (text: string): string => Buffer.from(text).toString('latin1');
 
 /**
  * Rewrites a dump so that it only loads data into existing databases. `targets` maps each database in the dump to the
  * database to load it into. `restore-sql.ts` handles roles, CREATE DATABASE and connection limits. Omitted SQL is
  * replaced by empty lines, so that psql's line numbers match the file.
  */
-export function createDumpEditor(targets: ReadonlyMap<string, string>) {
+export function createDumpRewriter(targets: ReadonlyMap<string, string>) {
   const pieces = createDumpSplitter();
   /** False before the first `\connect`, and inside a temporary database that the backup happened to include. */
   let isConnected = false;
@@ -25,7 +25,7 @@ export function createDumpEditor(targets: ReadonlyMap<string, string>) {
 
   function targetOf(database: string): string | null {
     const target = targets.get(database);
-    if (target !== undefined || isTemporaryName(database)) return target ?? null;
+    if (target !== undefined || isTemporaryRestoreName(database)) return target ?? null;
     throw new StackError('precondition.file-changed', 'the file changed during the restore');
   }
 
@@ -40,11 +40,11 @@ export function createDumpEditor(targets: ReadonlyMap<string, string>) {
 
   function edit(text: string): string | null {
     trackOwnObject(text);
-    const connectsTo = connectTarget(text);
+    const connectsTo = parseConnectCommand(text);
     if (connectsTo !== null) {
       const target = targetOf(connectsTo);
       isConnected = target !== null;
-      return target === null ? null : asDumpText(connectCommand(target));
+      return target === null ? null : utf8AsLatin1(connectCommand(target));
     }
     // These commands come in pairs, and both halves must be kept.
     if (/^\\(un)?restrict /.test(text)) return text;
@@ -53,7 +53,7 @@ export function createDumpEditor(targets: ReadonlyMap<string, string>) {
       const target = targetOf(statement.database);
       if (target === null || statement.kind !== 'other' || statement.after.includes(incompleteRestoreSetting))
         return null;
-      return statement.before + asDumpText(quoteName(target)) + statement.after;
+      return statement.before + utf8AsLatin1(quoteSqlIdentifier(target)) + statement.after;
     }
     // Keep a SET that follows an omitted object, because it applies to the objects after it.
     return isConnected && (!isOwnObject || text.startsWith('SET ')) ? text : null;
@@ -72,4 +72,4 @@ export function createDumpEditor(targets: ReadonlyMap<string, string>) {
 
 /** Always passes a connection string, because psql could mistake a plain database name for one. */
 const connectCommand = (database: string): string =>
-  `\\connect -reuse-previous=on ${quoteName(`dbname='${database.replace(/['\\]/g, '\\$&')}'`)}`;
+  `\\connect -reuse-previous=on ${quoteSqlIdentifier(`dbname='${database.replace(/['\\]/g, '\\$&')}'`)}`;

@@ -19,7 +19,7 @@ async function openDump(path: string): Promise<Readable> {
 }
 
 /** Returns a fingerprint that changes when the file changes. @throws StackError `precondition` */
-export async function fileVersion(path: string): Promise<string> {
+export async function fileFingerprint(path: string): Promise<string> {
   const file = await stat(path).catch((error: unknown) => {
     throw new StackError('precondition.unreadable-file', `cannot read ${path}`, { cause: error });
   });
@@ -35,14 +35,14 @@ let lastChecked: CheckedDump | null = null;
 
 /** Scans a dump up to its end or first problem. @throws StackError `precondition` on a read error or interruption */
 export async function checkDump(path: string, signal?: AbortSignal): Promise<CheckedDump> {
-  const version = await fileVersion(path);
+  const version = await fileFingerprint(path);
   if (lastChecked?.fileVersion === version) return lastChecked;
   const dump = createDumpScanner();
   for await (const chunk of readDumpChunks(path)) {
     if (signal?.aborted) throw new StackError('precondition.interrupted', 'interrupted: nothing was changed');
     if (!dump.push(chunk)) break;
   }
-  lastChecked = { ...dump.facts(), path, fileVersion: version };
+  lastChecked = { ...dump.summary(), path, fileVersion: version };
   return lastChecked;
 }
 

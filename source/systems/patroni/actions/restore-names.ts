@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 
-export const newRunId = (): string => randomBytes(4).toString('hex');
+export const newRestoreRunId = (): string => randomBytes(4).toString('hex');
 
 /**
  * Returns the names of the objects that one restore creates. Such a database never holds live data: before the swap it
  * is a partial copy, and afterwards it is the replaced database. It is therefore always safe to drop all of them.
  */
-export function restoreNames(runId: string) {
+export function temporaryRestoreNames(runId: string) {
   const run = `paws_top_restore_${runId}`;
   return {
     /**
@@ -20,9 +20,10 @@ export function restoreNames(runId: string) {
 }
 
 /** A regular expression, valid in JavaScript and PostgreSQL, for the names of one restore, or by default of any. */
-export const temporaryNamePattern = (runId = '[0-9a-f]{8}'): string => `^paws_top_restore_${runId}(_(new|old)[0-9]+)?$`;
+export const temporaryRestoreNamePattern = (runId = '[0-9a-f]{8}'): string =>
+  `^paws_top_restore_${runId}(_(new|old)[0-9]+)?$`;
 
-export const isTemporaryName = (name: string): boolean => new RegExp(temporaryNamePattern()).test(name);
+export const isTemporaryRestoreName = (name: string): boolean => new RegExp(temporaryRestoreNamePattern()).test(name);
 
 /** Marks a database that an in-place restore has not finished loading. The setting's value is the run id. */
 export const incompleteRestoreSetting = 'paws_top.incomplete_restore';

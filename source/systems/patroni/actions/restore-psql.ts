@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts';
 import type { Engine } from '../../../engine/types.ts';
 import { execOnLeader, lastErrorLine, type PostgresLeader } from './postgres-leader.ts';
 
-export const restoreArgv = [
+export const restorePsqlArgv = [
   ...['psql', '--no-psqlrc', '--quiet', '--no-password', '--set=ON_ERROR_STOP=1', '--set=VERBOSITY=terse'],
   ...['--no-align', '--tuples-only', '--file=-'],
 ] as const;
@@ -42,7 +42,7 @@ export async function runPsql(
   { database = 'postgres', applicationName = 'paws-top', timeoutMs = 120_000, signal }: PsqlOptions = {},
 ): Promise<string> {
   const env = { PGOPTIONS: pgOptions, PGAPPNAME: applicationName, PGDATABASE: database };
-  const psql = await execOnLeader({ engine }, leader, 'exec "$@"', restoreArgv, env);
+  const psql = await execOnLeader({ engine }, leader, 'exec "$@"', restorePsqlArgv, env);
   const [stuck, ended] = [new AbortController(), new AbortController()];
   const timer = setTimeout(() => stuck.abort(), timeoutMs);
   let output = '';
@@ -79,7 +79,7 @@ export async function runPsql(
   if (code !== null && code > 128) throw new StackError('closed.psql-killed', `${subject} was killed (exit ${code})`);
   if (code === null || code === 0) throw new StackError('closed.psql', `${subject} ended early`, { cause: failure });
   const prefix = typeof script === 'string' || Buffer.isBuffer(script) ? '' : 'line $1: ';
-  const reason = lastErrorLine(psql.said()).replace(/^psql:\S*?:(\d+): /, prefix);
+  const reason = lastErrorLine(psql.stderrTail()).replace(/^psql:\S*?:(\d+): /, prefix);
   throw new StackError('rejected.sql-error', `${subject}: ${reason}`);
 }
 

@@ -1,15 +1,21 @@
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../../base/errors.ts';
-import { bytes, sanitizeLine } from '../../../base/format.ts';
+import { formatBytes, sanitizeLine } from '../../../base/format.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
-import { removeLeftovers } from './restore-cleanup.ts';
-import { createDumpEditor } from './restore-edit.ts';
-import { type CheckedDump, fileVersion, readDumpChunks } from './restore-file.ts';
-import { newRunId, restoreNames } from './restore-names.ts';
+import { removeRestoreLeftovers } from './restore-cleanup.ts';
+import { createDumpRewriter } from './restore-edit.ts';
+import { type CheckedDump, fileFingerprint, readDumpChunks } from './restore-file.ts';
+import { newRestoreRunId, temporaryRestoreNames } from './restore-names.ts';
 import { type RestoreServer, runPsql } from './restore-psql.ts';
-import { readFreeDiskBytes, readRestoreServerInfo, reserveBytes } from './restore-server.ts';
-import { evictScript, finishScript, prepareScript, type RestorePlan, swapScript } from './restore-sql.ts';
+import { minFreeDiskBytes, readFreeDiskBytes, readRestoreServerInfo } from './restore-server.ts';
+import {
+  finishRestoreSql,
+  prepareRestoreSql,
+  type RestorePlan,
+  swapDatabasesSql,
+  terminateSessionsSql,
+} from './restore-sql.ts';
 import { incompleteDatabases, incompleteRestoreMessage, restoreUndoStep } from './restore-undo.ts';
 
 /** Generous, because psql reads no input while an index on a large table is being built. */
@@ -20,13 +26,13 @@ const spaceCheckMs = 1_000;
 const swapAttempts = 3;
 
 type RestoreOptions = {
-  readonly keep: ActionDependencies['keep'];
+  readonly journalUndo: ActionDependencies['journalUndo'];
   readonly server: RestoreServer;
   readonly systemId: string;
   readonly dump: CheckedDump;
   readonly inPlace: boolean;
   readonly signal: AbortSignal;
-  readonly say: (text: string) => void;
+  readonly log: (text: string) => void;
 };
 
 /**
@@ -34,34 +40,34 @@ type RestoreOptions = {
  * and drops the old databases before loading. @throws StackError with the cause and the state of the data
  */
 export async function restoreDump(restore: RestoreOptions): Promise<void> {
-  const { keep, server, dump, inPlace, signal, say } = restore;
-  const runId = newRunId();
-  const { run } = restoreNames(runId);
+  const { journalUndo, server, dump, inPlace, signal, log } = restore;
+  const runId = newRestoreRunId();
+  const { run } = temporaryRestoreNames(runId);
   const file = sanitizeLine(basename(dump.path));
   const description = inPlace ? `incomplete in-place restore from ${file}` : `restore from ${file}`;
-  const release = await keep(description, [restoreUndoStep(runId, restore.systemId)], { maxMs });
+  const release = await journalUndo(description, [restoreUndoStep(runId, restore.systemId)], { maxMs });
   let stage: 'loading' | 'swapping' | 'swapped' = 'loading';
   try {
-    await removeLeftovers(server);
+    await removeRestoreLeftovers(server);
     const plan: RestorePlan = { runId, dump, inPlace, server: await readRestoreServerInfo(server, signal) };
     const session = { applicationName: run, signal };
     await runPsql(server, `CREATE ROLE ${run}; CREATE DATABASE ${run} TEMPLATE template0 CONNECTION LIMIT 0;`, session);
-    await runPsql(server, prepareScript(plan), { ...session, database: run });
+    await runPsql(server, prepareRestoreSql(plan), { ...session, database: run });
     if (!inPlace) await load(restore, plan);
     if (signal.aborted) throw new StackError('precondition.interrupted', 'interrupted');
-    say('swapping the databases');
+    log('swapping the databases');
     stage = 'swapping';
     await swap(server, plan);
     stage = 'swapped';
-    say('removing the old databases');
-    await removeLeftovers(server, runId);
+    log('removing the old databases');
+    await removeRestoreLeftovers(server, runId);
     if (inPlace) {
       await load(restore, plan);
-      await runPsql(server, finishScript(plan));
+      await runPsql(server, finishRestoreSql(plan));
     }
   } catch (error) {
     const { state, left } = await recover(restore, runId, stage);
-    await release({ left });
+    await release({ keepEntry: left });
     if (!(error instanceof StackError)) throw error;
     throw new StackError(error.code, `${error.message}; ${state}`, { cause: error.cause });
   }
@@ -78,7 +84,7 @@ async function recover({ server, inPlace }: RestoreOptions, runId: string, stage
       : 'the new data is in place',
   };
   try {
-    const reached = await removeLeftovers(server, runId);
+    const reached = await removeRestoreLeftovers(server, runId);
     const incomplete = inPlace ? await incompleteDatabases(server, runId) : [];
     if (incomplete.length > 0) return { state: incompleteRestoreMessage(incomplete), left: true };
     // The swap may have committed even though its response was lost.
@@ -90,22 +96,22 @@ async function recover({ server, inPlace }: RestoreOptions, runId: string, stage
   }
 }
 
-async function load({ server, dump, inPlace, signal, say }: RestoreOptions, { runId }: RestorePlan): Promise<void> {
-  const { run, staged } = restoreNames(runId);
+async function load({ server, dump, inPlace, signal, log }: RestoreOptions, { runId }: RestorePlan): Promise<void> {
+  const { run, staged } = temporaryRestoreNames(runId);
   const targets = new Map(dump.databases.map(({ name }, index) => [name, inPlace ? name : staged(index)]));
-  const editor = createDumpEditor(targets);
+  const editor = createDumpRewriter(targets);
   async function* edited(): AsyncGenerator<Buffer> {
     yield Buffer.from('\\o /dev/null \\\\ '); // no newline, so that psql's line numbers match the file
     for await (const chunk of readDumpChunks(dump.path)) yield Buffer.concat([...editor.push(chunk)]);
   }
-  say(inPlace ? 'loading the backup' : 'loading the backup alongside the old data');
+  log(inPlace ? 'loading the backup' : 'loading the backup alongside the old data');
   const stop = new AbortController();
   const stopped = AbortSignal.any([signal, stop.signal]);
   void stopBeforeDiskIsFull(server, inPlace, stop);
   // An in-place load uses the default application name, so `heal` does not terminate it: the old data is already gone.
   const session = { ...(inPlace ? {} : { applicationName: run, database: run }), timeoutMs: loadTimeoutMs };
   await runPsql(server, edited(), { ...session, signal: stopped }).finally(() => stop.abort());
-  if ((await fileVersion(dump.path)) !== dump.fileVersion)
+  if ((await fileFingerprint(dump.path)) !== dump.fileVersion)
     throw new StackError('precondition.file-changed', 'the file changed during the restore');
 }
 
@@ -113,24 +119,24 @@ async function load({ server, dump, inPlace, signal, say }: RestoreOptions, { ru
 async function stopBeforeDiskIsFull(server: RestoreServer, inPlace: boolean, stop: AbortController): Promise<void> {
   while (await sleep(spaceCheckMs, true, { signal: stop.signal }).catch(() => false)) {
     const free = await readFreeDiskBytes(server);
-    if (free === null || free >= (inPlace ? reserveBytes / 2 : reserveBytes)) continue;
+    if (free === null || free >= (inPlace ? minFreeDiskBytes / 2 : minFreeDiskBytes)) continue;
     const advice = inPlace ? 'free up space' : 'free up space, or restore with --in-place';
-    const reason = `stopped with ${bytes(free)} of disk space left on ${server.leader.member}: ${advice}`;
+    const reason = `stopped with ${formatBytes(free)} of disk space left on ${server.leader.member}: ${advice}`;
     stop.abort(new StackError('precondition.disk-full', reason));
   }
 }
 
 /** Cannot be interrupted, because the swap is short and its outcome must be known. */
 async function swap(server: RestoreServer, plan: RestorePlan): Promise<void> {
-  const { run } = restoreNames(plan.runId);
+  const { run } = temporaryRestoreNames(plan.runId);
   const session = { applicationName: run, database: run };
   const done = new AbortController();
   // Errors can be ignored: either the swap fails too, or there was no session to terminate.
-  const evicting = runPsql(server, evictScript(plan), { ...session, signal: done.signal }).catch(() => {});
+  const evicting = runPsql(server, terminateSessionsSql(plan), { ...session, signal: done.signal }).catch(() => {});
   try {
     for (let attempt = 1; ; attempt++) {
       try {
-        await runPsql(server, swapScript(plan), session);
+        await runPsql(server, swapDatabasesSql(plan), session);
         return;
       } catch (error) {
         // Retry, because a session may take longer to exit than the rename waits.

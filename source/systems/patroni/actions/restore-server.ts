@@ -2,7 +2,7 @@ import { addAbortSignal } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { DumpSummary } from './dump-summary.ts';
 import { execOnLeader } from './postgres-leader.ts';
-import { temporaryNamePattern } from './restore-names.ts';
+import { temporaryRestoreNamePattern } from './restore-names.ts';
 import { queryJson, type RestoreServer } from './restore-psql.ts';
 
 type DatabaseObject = { readonly name: string; readonly database: string };
@@ -39,7 +39,7 @@ const databaseObjectSql = (name: string, database: string): string =>
 const serverInfoQuery = `select json_build_object(
   'version', current_setting('server_version_num')::int,
   'systemId', (select system_identifier::text from pg_control_system()),
-  'databases', ${jsonArraySql('datname', `pg_database where datallowconn and datname !~ '${temporaryNamePattern()}'`)},
+  'databases', ${jsonArraySql('datname', `pg_database where datallowconn and datname !~ '${temporaryRestoreNamePattern()}'`)},
   'createOptions', (select json_object_agg(datname, concat_ws(' ',
       format('ENCODING %L LC_COLLATE %L LC_CTYPE %L', pg_encoding_to_char(encoding), datcollate, datctype),
       (select format('TABLESPACE %I', spcname) from pg_tablespace where oid = dattablespace),
@@ -59,7 +59,7 @@ const serverInfoQuery = `select json_build_object(
   'logicalSlots', ${jsonArraySql(databaseObjectSql('slot_name', 'database'), 'pg_replication_slots where database is not null')},
   'preparedTransactions', ${jsonArraySql(databaseObjectSql('gid', 'database'), 'pg_prepared_xacts')},
   'maxWalBytes', pg_size_bytes(current_setting('max_wal_size')),
-  'leftoverBytes', (select coalesce(sum(pg_database_size(oid)), 0) from pg_database where datname ~ '${temporaryNamePattern()}'))`;
+  'leftoverBytes', (select coalesce(sum(pg_database_size(oid)), 0) from pg_database where datname ~ '${temporaryRestoreNamePattern()}'))`;
 
 export async function readRestoreServerInfo(server: RestoreServer, signal?: AbortSignal): Promise<RestoreServerInfo> {
   const facts = await queryJson<RestoreServerInfo>(server, serverInfoQuery, signal);
@@ -68,7 +68,7 @@ export async function readRestoreServerInfo(server: RestoreServer, signal?: Abor
 
 const megabyte = 1024 * 1024;
 /** A restore stops when free space falls below this, because PostgreSQL shuts down if it cannot write a 16 MB WAL segment. */
-export const reserveBytes = 64 * megabyte;
+export const minFreeDiskBytes = 64 * megabyte;
 
 /**
  * Estimates the disk space needed for a second copy of the data. A row has a 28-byte header and needs about as much
@@ -76,7 +76,7 @@ export const reserveBytes = 64 * megabyte;
  */
 export function estimateRestoreBytes(dump: DumpSummary, { maxWalBytes }: { readonly maxWalBytes: number }): number {
   const data = 1.5 * dump.bytes + 64 * dump.rows + 8 * megabyte * (dump.databases.length + 1);
-  return data + Math.min(data, maxWalBytes) + reserveBytes;
+  return data + Math.min(data, maxWalBytes) + minFreeDiskBytes;
 }
 
 const freeSpaceScript = `folder=$(psql -XAtqw -d postgres -c 'show data_directory') && df -Pk "$folder/base"`;

@@ -1,9 +1,9 @@
 /** The SQL scripts that run before and after a dump is loaded. They are built as latin1, like the dump's lines, and returned as bytes. */
 
-import { namesInStatement, quoteName, quoteText } from './dump-statements.ts';
+import { namesInStatement, quoteSqlIdentifier, quoteSqlLiteral } from './dump-statements.ts';
 import type { DumpDatabase, DumpSummary } from './dump-summary.ts';
-import { asDumpText } from './restore-edit.ts';
-import { incompleteRestoreSetting, isTemporaryName, restoreNames } from './restore-names.ts';
+import { utf8AsLatin1 } from './restore-edit.ts';
+import { incompleteRestoreSetting, isTemporaryRestoreName, temporaryRestoreNames } from './restore-names.ts';
 import type { RestoreServerInfo } from './restore-server.ts';
 
 export type RestorePlan = {
@@ -15,8 +15,8 @@ export type RestorePlan = {
 };
 
 const script = (lines: readonly string[]): Buffer => Buffer.from(lines.join('\n'), 'latin1');
-const name = (text: string): string => asDumpText(quoteName(text));
-const literal = (text: string): string => asDumpText(quoteText(text));
+const name = (text: string): string => utf8AsLatin1(quoteSqlIdentifier(text));
+const literal = (text: string): string => utf8AsLatin1(quoteSqlLiteral(text));
 
 /**
  * Splits the role and tablespace statements. New objects are created `early`, because the data depends on them. Changes
@@ -31,11 +31,13 @@ function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; 
     const [altered] = namesInStatement('alterRole', text);
     const [tablespace] = namesInStatement('createTablespace', text);
     const roles = [created ?? altered ?? namesInStatement('grantRole', text)].flat();
-    if (/^(\xef\xbb\xbf)?--/.test(text) || text.startsWith('\\') || roles.some(isTemporaryName)) continue;
+    if (/^(\xef\xbb\xbf)?--/.test(text) || text.startsWith('\\') || roles.some(isTemporaryRestoreName)) continue;
     if (text.startsWith('SET ')) for (const lines of [early, late]) lines.push(text);
     else if (tablespace !== undefined) early.push(...(server.tablespaces.includes(tablespace) ? [] : [text]));
     else if (roles.some((role) => !existing.has(role))) {
-      early.push(created === undefined ? text : `CREATE ROLE ${name(created)} IN ROLE ${restoreNames(runId).run};`);
+      early.push(
+        created === undefined ? text : `CREATE ROLE ${name(created)} IN ROLE ${temporaryRestoreNames(runId).run};`,
+      );
     } else if (altered !== undefined) {
       if (!server.ownRoles.includes(altered)) late.push(text.replace(/ PASSWORD '(?:[^']|'')*'/, ''));
     } else if (created === undefined) late.push(text);
@@ -44,15 +46,15 @@ function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; 
 }
 
 /** Creates the new roles and an empty database for each one in the dump. Only superusers can connect to these databases. */
-export function prepareScript(plan: RestorePlan): Buffer {
-  const { staged } = restoreNames(plan.runId);
+export function prepareRestoreSql(plan: RestorePlan): Buffer {
+  const { staged } = temporaryRestoreNames(plan.runId);
   const create = (database: DumpDatabase, index: number): string => {
     const options =
-      database.create ?? asDumpText(` TEMPLATE template0 ${plan.server.createOptions[database.name] ?? ''};`);
+      database.createOptions ?? utf8AsLatin1(` TEMPLATE template0 ${plan.server.createOptions[database.name] ?? ''};`);
     return `CREATE DATABASE ${staged(index)} WITH CONNECTION LIMIT = 0${options.replace(/^ WITH /, ' ')}`;
   };
   const postgres = plan.dump.databases.findIndex((database) => database.name === 'postgres');
-  const grants = postgres < 0 ? [] : [`\\connect ${staged(postgres)}`, ...plan.server.catalogGrants.map(asDumpText)];
+  const grants = postgres < 0 ? [] : [`\\connect ${staged(postgres)}`, ...plan.server.catalogGrants.map(utf8AsLatin1)];
   const { early, late } = splitGlobals(plan);
   // Dry-run the late statements, so that an error in them shows up before the load.
   return script([...early, 'BEGIN;', ...late, 'ROLLBACK;', ...plan.dump.databases.map(create), ...grants]);
@@ -61,10 +63,10 @@ export function prepareScript(plan: RestorePlan): Buffer {
 /**
  * Builds one transaction that gives every new database its real name and changes the existing roles. ALTER DATABASE …
  * RENAME is transactional. It blocks new connections, then waits 5 s for existing ones to end (dbcommands.c,
- * RenameDatabase); `evictScript` terminates them.
+ * RenameDatabase); `terminateSessionsSql` terminates them.
  */
-export function swapScript(plan: RestorePlan): Buffer {
-  const { run, staged, replaced } = restoreNames(plan.runId);
+export function swapDatabasesSql(plan: RestorePlan): Buffer {
+  const { run, staged, replaced } = temporaryRestoreNames(plan.runId);
   const swap = (database: DumpDatabase, index: number): readonly string[] => [
     // Check again, because the database may have been created or dropped during the load.
     `SELECT EXISTS (SELECT FROM pg_database WHERE datname = ${literal(database.name)}) AS found \\gset`,
@@ -72,8 +74,8 @@ export function swapScript(plan: RestorePlan): Buffer {
     `ALTER DATABASE ${name(database.name)} RENAME TO ${replaced(index)};`,
     '\\endif',
     `ALTER DATABASE ${staged(index)} RENAME TO ${name(database.name)};`,
-    ...(plan.inPlace && database.create !== null ? [] : openToClientsSql(database)),
-    ...(database.create === null ? [copyProperties(replaced(index), database.name)] : []),
+    ...(plan.inPlace && database.createOptions !== null ? [] : openToClientsSql(database)),
+    ...(database.createOptions === null ? [copyProperties(replaced(index), database.name)] : []),
     ...(plan.inPlace
       ? [`ALTER DATABASE ${name(database.name)} SET ${incompleteRestoreSetting} = '${plan.runId}';`]
       : []),
@@ -93,10 +95,10 @@ export function swapScript(plan: RestorePlan): Buffer {
 }
 
 /** Runs concurrently with the swap until it commits, and terminates the sessions in each database that the swap has locked. */
-export function evictScript({ runId }: RestorePlan): string {
+export function terminateSessionsSql({ runId }: RestorePlan): string {
   return `SET default_transaction_isolation = 'read committed';
 DO $$ BEGIN
-  WHILE EXISTS (SELECT FROM pg_roles WHERE rolname = '${restoreNames(runId).run}') AND clock_timestamp() < now() + '2 min' LOOP
+  WHILE EXISTS (SELECT FROM pg_roles WHERE rolname = '${temporaryRestoreNames(runId).run}') AND clock_timestamp() < now() + '2 min' LOOP
     PERFORM pg_stat_clear_snapshot();
     PERFORM pg_terminate_backend(client.pid) FROM pg_locks AS lock
       JOIN pg_stat_activity AS swap ON swap.pid = lock.pid AND swap.datname = current_database()
@@ -108,18 +110,18 @@ END $$;`;
 }
 
 /** Opens the databases of an in-place restore to clients. */
-export const finishScript = ({ dump }: RestorePlan): Buffer =>
+export const finishRestoreSql = ({ dump }: RestorePlan): Buffer =>
   script([
     'BEGIN;',
     ...dump.databases.flatMap((database) => [
-      ...(database.create === null ? [] : openToClientsSql(database)),
+      ...(database.createOptions === null ? [] : openToClientsSql(database)),
       `ALTER DATABASE ${name(database.name)} RESET ${incompleteRestoreSetting};`,
     ]),
     'COMMIT;',
   ]);
 
 const openToClientsSql = (database: DumpDatabase): readonly string[] =>
-  [' CONNECTION LIMIT = -1;', ...database.opening].map((rest) => `ALTER DATABASE ${name(database.name)}${rest}`);
+  [' CONNECTION LIMIT = -1;', ...database.openStatements].map((rest) => `ALTER DATABASE ${name(database.name)}${rest}`);
 
 /**
  * A dump omits the properties of `postgres` and `template1`, so their owner, privileges, limit, comment and settings

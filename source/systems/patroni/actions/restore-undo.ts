@@ -1,9 +1,9 @@
 import { StackError, toProblem } from '../../../base/errors.ts';
-import { list } from '../../../base/format.ts';
+import { formatList } from '../../../base/format.ts';
 import type { SystemUndo } from '../../kit/types.ts';
 import type { RunUndo } from '../../system.ts';
 import { postgresMembers } from './postgres-leader.ts';
-import { removeLeftovers } from './restore-cleanup.ts';
+import { removeRestoreLeftovers } from './restore-cleanup.ts';
 import { incompleteRestoreSetting } from './restore-names.ts';
 import { queryJson, type RestoreServer } from './restore-psql.ts';
 
@@ -25,7 +25,7 @@ export const incompleteDatabases = (server: RestoreServer, runId: string): Promi
   );
 
 export const incompleteRestoreMessage = (databases: readonly string[]): string =>
-  `the old data is gone and the restore of ${list(databases)} is incomplete; ` +
+  `the old data is gone and the restore of ${formatList(databases)} is incomplete; ` +
   'these databases, except postgres, are closed to clients (CONNECTION LIMIT 0); run restore again';
 
 const identityQuery = `select json_build_object('systemId', system_identifier::text, 'isPrimary', not pg_is_in_recovery())
@@ -55,7 +55,7 @@ export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
     const detail = failed === undefined ? '' : ` (${toProblem(failed.reason).message})`;
     throw new StackError('unreachable.no-leader', `PostgreSQL has no single primary${detail}; run heal again later`);
   }
-  const reached = await removeLeftovers(primary.server, runId);
+  const reached = await removeRestoreLeftovers(primary.server, runId);
   const incomplete = await incompleteDatabases(primary.server, runId);
   if (incomplete.length > 0) throw new StackError('precondition.partial-restore', incompleteRestoreMessage(incomplete));
   if (reached === null) return null;

@@ -1,16 +1,16 @@
 import { basename } from 'node:path';
 import { StackError, toProblem } from '../../../base/errors.ts';
-import { bytes, list, sanitizeLine } from '../../../base/format.ts';
-import { untilSettled } from '../../kit/actions/health.ts';
+import { formatBytes, formatList, sanitizeLine } from '../../../base/format.ts';
+import { waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { inPlaceChoice } from '../../kit/actions/operations.ts';
 import { resolveUserPath } from '../../kit/atomic-file.ts';
-import { cancelChoice, cancelledMessage, previewOf, refusedPreview } from '../../kit/preview.ts';
+import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies } from '../../kit/types.ts';
 import { isReplicationRestored } from '../leadership.ts';
 import { backupUnavailableReason } from './backup.ts';
 import { findPostgresLeader, postgresMembers } from './postgres-leader.ts';
 import { type CheckedDump, checkDump, restoreVersionProblem } from './restore-file.ts';
-import { restoreArgv } from './restore-psql.ts';
+import { restorePsqlArgv } from './restore-psql.ts';
 import { restoreDump } from './restore-run.ts';
 import {
   estimateRestoreBytes,
@@ -36,7 +36,7 @@ async function inspectServer(means: ActionDependencies, dump: CheckedDump, signa
   const server = { engine: means.engine, leader: await findPostgresLeader(means) };
   const facts = await readRestoreServerInfo(server, signal);
   const prepared = affected(facts.preparedTransactions, dump);
-  const blocked = `cannot replace a database that has prepared transactions: ${list(prepared)}; commit or roll them back first`;
+  const blocked = `cannot replace a database that has prepared transactions: ${formatList(prepared)}; commit or roll them back first`;
   const obstacle = restoreVersionProblem(dump.path, dump, facts.version) ?? (prepared.length > 0 ? blocked : null);
   return { server, facts, obstacle };
 }
@@ -54,12 +54,12 @@ async function inPlaceReason(
   const free = await Promise.all(members.map((leader) => readFreeDiskBytes({ engine: means.engine, leader })));
   const full = members.filter((_, index) => (free[index] ?? required) + facts.leftoverBytes < required);
   if (full.length === 0) return null;
-  return `A second copy needs about ${bytes(required)}, more than is free on ${list(full.map(({ member }) => member))}`;
+  return `A second copy needs about ${formatBytes(required)}, more than is free on ${formatList(full.map(({ member }) => member))}`;
 }
 
 function describeEffects(dump: CheckedDump, facts: RestoreServerInfo, member: string): readonly string[] {
   const sentence = (start: string, names: readonly string[], end = ''): readonly string[] =>
-    names.length === 0 ? [] : [`${start}${list(names)}${end}.`];
+    names.length === 0 ? [] : [`${start}${formatList(names)}${end}.`];
   const replaced = `Databases on ${member} that are replaced from ${basename(dump.path)}: `;
   return [
     ...sentence(replaced, without(databasesOf(dump), []), '. Their clients are disconnected'),
@@ -88,53 +88,63 @@ const inPlaceEffect =
 export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
   id: 'patroni.restore',
   label: 'Restore database',
-  does: 'Replaces databases with the contents of a backup by running psql on the leader.',
+  description: 'Replaces databases with the contents of a backup by running psql on the leader.',
   scope: 'cluster',
   system: 'patroni',
   danger: 'destroys',
-  many: false,
-  ask: { what: 'File', hint: 'backup.sql or backup.sql.gz, created by paws-top or pg_dumpall', initial: '' },
+  acceptsMultiple: false,
+  prompt: { label: 'File', hint: 'backup.sql or backup.sql.gz, created by paws-top or pg_dumpall', initial: '' },
   unavailable: (_target, seen) =>
     backupUnavailableReason(seen) ?? (seen.report.patroni?.writable === false ? 'no member accepts writes' : null),
-  async preview({ means, input }) {
+  async preview({ dependencies, input }) {
     if (input.trim() === '') return refusedPreview('enter a file name');
     const dump = await checkDump(resolveUserPath(input.trim()));
     if (dump.problem !== null) return refusedPreview(`${dump.path} ${dump.problem}`);
-    const { server, facts, obstacle } = await inspectServer(means, dump);
+    const { server, facts, obstacle } = await inspectServer(dependencies, dump);
     if (obstacle !== null) return refusedPreview(obstacle);
-    const reason = alwaysInPlace ? null : await inPlaceReason(means, dump, facts);
+    const reason = alwaysInPlace ? null : await inPlaceReason(dependencies, dump, facts);
     const inPlace = alwaysInPlace || reason !== null;
     const { member } = server.leader;
-    return previewOf({
+    return createActionPreview({
       effects: [
         ...describeEffects(dump, facts, member),
         ...(reason === null ? [] : [`${reason}.`]),
         inPlace ? inPlaceEffect : swapEffect,
       ],
-      literal: [`${restoreArgv.join(' ')} < ${dump.path}   # on ${member}, rewritten to load into new databases`],
+      commands: [`${restorePsqlArgv.join(' ')} < ${dump.path}   # on ${member}, rewritten to load into new databases`],
       choices: inPlace ? [cancelChoice, inPlaceChoice] : [{ id: 'go', label: 'restore' }],
     });
   },
   async run(context) {
-    const { means, seen, input, choice, signal, say } = context;
+    const { dependencies, stackState, input, choice, signal, log } = context;
     if (choice === cancelChoice.id) return cancelledMessage;
-    const before = means.seen() ?? seen;
+    const before = dependencies.stackState() ?? stackState;
     const dump = await checkRestorable(input, signal);
-    const { server, facts, obstacle } = await inspectServer(means, dump, signal);
+    const { server, facts, obstacle } = await inspectServer(dependencies, dump, signal);
     if (obstacle !== null) throw new StackError('precondition.cannot-restore', obstacle);
     const inPlace = choice === inPlaceChoice.id;
-    await restoreDump({ keep: means.keep, server, systemId: facts.systemId, dump, inPlace, signal, say });
-    const restored = dump.databases.length === 0 ? 'roles' : list(without(databasesOf(dump), []));
+    await restoreDump({
+      journalUndo: dependencies.journalUndo,
+      server,
+      systemId: facts.systemId,
+      dump,
+      inPlace,
+      signal,
+      log,
+    });
+    const restored = dump.databases.length === 0 ? 'roles' : formatList(without(databasesOf(dump), []));
     const result = `${restored} restored from ${basename(dump.path)} on ${server.leader.member}`;
-    say('waiting for the replicas');
-    await untilSettled(context, 'patroni', { before, since: Date.now(), settled: isReplicationRestored }).catch(
-      (error: unknown) => {
-        const detail = signal.aborted ? 'interrupted' : toProblem(error).message;
-        throw new StackError('timeout.replicas', `${result}, but the replicas may not have caught up: ${detail}`);
-      },
-    );
+    log('waiting for the replicas');
+    await waitUntilSystemStable(context, 'patroni', {
+      before,
+      since: Date.now(),
+      isStable: isReplicationRestored,
+    }).catch((error: unknown) => {
+      const detail = signal.aborted ? 'interrupted' : toProblem(error).message;
+      throw new StackError('timeout.replicas', `${result}, but the replicas may not have caught up: ${detail}`);
+    });
     // Clears the journal entries of earlier restores.
-    return means.settle().then(
+    return dependencies.undoLeftovers().then(
       () => result,
       (error: unknown) => `${result}\nstill in the journal: ${toProblem(error).message}`,
     );

@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
-import { duration } from '../../../base/format.ts';
-import { type Fields, fieldsOf, isFields } from '../../kit/fields.ts';
+import { formatDuration } from '../../../base/format.ts';
+import { isUnknownRecord, recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import type { DiffLine } from '../../kit/types.ts';
 
 /** A change to Patroni's dynamic configuration in etcd. A null value removes the setting, so that its default applies. */
@@ -66,12 +66,12 @@ export const toConfigPatch = ({ path, value }: SettingChange): object =>
 export const redactSettingValue = <Value>(value: Value): Value | '…' =>
   typeof value !== 'string' || /^(-?[\d.]+ ?[A-Za-z]{0,3}|on|off)$/.test(value) ? value : '…';
 
-export function currentSettingValue(config: Fields, { path }: SettingChange): unknown {
-  return path.reduce<unknown>((at, key) => (isFields(at) ? fieldsOf(at)[key] : undefined), config);
+export function currentSettingValue(config: UnknownRecord, { path }: SettingChange): unknown {
+  return path.reduce<unknown>((at, key) => (isUnknownRecord(at) ? recordOrEmpty(at)[key] : undefined), config);
 }
 
 /** Returns a diff of the changed setting under its parent keys, or an empty array if nothing changes. */
-export function settingDiffOf(config: Fields, setting: SettingChange): readonly DiffLine[] {
+export function settingDiffOf(config: UnknownRecord, setting: SettingChange): readonly DiffLine[] {
   const { path, value } = setting;
   const before = currentSettingValue(config, setting);
   if (JSON.stringify(before ?? null) === JSON.stringify(value)) return [];
@@ -96,7 +96,7 @@ const defaultTimings = { ttl: 30, loop_wait: 10, retry_timeout: 10 } as const;
 const minTimings = { ttl: 20, loop_wait: 1, retry_timeout: 3 } as const;
 
 /** Returns warnings about the resulting timings. The leader's lease (ttl) must outlast one HA cycle and two retries. */
-export function timingWarnings(config: Fields, setting: SettingChange): readonly string[] {
+export function timingWarnings(config: UnknownRecord, setting: SettingChange): readonly string[] {
   const [key] = setting.path;
   if (setting.path.length !== 1 || key === undefined || !(key in defaultTimings)) return [];
   const timing = (name: keyof typeof defaultTimings): number => {
@@ -105,7 +105,7 @@ export function timingWarnings(config: Fields, setting: SettingChange): readonly
   };
   const needed = timing('loop_wait') + 2 * timing('retry_timeout');
   const name = key as keyof typeof defaultTimings;
-  const ttlWarning = `loop_wait + 2 × retry_timeout is ${duration(needed * 1_000)}, more than ttl ${duration(timing('ttl') * 1_000)}: one slow etcd request can demote the leader.`;
+  const ttlWarning = `loop_wait + 2 × retry_timeout is ${formatDuration(needed * 1_000)}, more than ttl ${formatDuration(timing('ttl') * 1_000)}: one slow etcd request can demote the leader.`;
   const minimumWarning = `Patroni will use ${minTimings[name]} instead, its minimum for ${name}.`;
   return [
     ...(needed > timing('ttl') ? [ttlWarning] : []),

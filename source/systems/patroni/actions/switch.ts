@@ -1,8 +1,8 @@
-import { list, roleName } from '../../../base/format.ts';
-import { handOver } from '../../kit/actions/hand-over.ts';
-import { untilSettled, waitUntilHealthy } from '../../kit/actions/health.ts';
+import { formatList, roleName } from '../../../base/format.ts';
+import { performSwitchover } from '../../kit/actions/hand-over.ts';
+import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { memberTarget } from '../../kit/actions/targets.ts';
-import { previewOf, refusedPreview } from '../../kit/preview.ts';
+import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
 import { formatPatroniRequest } from './rest.ts';
@@ -10,37 +10,39 @@ import { formatPatroniRequest } from './rest.ts';
 export const patroniSwitchoverAction: Action = {
   id: 'patroni.switchover',
   label: 'Switch over',
-  does: 'Makes a member of your choice the leader, without data loss.',
+  description: 'Makes a member of your choice the leader, without data loss.',
   scope: 'cluster',
   system: 'patroni',
   danger: 'disrupts',
-  many: false,
-  ask: null,
+  acceptsMultiple: false,
+  prompt: null,
   unavailable(_target, seen) {
     if (seen.report.patroni?.leader == null) return 'Patroni has no leader';
-    return patroniLeadership.heirs(seen, []).length > 0 ? null : 'there is no failover candidate';
+    return patroniLeadership.candidates(seen, []).length > 0 ? null : 'there is no failover candidate';
   },
-  async preview({ seen }) {
-    const leader = seen.report.patroni?.leader ?? null;
-    const candidates = patroniLeadership.heirs(seen, []);
+  async preview({ stackState }) {
+    const leader = stackState.report.patroni?.leader ?? null;
+    const candidates = patroniLeadership.candidates(stackState, []);
     if (leader === null || candidates.length === 0) return refusedPreview('there is no failover candidate');
-    const others = ineligibleReplicas(candidates, seen);
-    return previewOf({
+    const others = ineligibleReplicas(candidates, stackState);
+    return createActionPreview({
       effects: [
         `${leader} steps down: writes stop for about 1.5 s, and clients of ${leader} are disconnected.`,
-        ...(others.length === 0 ? [] : [`Patroni promotes only a sync standby, so ${list(others)} cannot be chosen.`]),
+        ...(others.length === 0
+          ? []
+          : [`Patroni promotes only a sync standby, so ${formatList(others)} cannot be chosen.`]),
       ],
-      literal: candidates.map((candidate) => formatPatroniRequest('POST', '/switchover', { leader, candidate })),
-      choices: candidates.map((name) => ({ id: name, label: `to ${name} (${roleName(roleOf(name, seen))})` })),
+      commands: candidates.map((candidate) => formatPatroniRequest('POST', '/switchover', { leader, candidate })),
+      choices: candidates.map((name) => ({ id: name, label: `to ${name} (${roleName(roleOf(name, stackState))})` })),
     });
   },
   async run(running) {
-    const { choice, seen, means } = running;
-    const oldLeader = (means.seen() ?? seen).report.patroni?.leader ?? null;
+    const { choice, stackState, dependencies } = running;
+    const oldLeader = (dependencies.stackState() ?? stackState).report.patroni?.leader ?? null;
     const since = Date.now();
-    await handOver(running, patroniLeadership, { to: choice });
-    if (oldLeader !== null) await waitUntilHealthy(running, memberTarget('patroni', oldLeader, seen), since);
-    await untilSettled(running, 'patroni', { before: seen, since, settled: isReplicationRestored });
+    await performSwitchover(running, patroniLeadership, { to: choice });
+    if (oldLeader !== null) await waitUntilHealthy(running, memberTarget('patroni', oldLeader, stackState), since);
+    await waitUntilSystemStable(running, 'patroni', { before: stackState, since, isStable: isReplicationRestored });
     return `${choice} is now the leader, and ${oldLeader} is a replica`;
   },
 };

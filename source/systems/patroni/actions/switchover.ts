@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
-import { memberAt } from '../../../base/members.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
 import type { PatroniProbeResult } from '../../../base/usage.ts';
-import type { Access } from '../../../engine/types.ts';
-import { findNameInCluster, parseCluster, parsePatroni } from '../ask/probe.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { findNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../ask/probe.ts';
 import { isSyncRole } from '../rows.ts';
-import { patroniRejectionError, requestWithTimeout, withPatroni } from './rest.ts';
+import { patroniRejectionError, requestPatroniWithTimeout, withPatroniClient } from './rest.ts';
 
 /** Patroni waits up to 2 × max(10, loop_wait) s for the result before it responds (patroni/api.py, poll_failover_result). */
 const requestTimeoutMs = 30_000;
@@ -14,7 +14,7 @@ const statusTimeoutMs = 1_500;
 const lateResultTimeoutMs = 10_000;
 
 type SwitchoverRequest = {
-  readonly access: readonly Access[];
+  readonly access: readonly MemberAccess[];
   readonly leader: string;
   /** The candidate's member name. null selects the sync standby or, with asynchronous replication, lets Patroni choose. */
   readonly candidate: string | null;
@@ -49,24 +49,24 @@ export async function switchOverWithRetry(request: SwitchoverRequest, log: (text
  * Asks Patroni to promote the candidate, even if there is no leader. While a healthy leader could switch over instead,
  * Patroni refuses unless the candidate is equally suitable. @throws StackError like `switchOverPatroni`
  */
-export async function failOverPatroni({ access, candidate }: { access: readonly Access[]; candidate: string }) {
+export async function failOverPatroni({ access, candidate }: { access: readonly MemberAccess[]; candidate: string }) {
   const nodes = await fetchNodeStatuses(access);
-  const leader = nodes.find(({ claim }) => claim !== null && isLeader(claim))?.access.member.name ?? candidate;
+  const leader = nodes.find(({ status }) => status !== null && isLeader(status))?.access.member.name ?? candidate;
   return send(nodes, leader, '/failover', { candidate: patroniNameOf(nodes, candidate) });
 }
 
-type PatroniNodeStatus = { readonly access: Access; readonly claim: PatroniProbeResult | null };
+type PatroniNodeStatus = { readonly access: MemberAccess; readonly status: PatroniProbeResult | null };
 
-/** Fetches each member's status and its view of the cluster. `claim` is null for a member that does not answer. */
-function fetchNodeStatuses(access: readonly Access[]): Promise<readonly PatroniNodeStatus[]> {
+/** Fetches each member's status and its view of the cluster. `status` is null for a member that does not answer. */
+function fetchNodeStatuses(access: readonly MemberAccess[]): Promise<readonly PatroniNodeStatus[]> {
   const members = access.filter(({ member, endpoint }) => member.system === 'patroni' && endpoint !== null);
   return Promise.all(
     members.map(async (memberAccess) => ({
       access: memberAccess,
-      claim: await withPatroni(memberAccess, async (client) => {
+      status: await withPatroniClient(memberAccess, async (client) => {
         const signal = AbortSignal.timeout(statusTimeoutMs);
         const [own, view] = await Promise.all([client.get('/patroni', signal), client.get('/cluster', signal)]);
-        const [claim, cluster] = [parsePatroni(own.body), parseCluster(view.body)];
+        const [claim, cluster] = [parsePatroniStatus(own.body), parsePatroniCluster(view.body)];
         return { ...claim, name: claim.name || findNameInCluster(cluster, memberAccess.member), cluster };
       }).catch(() => null),
     })),
@@ -79,24 +79,24 @@ const isLeader = ({ role }: PatroniProbeResult): boolean =>
 /** Returns Patroni's name for a member, which may differ from the container's name. */
 function patroniNameOf(nodes: readonly PatroniNodeStatus[], name: string): string {
   const node = nodes.find(({ access }) => access.member.name === name);
-  if (node?.claim?.name) return node.claim.name;
+  if (node?.status?.name) return node.status.name;
   const member = node?.access.member;
-  const rows = nodes.flatMap(({ claim }) => claim?.cluster?.members ?? []);
-  return rows.find((row) => member !== undefined && memberAt([member], row.name) !== null)?.name ?? name;
+  const rows = nodes.flatMap(({ status }) => status?.cluster?.members ?? []);
+  return rows.find((row) => member !== undefined && findMemberByAddress([member], row.name) !== null)?.name ?? name;
 }
 
 function syncStandby(nodes: readonly PatroniNodeStatus[]): string | null {
-  const rows = nodes.flatMap(({ claim }) => claim?.cluster?.members ?? []);
+  const rows = nodes.flatMap(({ status }) => status?.cluster?.members ?? []);
   return rows.find(({ role }) => isSyncRole(role))?.name ?? null;
 }
 
 /** Sends the request once: to the leader if it has just answered, and otherwise to another member that has. */
 async function send(nodes: readonly PatroniNodeStatus[], leader: string, path: string, body: object): Promise<string> {
-  const answering = nodes.filter(({ claim }) => claim !== null);
+  const answering = nodes.filter(({ status }) => status !== null);
   const node = answering.find(({ access }) => access.member.name === leader) ?? answering[0];
   if (node === undefined) throw new StackError('unreachable.no-member', 'no Patroni member answers');
   const before = leaderIn(nodes);
-  const { status, text } = await requestWithTimeout(node.access, requestTimeoutMs, (client, signal) =>
+  const { status, text } = await requestPatroniWithTimeout(node.access, requestTimeoutMs, (client, signal) =>
     client.postForText(path, body, signal),
   );
   if (status === 200) return text.trim();
@@ -105,14 +105,14 @@ async function send(nodes: readonly PatroniNodeStatus[], leader: string, path: s
 }
 
 const leaderIn = (nodes: readonly PatroniNodeStatus[]): string | null =>
-  nodes.find(({ claim }) => claim !== null && isLeader(claim))?.claim?.name ?? null;
+  nodes.find(({ status }) => status !== null && isLeader(status))?.status?.name ?? null;
 
 /** Polls the member's view of the cluster. Returns true if a new leader appears before the timeout. */
-async function waitForLeaderChange(access: Access, before: string | null): Promise<boolean> {
+async function waitForLeaderChange(access: MemberAccess, before: string | null): Promise<boolean> {
   const deadline = performance.now() + lateResultTimeoutMs;
   while (performance.now() < deadline) {
     const [node] = await fetchNodeStatuses([access]);
-    const leader = node?.claim?.cluster?.members.find(({ role }) => role === 'leader')?.name ?? null;
+    const leader = node?.status?.cluster?.members.find(({ role }) => role === 'leader')?.name ?? null;
     if (leader !== null && leader !== before) return true;
     await sleep(500);
   }

@@ -1,7 +1,7 @@
 import type { PushNotification } from '../../../base/push.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import { etcdKeyRange } from '../../etcd/ask/gateway.ts';
-import { openPatroniKeys } from './watch-leader-key.ts';
+import { createPatroniKeyWatcher } from './watch-leader-key.ts';
 
 const findEveryMs = 5_000;
 /** How long a watch must stay open before it is reported as restored. By then etcd has reported any compaction. */
@@ -60,10 +60,10 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
       emitNote('patroni.watch-restored', level, `${member}: ${again}; ${missed}`, member);
   }
 
-  const keys = openPatroniKeys({
-    tell: emit,
+  const keys = createPatroniKeyWatcher({
+    emit: emit,
     rangesOf: ranges,
-    onStand(member, brokenAt) {
+    onWatchOpened(member, brokenAt) {
       if (brokenAt !== null && !brokenSince.has(member)) brokenSince.set(member, brokenAt);
       if (brokenAt !== null && watching.size === 0) firstRecovered = member;
       watching.add(member);
@@ -114,7 +114,7 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
   }
 
   return {
-    follow(access: readonly Access[]): void {
+    follow(access: readonly MemberAccess[]): void {
       keys.follow(access);
       const has = (system: string) => access.some(({ member }) => member.system === system);
       const names = new Set(access.map(({ member }) => member.name));

@@ -1,12 +1,12 @@
 import { countdown } from '../../../base/countdown.ts';
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
-import { base64, type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway } from '../../etcd/ask/gateway.ts';
-import { type Fields, fieldsOf, listOf, numberOrNull, textOf } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../../etcd/ask/gateway.ts';
+import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 
 /** The location and contents of Patroni's leader key in etcd (patroni/dcs/__init__.py). */
-export type LeaderKey = {
+export type PatroniLeaderKey = {
   /** The prefix of the `leader`, `sync`, `failover` and `history` keys, such as `/service/paws/`. */
   readonly prefix: string;
   /** Patroni's name for the leader; null if no member holds the key. */
@@ -18,14 +18,14 @@ export type LeaderKey = {
   readonly cluster: string;
 };
 
-const gatewaysOf = (access: readonly Access[]): readonly EtcdGateway[] =>
+const gatewaysOf = (access: readonly MemberAccess[]): readonly EtcdGateway[] =>
   access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null).map(openEtcdGateway);
 
 /**
  * Returns the time left on the leader key's lease in ms, or null if no etcd member reports it within 500 ms. etcd
  * rounds down to whole seconds, so up to 1000 ms more may be left.
  */
-export async function readLeaderLeaseMs(access: readonly Access[]): Promise<number | null> {
+export async function readLeaderLeaseMs(access: readonly MemberAccess[]): Promise<number | null> {
   const gateways = gatewaysOf(access);
   const timeoutMs = 500;
   const close = () => {
@@ -54,14 +54,14 @@ export async function readLeaderLeaseMs(access: readonly Access[]): Promise<numb
 }
 
 /** Fetches Patroni's scope (cluster name) from any member. @throws StackError if none reports it within the timeout */
-export async function fetchPatroniScope(access: readonly Access[], timeoutMs: number): Promise<string> {
+export async function fetchPatroniScope(access: readonly MemberAccess[], timeoutMs: number): Promise<string> {
   const members = access.filter(({ member }) => member.system === 'patroni');
   const requests = members.map(async ({ endpoint, tls, member }) => {
     if (endpoint === null) throw new StackError('unreachable', `${member.name} is unreachable`);
     const client = openJsonClient(endpoint, tls, member.name);
     try {
       const { body } = await client.get('/patroni', AbortSignal.timeout(timeoutMs));
-      const scope = textOf(fieldsOf(fieldsOf(body).patroni).scope);
+      const scope = stringOrEmpty(recordOrEmpty(recordOrEmpty(body).patroni).scope);
       if (scope === '') throw new StackError('garbage', `${member.name} did not report its scope`);
       return scope;
     } finally {
@@ -74,27 +74,28 @@ export async function fetchPatroniScope(access: readonly Access[], timeoutMs: nu
 }
 
 /** Reads the leader key under Patroni's default prefix, and searches for the prefix if it is not there. @throws StackError */
-export async function readLeaderKey(gateway: EtcdGateway, scope: string, timeoutMs: number): Promise<LeaderKey> {
-  const read = (at: string) => gateway.call('/v3/kv/range', { key: base64(`${at}leader`) }, timeoutMs);
+export async function readLeaderKey(gateway: EtcdGateway, scope: string, timeoutMs: number): Promise<PatroniLeaderKey> {
+  const read = (at: string) => gateway.call('/v3/kv/range', { key: toBase64(`${at}leader`) }, timeoutMs);
   let prefix = `/service/${scope}/`;
   let answer = await read(prefix);
-  if (listOf(answer.kvs).length === 0) {
+  if (arrayOrEmpty(answer.kvs).length === 0) {
     prefix = await findPrefix(gateway, scope, timeoutMs);
     answer = await read(prefix);
   }
-  const kv = fieldsOf(listOf(answer.kvs)[0]);
-  const lease = textOf(kv.lease);
+  const kv = recordOrEmpty(arrayOrEmpty(answer.kvs)[0]);
+  const lease = stringOrEmpty(kv.lease);
   return {
     prefix,
     leader: fromBase64(kv.value) || null,
     lease: lease === '' || lease === '0' ? null : lease,
-    revision: textOf(fieldsOf(answer.header).revision),
+    revision: stringOrEmpty(recordOrEmpty(answer.header).revision),
     cluster: etcdClusterIdOf(answer),
   };
 }
 
 /** Returns the decimal id of the etcd cluster that sent the response. */
-export const etcdClusterIdOf = (answer: Fields): string => textOf(fieldsOf(answer.header).cluster_id);
+export const etcdClusterIdOf = (answer: UnknownRecord): string =>
+  stringOrEmpty(recordOrEmpty(answer.header).cluster_id);
 
 /**
  * Scans all keys for `/scope/initialize`, which exists even while there is no leader. The scan is paginated, because a
@@ -104,7 +105,7 @@ async function findPrefix(gateway: EtcdGateway, scope: string, timeoutMs: number
   const range = { ...etcdPrefixRange('/'), keys_only: true, limit: '1000' };
   for (;;) {
     const answer = await gateway.call('/v3/kv/range', range, timeoutMs);
-    const keys = listOf(answer.kvs).map((kv) => textOf(fieldsOf(kv).key));
+    const keys = arrayOrEmpty(answer.kvs).map((kv) => stringOrEmpty(recordOrEmpty(kv).key));
     const found = keys.map(fromBase64).find((key) => key.endsWith(`/${scope}/initialize`));
     if (found !== undefined) return found.slice(0, -'initialize'.length);
     if (answer.more !== true)

@@ -1,12 +1,12 @@
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import { etcdPrefixRange, fromBase64, openEtcdGateway } from '../../etcd/ask/gateway.ts';
-import { fieldsOf, listOf, textOf } from '../../kit/fields.ts';
-import { parseKeyValue } from './patroni-keys.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
+import { parseEtcdJsonValue } from './patroni-keys.ts';
 
 const timeoutMs = 500;
 
 /** A member's key in etcd (patroni/ha.py, touch_member). URLs: `http://db1:8008/patroni`, `postgres://db1:5432/postgres`. */
-export type MemberKey = {
+export type PatroniMemberKey = {
   readonly scope: string;
   /** The Citus group; null without Citus. */
   readonly group: string | null;
@@ -19,12 +19,12 @@ export type MemberKey = {
 const range = { ...etcdPrefixRange('/service/'), serializable: true };
 
 /** Reads the members of all Patroni clusters under the default namespace. Returns an empty array if no etcd answers. */
-export async function readMemberKeys(access: readonly Access[]): Promise<readonly MemberKey[]> {
+export async function readMemberKeys(access: readonly MemberAccess[]): Promise<readonly PatroniMemberKey[]> {
   const connections = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
   const requests = connections.map(async (connection) => {
     const gateway = openEtcdGateway(connection);
     try {
-      return listOf((await gateway.call('/v3/kv/range', range, timeoutMs)).kvs).map(fieldsOf);
+      return arrayOrEmpty((await gateway.call('/v3/kv/range', range, timeoutMs)).kvs).map(recordOrEmpty);
     } finally {
       gateway.close();
     }
@@ -40,8 +40,8 @@ export async function readMemberKeys(access: readonly Access[]): Promise<readonl
 /** `/service/SCOPE/members/NAME`; with Citus `/service/SCOPE/GROUP/members/NAME` (patroni/dcs/__init__.py). */
 const memberKey = /^\/service\/([^/]+)(?:\/(\d+))?\/members\/([^/]+)$/;
 
-function parseMember(text: string): readonly Pick<MemberKey, 'api' | 'postgres'>[] {
-  const { api_url, conn_url } = fieldsOf(parseKeyValue(text));
-  const api = URL.parse(textOf(api_url));
-  return api === null ? [] : [{ api, postgres: URL.parse(textOf(conn_url)) }];
+function parseMember(text: string): readonly Pick<PatroniMemberKey, 'api' | 'postgres'>[] {
+  const { api_url, conn_url } = recordOrEmpty(parseEtcdJsonValue(text));
+  const api = URL.parse(stringOrEmpty(api_url));
+  return api === null ? [] : [{ api, postgres: URL.parse(stringOrEmpty(conn_url)) }];
 }

@@ -1,8 +1,15 @@
-import { memberAt } from '../../../base/members.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
 import type { PushNotification } from '../../../base/push.ts';
-import { byName, type Member } from '../../../base/topology.ts';
+import { compareByName, type Member } from '../../../base/topology.ts';
 import { fromBase64 } from '../../etcd/ask/gateway.ts';
-import { type Fields, fieldsOf, isFields, listOf, textOf, timeOrNull } from '../../kit/fields.ts';
+import {
+  arrayOrEmpty,
+  isUnknownRecord,
+  recordOrEmpty,
+  stringOrEmpty,
+  timeOrNull,
+  type UnknownRecord,
+} from '../../kit/fields.ts';
 import { maintenanceModeEvent } from '../changes.ts';
 
 /** Which etcd member reported a change and when (monotonic ms). If delivered late, the change happened after `lateSince`. */
@@ -19,7 +26,7 @@ export function createPatroniKeyReader(
   members: () => readonly Member[],
   emit: (push: PushNotification) => void,
 ) {
-  const nameOf = (name: string) => memberAt(members(), name)?.name ?? name;
+  const nameOf = (name: string) => findMemberByAddress(members(), name)?.name ?? name;
   let holder = leader;
   let lastLeader = leader;
   let sync: string | null = null;
@@ -63,7 +70,7 @@ export function createPatroniKeyReader(
   }
 
   function onSyncKey(value: string, origin: KeyChangeOrigin): void {
-    const standby = textOf(fieldsOf(parseKeyValue(value)).sync_standby);
+    const standby = stringOrEmpty(recordOrEmpty(parseEtcdJsonValue(value)).sync_standby);
     if (standby === sync) return;
     const before = namesOf(sync ?? '', nameOf).join(', ');
     sync = standby;
@@ -79,23 +86,23 @@ export function createPatroniKeyReader(
   }
 
   function onFailoverKey(value: string, origin: KeyChangeOrigin): void {
-    const { leader: from, member: to } = fieldsOf(parseKeyValue(value));
-    if (textOf(from) === '' && textOf(to) === '') return; // the request was withdrawn
-    const newLeader = textOf(to) === '' ? 'any member' : nameOf(textOf(to));
-    const text = `leader change requested${textOf(from) === '' ? '' : ` from ${nameOf(textOf(from))}`} to ${newLeader}`;
+    const { leader: from, member: to } = recordOrEmpty(parseEtcdJsonValue(value));
+    if (stringOrEmpty(from) === '' && stringOrEmpty(to) === '') return; // the request was withdrawn
+    const newLeader = stringOrEmpty(to) === '' ? 'any member' : nameOf(stringOrEmpty(to));
+    const text = `leader change requested${stringOrEmpty(from) === '' ? '' : ` from ${nameOf(stringOrEmpty(from))}`} to ${newLeader}`;
     // The key does not record who requested the failover.
     emitChange('patroni.switchover-requested', text, origin, { by: null, mark: 'cause' });
   }
 
   function onHistoryKey(value: string, origin: KeyChangeOrigin): void {
-    const entries = listOf(parseKeyValue(value)).map(listOf);
+    const entries = arrayOrEmpty(parseEtcdJsonValue(value)).map(arrayOrEmpty);
     const before = historyLength;
     historyLength = entries.length;
     for (const [timeline, , , time, next] of before === null ? entries.slice(-1) : entries.slice(before)) {
       if (typeof timeline !== 'number') continue;
       const at = timeOrNull(time);
       emitChange('patroni.timeline-changed', `timeline ${timeline} → ${timeline + 1}`, origin, {
-        subject: textOf(next) === '' ? null : nameOf(textOf(next)),
+        subject: stringOrEmpty(next) === '' ? null : nameOf(stringOrEmpty(next)),
         fact: { topic: 'patroni.timeline', value: `${timeline + 1}` },
         ...(at === null ? {} : { at }),
       });
@@ -104,8 +111,8 @@ export function createPatroniKeyReader(
 
   function onConfigKey(value: string, origin: KeyChangeOrigin): void {
     const before = config;
-    config = parseKeyValue(value);
-    const [wasPaused, isPaused] = [fieldsOf(before).pause === true, fieldsOf(config).pause === true];
+    config = parseEtcdJsonValue(value);
+    const [wasPaused, isPaused] = [recordOrEmpty(before).pause === true, recordOrEmpty(config).pause === true];
     if (wasPaused !== isPaused) {
       const { code, text, ...event } = maintenanceModeEvent(isPaused);
       emitChange(code, text, origin, event);
@@ -125,8 +132,8 @@ export function createPatroniKeyReader(
   };
 
   return {
-    read(event: Fields, origin: KeyChangeOrigin): void {
-      const kv = fieldsOf(event.kv);
+    read(event: UnknownRecord, origin: KeyChangeOrigin): void {
+      const kv = recordOrEmpty(event.kv);
       const key = fromBase64(kv.key).slice(prefix.length);
       if (event.type === 'DELETE') {
         if (key === 'leader') onLeaderKey(null, origin);
@@ -135,13 +142,13 @@ export function createPatroniKeyReader(
       readers[key]?.(fromBase64(kv.value), origin);
     },
     /** Records the initial values without emitting events. */
-    seed(kvs: readonly Fields[]): void {
+    seed(kvs: readonly UnknownRecord[]): void {
       for (const kv of kvs) {
         const key = fromBase64(kv.key).slice(prefix.length);
         const value = fromBase64(kv.value);
-        if (key === 'sync') sync = textOf(fieldsOf(parseKeyValue(value)).sync_standby);
-        if (key === 'history') historyLength = listOf(parseKeyValue(value)).length;
-        if (key === 'config') config = parseKeyValue(value);
+        if (key === 'sync') sync = stringOrEmpty(recordOrEmpty(parseEtcdJsonValue(value)).sync_standby);
+        if (key === 'history') historyLength = arrayOrEmpty(parseEtcdJsonValue(value)).length;
+        if (key === 'config') config = parseEtcdJsonValue(value);
       }
     },
   };
@@ -153,18 +160,19 @@ const namesOf = (names: string, nameOf: (name: string) => string): readonly stri
     : names
         .split(',')
         .map((name) => ({ name: nameOf(name) }))
-        .toSorted(byName)
+        .toSorted(compareByName)
         .map(({ name }) => name);
 
 /** Returns the dotted paths of the leaf values that differ. */
 function changedPaths(a: unknown, b: unknown, path = ''): readonly string[] {
-  if (!isFields(a) || !isFields(b)) return JSON.stringify(a) === JSON.stringify(b) || path === '' ? [] : [path];
+  if (!isUnknownRecord(a) || !isUnknownRecord(b))
+    return JSON.stringify(a) === JSON.stringify(b) || path === '' ? [] : [path];
   const names = [...new Set([...Object.keys(a), ...Object.keys(b)])];
   return names.flatMap((name) => changedPaths(a[name], b[name], path === '' ? name : `${path}.${name}`));
 }
 
 /** Parses the JSON value of an etcd key. Returns null if the key is missing or was not written by Patroni. */
-export function parseKeyValue(text: string): unknown {
+export function parseEtcdJsonValue(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

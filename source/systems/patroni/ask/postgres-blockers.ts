@@ -2,9 +2,16 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import type { BlockingSession, PostgresCaller, PostgresProbeResult } from '../../../base/usage.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
-import { type Fields, fieldsOf, isFields, listOf, numberOf, textOf } from '../../kit/fields.ts';
+import {
+  arrayOrEmpty,
+  isUnknownRecord,
+  numberOrZero,
+  recordOrEmpty,
+  stringOrEmpty,
+  type UnknownRecord,
+} from '../../kit/fields.ts';
 import type { PostgresClient } from './postgres-client.ts';
-import { blocksVacuumSql, type PostgresRow } from './postgres-query.ts';
+import { blocksVacuumSql, type PostgresStatusRow } from './postgres-query.ts';
 
 type SessionBlockers = NonNullable<PostgresProbeResult['held']>;
 
@@ -48,41 +55,45 @@ const recheckQuery = `select count(*)::int as connections, count(*) filter (wher
  */
 export async function findSessionBlockers(
   client: Pick<PostgresClient, 'query'>,
-  row: PostgresRow,
+  row: PostgresStatusRow,
   timeoutMs: number,
 ): Promise<SessionBlockers | null> {
   const deadline = performance.now() + timeoutMs;
-  const queryRow = async (text: string): Promise<Fields | null> => {
+  const queryRow = async (text: string): Promise<UnknownRecord | null> => {
     const answer = await nullOnTimeout(client.query(text), Math.max(10, deadline - performance.now()));
-    return answer === null ? null : fieldsOf(answer[0]);
+    return answer === null ? null : recordOrEmpty(answer[0]);
   };
   const held: { -readonly [K in keyof SessionBlockers]: SessionBlockers[K] } = {};
-  if (numberOf(row.locked_ms) >= lockWaitThresholdMs) {
+  if (numberOrZero(row.locked_ms) >= lockWaitThresholdMs) {
     const answer = await queryRow(lockQuery);
     if (answer === null) return null;
     const { sessions, ms, by } = answer;
-    if (numberOf(ms) >= lockWaitThresholdMs)
-      held.locks = { sessions: numberOf(sessions), ms: numberOf(ms), by: isFields(by) ? blockingSessionOf(by) : null };
+    if (numberOrZero(ms) >= lockWaitThresholdMs)
+      held.locks = {
+        sessions: numberOrZero(sessions),
+        ms: numberOrZero(ms),
+        by: isUnknownRecord(by) ? blockingSessionOf(by) : null,
+      };
   }
-  if (numberOf(row.oldest_ms) >= oldTransactionThresholdMs) {
+  if (numberOrZero(row.oldest_ms) >= oldTransactionThresholdMs) {
     const answer = await queryRow(oldestTransactionQuery);
     if (answer === null) return null;
     if (answer.pid !== undefined) held.old = blockingSessionOf(answer);
   }
   const usable = usableConnectionsOf(row);
-  const unconfirmed = numberOf(row.unconfirmed_ms) >= syncWaitThresholdMs;
+  const unconfirmed = numberOrZero(row.unconfirmed_ms) >= syncWaitThresholdMs;
   // If connecting used most of the time, leave this check to the next poll.
   const hasTime = deadline - performance.now() > 2 * recheckDelayMs;
   if (hasTime && (unconfirmed || row.connections >= nearlyFullRatio * usable)) {
     await pause(recheckDelayMs);
     const answer = await queryRow(recheckQuery);
     if (answer === null) return null;
-    if (unconfirmed && numberOf(answer.commits) > 0) held.syncMs = numberOf(row.unconfirmed_ms);
-    const used = Math.min(row.connections, numberOf(answer.connections));
+    if (unconfirmed && numberOrZero(answer.commits) > 0) held.syncMs = numberOrZero(row.unconfirmed_ms);
+    const used = Math.min(row.connections, numberOrZero(answer.connections));
     if (used >= usable) held.full = true;
     if (used >= nearlyFullRatio * usable) {
-      const by = listOf(answer.by).filter(isFields);
-      const clients = by.map((one) => ({ ...callerOf(one), connections: numberOf(one.connections) }));
+      const by = arrayOrEmpty(answer.by).filter(isUnknownRecord);
+      const clients = by.map((one) => ({ ...callerOf(one), connections: numberOrZero(one.connections) }));
       held.crowded = { of: usable, by: clients };
     }
   }
@@ -99,17 +110,17 @@ async function nullOnTimeout<T>(work: Promise<T>, timeoutMs: number): Promise<T 
 }
 
 /** Connections available to ordinary roles, excluding those reserved for superusers and pg_use_reserved_connections (16+). */
-const usableConnectionsOf = ({ max_connections, reserved_connections }: PostgresRow): number =>
-  max_connections - numberOf(reserved_connections);
+const usableConnectionsOf = ({ max_connections, reserved_connections }: PostgresStatusRow): number =>
+  max_connections - numberOrZero(reserved_connections);
 
-const callerOf = ({ application, address }: Fields): PostgresCaller => ({
-  application: textOf(application),
+const callerOf = ({ application, address }: UnknownRecord): PostgresCaller => ({
+  application: stringOrEmpty(application),
   ...(typeof address === 'string' ? { address } : {}),
 });
 
-const blockingSessionOf = (by: Fields): BlockingSession => ({
+const blockingSessionOf = (by: UnknownRecord): BlockingSession => ({
   ...callerOf(by),
-  pid: numberOf(by.pid),
-  state: textOf(by.state),
-  ms: numberOf(by.ms),
+  pid: numberOrZero(by.pid),
+  state: stringOrEmpty(by.state),
+  ms: numberOrZero(by.ms),
 });

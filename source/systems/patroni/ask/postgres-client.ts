@@ -3,9 +3,9 @@ import { Client } from 'pg';
 import type { StackError } from '../../../base/errors.ts';
 import { passwordNotFoundText } from '../../../base/presence.ts';
 import type { SslMode } from '../../../base/ssl-modes.ts';
-import type { Access, Endpoint, Tls } from '../../../engine/types.ts';
+import type { Endpoint, MemberAccess, Tls } from '../../../engine/types.ts';
 import type { ProbeConnection } from '../../kit/connection.ts';
-import { codeOf, failure, messageOf, missingPasswordError } from '../../kit/failures.ts';
+import { createProbeError, messageOf, missingPasswordError, systemErrorCodeOf } from '../../kit/failures.ts';
 import { openPostgresSocket } from './postgres-socket.ts';
 
 type Statement = string | { readonly name: string; readonly text: string };
@@ -21,7 +21,7 @@ export type PostgresClient = ProbeConnection & {
   onEnd(listener: () => void): void;
 };
 
-type PostgresLogin = Pick<NonNullable<Access['postgres']>, 'credentials' | 'database' | 'pooled' | 'certificate'>;
+type PostgresLogin = Pick<NonNullable<MemberAccess['postgres']>, 'credentials' | 'database' | 'pooled' | 'certificate'>;
 
 /** Opens one Postgres connection. `close` destroys its sockets at once. Behind a pooler, statements are not prepared. */
 export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): PostgresClient {
@@ -85,10 +85,12 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): Po
 function tlsFallback(mode: SslMode, tried: Tls, best: Tls, error: unknown): Tls | null {
   // The server rejected the client certificate (server-only, or from another CA). Retry without it, because a
   // certificate is needed only if pg_hba.conf requires one.
-  if (typeof tried === 'object' && /_ALERT_/.test(codeOf(error))) return true;
+  if (typeof tried === 'object' && /_ALERT_/.test(systemErrorCodeOf(error))) return true;
   // As in libpq, `allow` falls back to TLS, and `prefer` falls back to plaintext after `hostssl … reject`.
-  if (!tried) return mode === 'allow' && /^(28000|08P01)$/.test(codeOf(error)) ? best : null;
-  return mode === 'prefer' && codeOf(error) === '28000' && /SSL (on|encryption)$/.test(messageOf(error)) ? false : null;
+  if (!tried) return mode === 'allow' && /^(28000|08P01)$/.test(systemErrorCodeOf(error)) ? best : null;
+  return mode === 'prefer' && systemErrorCodeOf(error) === '28000' && /SSL (on|encryption)$/.test(messageOf(error))
+    ? false
+    : null;
 }
 
 function newClient({ credentials: { username, password }, database, pooled }: PostgresLogin, socket: Socket): Client {
@@ -120,11 +122,11 @@ function alreadyConnected(socket: Socket): Socket {
 
 /** Maps SQLSTATE classes (PostgreSQL manual, appendix A) and pg's own password errors to a StackError. */
 export function classifyPostgresError(error: unknown, subject: string): StackError | null {
-  const code = codeOf(error);
+  const code = systemErrorCodeOf(error);
   const text = messageOf(error);
   if (text === passwordNotFoundText) return missingPasswordError(subject, error);
-  if (/^28/.test(code) || /SASL|password/i.test(text)) return failure('unauthorized', subject, error, text);
-  if (/^[0-9A-Z]{5}$/.test(code) && /\d/.test(code)) return failure('rejected', subject, error, text);
-  if (/terminated|not queryable|Client was closed/i.test(text)) return failure('closed', subject, error);
-  return code === '' ? failure('garbage', subject, error, text) : null;
+  if (/^28/.test(code) || /SASL|password/i.test(text)) return createProbeError('unauthorized', subject, error, text);
+  if (/^[0-9A-Z]{5}$/.test(code) && /\d/.test(code)) return createProbeError('rejected', subject, error, text);
+  if (/terminated|not queryable|Client was closed/i.test(text)) return createProbeError('closed', subject, error);
+  return code === '' ? createProbeError('garbage', subject, error, text) : null;
 }

@@ -1,30 +1,31 @@
 import { StackError } from '../../../base/errors.ts';
-import { memberAt } from '../../../base/members.ts';
-import type { Access, Discovered } from '../../../engine/types.ts';
-import { subjectOf } from '../../kit/connection.ts';
-import { fieldsOf, listOf, numberOrNull, textOrNull } from '../../kit/fields.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
+import type { DiscoveredStack, MemberAccess } from '../../../engine/types.ts';
+import { formatMemberLabel } from '../../kit/connection.ts';
+import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrNull } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 
 const timeoutMs = 2_000;
 const retryMs = 5_000;
 /** Postgres ports, keyed by REST API address. Cached because a member that is down disappears from `/cluster`. */
 const knownPorts = new Map<string, number>();
-const keyOf = ({ endpoint }: Access): string => `${endpoint?.host} ${endpoint?.port}`;
+const keyOf = ({ endpoint }: MemberAccess): string => `${endpoint?.host} ${endpoint?.port}`;
 
 /**
  * Patroni members that share a host cannot all use the default PostgreSQL port, so ports are read from `GET /cluster`
  * (Patroni, docs/rest_api.rst). Until its port is known a member is not queried, as another would answer.
  */
-export async function withPostgresPorts(found: Discovered): Promise<Discovered> {
+export async function withPostgresPorts(found: DiscoveredStack): Promise<DiscoveredStack> {
   const all = found.access.filter(({ postgres }) => postgres !== null);
   const sharing = all.filter((one) =>
     all.some((other) => other !== one && other.endpoint?.host === one.endpoint?.host),
   );
-  const isUnknown = (access: Access): boolean => !knownPorts.has(keyOf(access));
+  const isUnknown = (access: MemberAccess): boolean => !knownPorts.has(keyOf(access));
   const candidates = sharing.map((access) => ({ ...access.member, access }));
   for (const row of (await Promise.all((sharing.some(isUnknown) ? sharing : []).map(clusterRows))).flat()) {
-    const { api_url: url, name, port } = fieldsOf(row);
-    const member = memberAt(candidates, textOrNull(url)) ?? memberAt(candidates, textOrNull(name));
+    const { api_url: url, name, port } = recordOrEmpty(row);
+    const member =
+      findMemberByAddress(candidates, stringOrNull(url)) ?? findMemberByAddress(candidates, stringOrNull(name));
     const number = numberOrNull(port);
     if (member !== null && number !== null) knownPorts.set(keyOf(member.access), number);
   }
@@ -34,15 +35,15 @@ export async function withPostgresPorts(found: Discovered): Promise<Discovered> 
     const endpoint = port === undefined ? null : { ...one.postgres.endpoint, port };
     return { ...one, postgres: { ...one.postgres, endpoint } };
   });
-  return { ...found, access, ...(sharing.some(isUnknown) ? { againMs: retryMs } : {}) };
+  return { ...found, access, ...(sharing.some(isUnknown) ? { rediscoverAfterMs: retryMs } : {}) };
 }
 
 /** Returns an empty array if the member does not answer. The member's probe reports that failure. */
-async function clusterRows({ member, endpoint, tls }: Access): Promise<readonly unknown[]> {
+async function clusterRows({ member, endpoint, tls }: MemberAccess): Promise<readonly unknown[]> {
   if (endpoint === null) return [];
-  const client = openJsonClient(endpoint, tls, subjectOf(member.name, endpoint));
+  const client = openJsonClient(endpoint, tls, formatMemberLabel(member.name, endpoint));
   try {
-    return listOf(fieldsOf((await client.get('/cluster', AbortSignal.timeout(timeoutMs))).body).members);
+    return arrayOrEmpty(recordOrEmpty((await client.get('/cluster', AbortSignal.timeout(timeoutMs))).body).members);
   } catch (error) {
     if (error instanceof StackError || (error instanceof Error && 'code' in error)) return [];
     throw error;

@@ -1,19 +1,19 @@
 import type { PostgresProbeResult } from '../../../base/usage.ts';
-import { failure } from '../../kit/failures.ts';
+import { createProbeError } from '../../kit/failures.ts';
 import {
-  type Fields,
-  fieldsOf,
-  isFields,
-  listOf,
-  numberOf,
+  arrayOrEmpty,
+  isUnknownRecord,
   numberOrNull,
-  textOf,
-  textOrNull,
+  numberOrZero,
+  recordOrEmpty,
+  stringOrEmpty,
+  stringOrNull,
+  type UnknownRecord,
 } from '../../kit/fields.ts';
 import { incompleteRestoreSetting } from '../actions/restore-names.ts';
 
 /** A row of the status query as pg returns it: float8 and int4 become numbers, and json is parsed. */
-export type PostgresRow = {
+export type PostgresStatusRow = {
   readonly in_recovery: boolean;
   readonly read_only: boolean;
   readonly version: string;
@@ -43,7 +43,7 @@ export const blocksVacuumSql = `backend_type = 'client backend' and coalesce(bac
   and application_name <> 'pg_dump' and lower(left(query, 6)) <> 'vacuum'`;
 
 /** For PostgreSQL 12–18. Lag is relative to this server's newest WAL: written on a primary, received on a standby. */
-export const statusQuery = {
+export const postgresStatusQuery = {
   name: 'paws-top-status',
   text: `
 select pg_is_in_recovery() as in_recovery,
@@ -88,43 +88,44 @@ from (select count(*) filter (where backend_type = 'client backend')::int as con
 /** An idle primary sends a message at least every half `wal_sender_timeout`, and a Patroni leader writes in each HA cycle. */
 const primarySilenceThresholdMs = 5_000;
 
-export const sizeQuery = 'select sum(pg_database_size(oid))::float8 as bytes from pg_database where datallowconn';
+export const databaseSizeQuery =
+  'select sum(pg_database_size(oid))::float8 as bytes from pg_database where datallowconn';
 
 /** Parses the status row. The transaction rate and the size need further queries and are left null. */
-export function parsePostgres(
+export function parsePostgresStatus(
   row: unknown,
   subject = 'Postgres',
 ): { readonly counters: Counters; readonly value: PostgresProbeResult } {
-  const fields = fieldsOf(row);
+  const fields = recordOrEmpty(row);
   const connections = numberOrNull(fields.connections) ?? 0;
   const transactions = numberOrNull(fields.transactions);
   if (typeof fields.in_recovery !== 'boolean' || transactions === null)
-    throw failure('garbage', subject, undefined, 'the result lacks the requested columns');
+    throw createProbeError('garbage', subject, undefined, 'the result lacks the requested columns');
   return {
     counters: { transactions, sessionMs: numberOrNull(fields.session_ms), connections },
     value: {
       inRecovery: fields.in_recovery,
       readOnly: fields.read_only === true,
-      version: textOf(fields.version).split(' ', 1)[0] ?? '',
+      version: stringOrEmpty(fields.version).split(' ', 1)[0] ?? '',
       tps: null,
       connections,
       maxConnections: numberOrNull(fields.max_connections) ?? 0,
       waitingForSync: numberOrNull(fields.waiting_for_sync) ?? 0,
       sizeBytes: null,
-      synchronousStandbyNames: textOf(fields.synchronous_standby_names),
-      synchronousCommit: textOf(fields.synchronous_commit),
-      ...(numberOf(fields.unheard_ms) > primarySilenceThresholdMs
-        ? { unheardMs: Math.round(numberOf(fields.unheard_ms)) }
+      synchronousStandbyNames: stringOrEmpty(fields.synchronous_standby_names),
+      synchronousCommit: stringOrEmpty(fields.synchronous_commit),
+      ...(numberOrZero(fields.unheard_ms) > primarySilenceThresholdMs
+        ? { unheardMs: Math.round(numberOrZero(fields.unheard_ms)) }
         : {}),
-      ...(isNonEmptyList(fields.slots) ? { slots: fields.slots.filter(isFields).map(parseSlot) } : {}),
-      ...(isNonEmptyList(fields.partly_restored) ? { partlyRestored: fields.partly_restored.map(textOf) } : {}),
-      replication: listOf(fields.replication)
-        .filter(isFields)
+      ...(isNonEmptyList(fields.slots) ? { slots: fields.slots.filter(isUnknownRecord).map(parseSlot) } : {}),
+      ...(isNonEmptyList(fields.partly_restored) ? { partlyRestored: fields.partly_restored.map(stringOrEmpty) } : {}),
+      replication: arrayOrEmpty(fields.replication)
+        .filter(isUnknownRecord)
         .map((stream) => ({
-          name: textOf(stream.name),
-          address: textOrNull(stream.address),
-          state: textOf(stream.state),
-          syncState: textOf(stream.syncState),
+          name: stringOrEmpty(stream.name),
+          address: stringOrNull(stream.address),
+          state: stringOrEmpty(stream.state),
+          syncState: stringOrEmpty(stream.syncState),
           sentLagBytes: atLeastZero(stream.sentLagBytes),
           replayLagBytes: atLeastZero(stream.replayLagBytes),
         })),
@@ -132,10 +133,10 @@ export function parsePostgres(
   };
 }
 
-const isNonEmptyList = (value: unknown): value is readonly unknown[] => listOf(value).length > 0;
+const isNonEmptyList = (value: unknown): value is readonly unknown[] => arrayOrEmpty(value).length > 0;
 
-const parseSlot = (slot: Fields): NonNullable<PostgresProbeResult['slots']>[number] => ({
-  name: textOf(slot.name),
+const parseSlot = (slot: UnknownRecord): NonNullable<PostgresProbeResult['slots']>[number] => ({
+  name: stringOrEmpty(slot.name),
   bytes: numberOrNull(slot.bytes),
   limitBytes: numberOrNull(slot.limitBytes),
 });
@@ -150,16 +151,16 @@ function atLeastZero(value: unknown): number | null {
 type Counters = { readonly transactions: number; readonly sessionMs: number | null; readonly connections: number };
 type TransactionRateState = Counters & {
   readonly at: number | null;
-  readonly own: number;
+  readonly ownQueries: number;
   readonly perSecond: number | null;
 };
 
-export const initialRateState: TransactionRateState = {
+export const initialTransactionRate: TransactionRateState = {
   at: null,
   transactions: 0,
   sessionMs: null,
   connections: 0,
-  own: 0,
+  ownQueries: 0,
   perSecond: null,
 };
 
@@ -170,7 +171,7 @@ const statsFlushIntervalMs = 1_000;
 
 /**
  * Updates the transactions per second (two decimals), keeping the previous rate until 0.9 s have passed. The rate is
- * null for the first sample and after a statistics reset. `own` counts paws-top's queries that the statistics do not
+ * null for the first sample and after a statistics reset. `ownQueries` counts paws-top's queries that the statistics do not
  * show yet. They arrive late and in batches and are subtracted from each increase, so an idle database shows 0.
  *
  * A session that reads no table, such as one that only checks for the primary, flushes its count only when it ends or
@@ -183,16 +184,16 @@ export function updateTransactionRate(
   now: number,
 ): TransactionRateState {
   const { transactions } = counters;
-  const own = before.own + 1;
+  const ownQueries = before.ownQueries + 1;
   if (before.at === null || transactions < before.transactions)
-    return { ...counters, at: now, own: 1, perSecond: null };
-  if (now - before.at < minSampleIntervalMs) return { ...before, own };
+    return { ...counters, at: now, ownQueries: 1, perSecond: null };
+  if (now - before.at < minSampleIntervalMs) return { ...before, ownQueries };
   const increase = transactions - before.transactions;
-  const ours = Math.min(increase, own);
+  const ours = Math.min(increase, ownQueries);
   const perSecond = isDelayedFlush(before, counters, now - before.at)
     ? before.perSecond
     : Math.round(((increase - ours) * 100_000) / (now - before.at)) / 100;
-  return { ...counters, at: now, own: own - ours, perSecond };
+  return { ...counters, at: now, ownQueries: ownQueries - ours, perSecond };
 }
 
 /** Detects a delayed flush: the session time grew by more than all sessions could have accumulated since the last sample. */

@@ -1,17 +1,17 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
-import { subjectOf } from '../../kit/connection.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { formatMemberLabel } from '../../kit/connection.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
 import { noEndpointError, socketFailure } from '../../kit/failures.ts';
 import type { PostgresClient } from './postgres-client.ts';
 
 /** Connects to a member's Postgres, passes the client to `use`, and closes it afterwards. @throws StackError */
 export async function withPostgresClient<T>(
-  { member, postgres }: Access,
+  { member, postgres }: MemberAccess,
   timeoutMs: number,
   use: (client: PostgresClient) => Promise<T>,
 ): Promise<T> {
-  const subject = subjectOf(`Postgres on ${member.name}`, postgres?.endpoint ?? null);
+  const subject = formatMemberLabel(`Postgres on ${member.name}`, postgres?.endpoint ?? null);
   if (!postgres?.endpoint) throw noEndpointError(subject);
   const { classifyPostgresError, openPostgresClient } = await import('./postgres-client.ts');
   const client = openPostgresClient(postgres.endpoint, postgres);
@@ -25,5 +25,5 @@ export async function withPostgresClient<T>(
   }
 }
 
-export const queryPostgresOnce = (access: Access, text: string, values: readonly string[]) =>
+export const queryPostgresOnce = (access: MemberAccess, text: string, values: readonly string[]) =>
   withPostgresClient(access, 3_000, (client) => client.query<Record<string, unknown>>(text, values));

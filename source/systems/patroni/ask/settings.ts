@@ -1,14 +1,14 @@
 import type { PatroniSettings } from '../../../base/usage.ts';
-import { type Fields, fieldsOf, isFields, numberOrNull } from '../../kit/fields.ts';
+import { isUnknownRecord, numberOrNull, recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { isOlderVersion } from '../../kit/version.ts';
 
 /**
  * Parses the body of `/config`, which holds only explicit settings. Returns null if it is not an object (502: the DCS
  * has no config). With `version`, returns the timings that this Patroni version actually uses.
  */
-export function parseSettings(body: unknown, version: string | null = null): PatroniSettings | null {
-  if (!isFields(body)) return null;
-  const slots = Object.keys(fieldsOf(body.slots));
+export function parsePatroniSettings(body: unknown, version: string | null = null): PatroniSettings | null {
+  if (!isUnknownRecord(body)) return null;
+  const slots = Object.keys(recordOrEmpty(body.slots));
   const timings = timingsOf(body);
   const [ttl, loopWait, retryTimeout] =
     version === null || isOlderVersion(version, '3.2.0') ? timings : adjustTimings(timings);
@@ -28,7 +28,7 @@ export function parseSettings(body: unknown, version: string | null = null): Pat
 
 type Timings = readonly [ttl: number, loopWait: number, retryTimeout: number];
 
-const timingsOf = ({ ttl, loop_wait, retry_timeout }: Fields): Timings => [
+const timingsOf = ({ ttl, loop_wait, retry_timeout }: UnknownRecord): Timings => [
   numberOrNull(ttl) ?? 30,
   numberOrNull(loop_wait) ?? 10,
   numberOrNull(retry_timeout) ?? 10,

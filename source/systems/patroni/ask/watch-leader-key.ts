@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/push.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import { type EtcdGateway, type EtcdRange, etcdPrefixRange, openEtcdGateway } from '../../etcd/ask/gateway.ts';
 import { revisionOf, type WatchedRange, watchRangeWithRetry } from '../../etcd/ask/stream.ts';
 import { messageOf } from '../../kit/failures.ts';
-import { type Fields, fieldsOf, listOf, textOf } from '../../kit/fields.ts';
-import { etcdClusterIdOf, fetchPatroniScope, type LeaderKey, readLeaderKey } from './leader-key.ts';
+import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+import { etcdClusterIdOf, fetchPatroniScope, type PatroniLeaderKey, readLeaderKey } from './leader-key.ts';
 import { createPatroniKeyReader } from './patroni-keys.ts';
 
 const openTimeoutMs = 2_000;
@@ -20,7 +20,7 @@ export type LeaderKeyWatch = { close(): void };
  * note that none is.
  */
 export async function watchLeaderKey(
-  access: readonly Access[],
+  access: readonly MemberAccess[],
   emit: (push: PushNotification) => void,
 ): Promise<LeaderKeyWatch> {
   const reportNotWatched = (reason: string): void => {
@@ -28,11 +28,11 @@ export async function watchLeaderKey(
     emit({ kind: 'note', system: 'patroni', at: performance.now(), source: 'paws-top', text, event: null });
   };
   const opened = Promise.withResolvers<true>();
-  const watch = openPatroniKeys({
-    tell: emit,
+  const watch = createPatroniKeyWatcher({
+    emit: emit,
     rangesOf: (prefix) => [etcdPrefixRange(prefix)],
-    patienceMs: 250,
-    onStand: () => opened.resolve(true),
+    maxRetryDelayMs: 250,
+    onWatchOpened: () => opened.resolve(true),
   });
   watch.follow(access);
   try {
@@ -50,13 +50,13 @@ export async function watchLeaderKey(
   return watch;
 }
 
-export type PatroniKeysOptions = {
-  readonly tell: (push: PushNotification) => void;
+export type PatroniKeyWatcherOptions = {
+  readonly emit: (push: PushNotification) => void;
   /** Selects the key ranges to watch under Patroni's prefix. */
   readonly rangesOf: (prefix: string) => readonly EtcdRange[];
   /** Maximum delay before a broken watch is retried. */
-  readonly patienceMs?: number;
-  readonly onStand?: (member: string, brokenAt: number | null) => void;
+  readonly maxRetryDelayMs?: number;
+  readonly onWatchOpened?: (member: string, brokenAt: number | null) => void;
   readonly onEnd?: (member: string) => void;
   /** Called when etcd has compacted the revisions from `from` up to, but excluding, `to`. */
   readonly onCompacted?: (from: bigint, to: bigint) => void;
@@ -67,9 +67,9 @@ export type PatroniKeysOptions = {
 type MemberWatch = { readonly key: string; readonly gateway: EtcdGateway; readonly closing: AbortController };
 
 /** Watches Patroni's keys on every etcd member passed to `follow`. The watches start once `find` has located the keys. */
-export function openPatroniKeys(options: PatroniKeysOptions) {
-  let access: readonly Access[] = [];
-  let known: LeaderKey | null = null;
+export function createPatroniKeyWatcher(options: PatroniKeyWatcherOptions) {
+  let access: readonly MemberAccess[] = [];
+  let known: PatroniLeaderKey | null = null;
   let reader: ReturnType<typeof createPatroniKeyReader> | null = null;
   let ranges: readonly WatchedRange[] = [];
   let closed = false;
@@ -83,12 +83,12 @@ export function openPatroniKeys(options: PatroniKeysOptions) {
         gateway,
         range,
         signal: closing.signal,
-        patienceMs: options.patienceMs ?? maxRetryDelayMs,
-        read: (event, at, lateSince) =>
+        maxRetryDelayMs: options.maxRetryDelayMs ?? maxRetryDelayMs,
+        onEvent: (event, at, lateSince) =>
           reader?.read(event, { at, from: name, ...(lateSince === undefined ? {} : { lateSince }) }),
         onOpen(brokenAt, result) {
           if (isOtherCluster(result)) return dropForeignMember(entry);
-          if (range === ranges[0]) options.onStand?.(name, brokenAt);
+          if (range === ranges[0]) options.onWatchOpened?.(name, brokenAt);
         },
         onEnd: () => range === ranges[0] && options.onEnd?.(name),
         onCompacted(from, to) {
@@ -99,14 +99,14 @@ export function openPatroniKeys(options: PatroniKeysOptions) {
     }
   }
 
-  const isOtherCluster = (answer: Fields): boolean => etcdClusterIdOf(answer) !== known?.cluster;
+  const isOtherCluster = (answer: UnknownRecord): boolean => etcdClusterIdOf(answer) !== known?.cluster;
 
   /** Reads the current values of the keys whose changes were lost to compaction. */
   async function catchUp(gateway: EtcdGateway, range: WatchedRange, from: bigint): Promise<void> {
     const answer = await gateway.call('/v3/kv/range', rangeOf(range), openTimeoutMs).catch(() => null);
     const at = performance.now();
-    for (const kv of listOf(answer?.kvs).map(fieldsOf)) {
-      const revision = BigInt(textOf(kv.mod_revision) || '0');
+    for (const kv of arrayOrEmpty(answer?.kvs).map(recordOrEmpty)) {
+      const revision = BigInt(stringOrEmpty(kv.mod_revision) || '0');
       if (revision >= from) reader?.read({ kv }, { at, from: gateway.subject, lateSince: range.lostAt ?? at });
     }
   }
@@ -132,7 +132,7 @@ export function openPatroniKeys(options: PatroniKeysOptions) {
     open.delete(name);
   }
 
-  function follow(found: readonly Access[]): void {
+  function follow(found: readonly MemberAccess[]): void {
     access = found;
     const connections = found.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
     const keys = new Map(connections.map((connection) => [connection.member.name, JSON.stringify(connection)]));
@@ -147,11 +147,11 @@ export function openPatroniKeys(options: PatroniKeysOptions) {
   }
 
   /** Reads the current values, so that only later changes are reported. */
-  async function seed(gateway: EtcdGateway, { prefix, revision }: LeaderKey): Promise<readonly Fields[]> {
+  async function seed(gateway: EtcdGateway, { prefix, revision }: PatroniLeaderKey): Promise<readonly UnknownRecord[]> {
     const requests = options
       .rangesOf(prefix)
       .map((range) => gateway.call('/v3/kv/range', { ...range, revision }, openTimeoutMs));
-    return (await Promise.all(requests)).flatMap((answer) => listOf(answer.kvs).map(fieldsOf));
+    return (await Promise.all(requests)).flatMap((answer) => arrayOrEmpty(answer.kvs).map(recordOrEmpty));
   }
 
   return {
@@ -169,12 +169,12 @@ export function openPatroniKeys(options: PatroniKeysOptions) {
       );
       if (known !== null || closed) return;
       known = found.key;
-      reader = createPatroniKeyReader(known, members, options.tell);
+      reader = createPatroniKeyReader(known, members, options.emit);
       reader.seed(found.kvs);
-      const through = BigInt(known.revision || '0');
+      const deliveredRevision = BigInt(known.revision || '0');
       ranges = options
         .rangesOf(known.prefix)
-        .map((range) => ({ ...range, through, standing: 0, lostAt: null, late: null }));
+        .map((range) => ({ ...range, deliveredRevision, openWatchCount: 0, lostAt: null, unwatched: null }));
       for (const [name, entry] of open) watchAt(name, entry);
     },
     /** Reopens all watches from the last revision they delivered. */
@@ -190,12 +190,12 @@ export function openPatroniKeys(options: PatroniKeysOptions) {
     async isBehind(): Promise<boolean | null> {
       const requests = [...open.values()].map(async ({ gateway }) => {
         for (const range of ranges) {
-          const { through } = range;
-          const after = { min_mod_revision: (through + 1n).toString(), keys_only: true, limit: '1' };
+          const { deliveredRevision } = range;
+          const after = { min_mod_revision: (deliveredRevision + 1n).toString(), keys_only: true, limit: '1' };
           const answer = await gateway.call('/v3/kv/range', { ...rangeOf(range), ...after }, openTimeoutMs);
           if (isOtherCluster(answer)) throw new Error('the member belongs to another etcd cluster');
-          if (revisionOf(answer) < through) return 'replaced';
-          if (listOf(answer.kvs).length > 0) return true;
+          if (revisionOf(answer) < deliveredRevision) return 'replaced';
+          if (arrayOrEmpty(answer.kvs).length > 0) return true;
         }
         return false;
       });

@@ -1,5 +1,5 @@
-import { memberAt } from '../../../base/members.ts';
-import { logText } from '../../kit/facts-logs.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
+import { readLogText } from '../../kit/facts-logs.ts';
 import type { ClientQueries } from '../../kit/sessions.ts';
 import { explainSessionQuery, fetchFullQuery } from './explain.ts';
 import { postgresClientRemedies } from './remedies.ts';
@@ -8,9 +8,9 @@ import { openSessionsProbe } from './sessions.ts';
 /** A client that still reads from a former leader after this long probably does so on purpose. */
 const recentFailoverMs = 3_600_000;
 
-export const clients: ClientQueries = {
+export const postgresClientQueries: ClientQueries = {
   sessions: openSessionsProbe,
-  whole: fetchFullQuery,
+  fullQuery: fetchFullQuery,
   explain: explainSessionQuery,
 
   // A rejected write remains the session's last query. After a rollback, only the server log shows it.
@@ -18,18 +18,18 @@ export const clients: ClientQueries = {
     const writers = sessions.filter(({ query }) => /^\s*(begin\s*;\s*)?(insert|update|delete|merge)\b/i.test(query));
     const rolledBack = sessions.filter(({ query }) => /^\s*rollback\b/i.test(query));
     if (rolledBack.length === 0) return writers;
-    const text = await logText(log, { tail: 200, since: String(Math.floor(Date.now() / 1_000) - 30) });
+    const text = await readLogText(log, { tail: 200, since: String(Math.floor(Date.now() / 1_000) - 30) });
     return / in a read-only transaction.*\n(?!.*paws_top)./.test(text) ? [...writers, ...rolledBack] : writers;
   },
 
-  async hasLed({ member, leader }, { patroni, at }, log) {
-    const history = memberAt(patroni ?? [], leader)?.reading.value?.history ?? [];
+  async wasLeader({ member, leader }, { patroni, at }, log) {
+    const history = findMemberByAddress(patroni ?? [], leader)?.reading.value?.history ?? [];
     if (at - (history.at(-1)?.at ?? 0) > recentFailoverMs) return false;
     const former = history.at(-2);
-    if (former !== undefined) return memberAt(patroni ?? [], former.newLeader)?.name === member;
+    if (former !== undefined) return findMemberByAddress(patroni ?? [], former.newLeader)?.name === member;
     // The history omits the first leader, so check the log. A standby logs "read-only connections" and does not match.
-    return /initialized a new cluster|ready to accept connections/.test(await logText(log, {}));
+    return /initialized a new cluster|ready to accept connections/.test(await readLogText(log, {}));
   },
 
-  cures: postgresClientRemedies,
+  remedies: postgresClientRemedies,
 };

@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
 import { redactPlan, redactSql, redactSqlError } from '../../../base/redact/sql.ts';
-import type { Access } from '../../../engine/types.ts';
-import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
-import { codeOf, failure } from '../../kit/failures.ts';
-import { textOf } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
+import { createProbeError, systemErrorCodeOf } from '../../kit/failures.ts';
+import { stringOrEmpty } from '../../kit/fields.ts';
 import type { Session } from '../../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
 import { queryPostgresOnce } from '../ask/query-once.ts';
@@ -14,15 +14,15 @@ select statement, ${isTruncatedSql('statement')} as cut
 from coalesce((select query from pg_stat_activity where pid = $1::int and $3::bool and starts_with(query, $2)), $2) as statement`;
 
 /** Fetches the full text of a query that the list truncated. That works only until the session starts another query. */
-async function fetchStatement(access: Access, { id, statement }: Session) {
+async function fetchStatement(access: MemberAccess, { id, statement }: Session) {
   const { text = '', partial = false } = statement ?? {};
   const [row] = await queryPostgresOnce(access, fullStatementQuery, [id, text, String(partial)]);
-  const fullText = textOf(row?.statement);
+  const fullText = stringOrEmpty(row?.statement);
   if (row?.cut === true) return { text: fullText, cut: 'PostgreSQL truncated the query (track_activity_query_size)' };
   return { text: fullText, cut: partial && fullText === text ? 'the full query is no longer available' : null };
 }
 
-export async function fetchFullQuery(access: Access, session: Session): Promise<string> {
+export async function fetchFullQuery(access: MemberAccess, session: Session): Promise<string> {
   const { text, cut } = await fetchStatement(access, session);
   return `${redactSql(text, cut !== null)}${cut === null ? '' : `\n… ${cut}`}`;
 }
@@ -36,20 +36,20 @@ const sessionLimitsSql = `select set_config('lock_timeout', '300', true), set_co
  * Returns the plan of a session's query without executing it. Runs as the session's user in a read-only transaction
  * that is never committed, with a short lock timeout. Parameter values are unknown, so the plan is generic.
  */
-export async function explainSessionQuery(access: Access, session: Session): Promise<string> {
+export async function explainSessionQuery(access: MemberAccess, session: Session): Promise<string> {
   const { text, cut } = await fetchStatement(access, session);
   if (cut !== null) throw new StackError('rejected.truncated-query', cut);
   if (!plannable.test(text))
     throw new StackError('rejected.no-plan', 'only queries that read or write rows have a plan');
   const { postgres, member } = access;
-  const subject = subjectOf(`Postgres on ${member.name}`, null);
-  if (postgres === null) throw failure('unreachable', subject);
+  const subject = formatMemberLabel(`Postgres on ${member.name}`, null);
+  if (postgres === null) throw createProbeError('unreachable', subject);
   const probe = createPersistentProbe({
     subject,
     endpoint: postgres.endpoint,
-    deadlineMs: 4_000,
+    timeoutMs: 4_000,
     open: (to) => openPostgresClient(to, { ...postgres, database: session.database }),
-    async ask(client) {
+    async query(client) {
       await client.query('begin read only');
       await client.query(sessionLimitsSql, [session.user]);
       // A named statement uses the extended protocol, which rejects a second statement appended to the first.
@@ -61,12 +61,12 @@ export async function explainSessionQuery(access: Access, session: Session): Pro
       const lines = await client.query<{ 'QUERY PLAN': string }>(`explain execute explained${values && `(${values})`}`);
       return redactPlan(lines.map((line) => line['QUERY PLAN']).join('\n'), text);
     },
-    explain(error) {
+    classifyError(error) {
       if (error instanceof Error) error.message = redactSqlError(error.message, text);
-      return codeOf(error) === '55P03'
+      return systemErrorCodeOf(error) === '55P03'
         ? new StackError('rejected.locked', 'cannot explain the query: EXPLAIN is blocked by a lock too')
         : classifyPostgresError(error, subject);
     },
   });
-  return probe.ask().finally(() => probe.close());
+  return probe.query().finally(() => probe.close());
 }

@@ -1,6 +1,6 @@
 import { redactSql } from '../../../base/redact/sql.ts';
-import type { Access } from '../../../engine/types.ts';
-import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
 import type { Probe } from '../../kit/probe.ts';
 import type { Session } from '../../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
@@ -44,19 +44,19 @@ where backend_type in ('client backend', 'autovacuum worker') and application_na
 };
 
 /** Polls the sessions of a Patroni member's Postgres, excluding those of paws-top. */
-export function openSessionsProbe(access: Access, deadlineMs: number): Probe<readonly Session[]> {
+export function openSessionsProbe(access: MemberAccess, timeoutMs: number): Probe<readonly Session[]> {
   const { postgres } = access;
   const endpoint = postgres?.endpoint ?? null;
-  const subject = subjectOf(`Postgres on ${access.member.name}`, endpoint);
+  const subject = formatMemberLabel(`Postgres on ${access.member.name}`, endpoint);
   const login = postgres ?? { credentials: { username: null, password: null }, database: 'postgres' };
   const toSessions = createSessionMapper();
   return createPersistentProbe({
     subject,
     endpoint,
-    deadlineMs,
+    timeoutMs,
     open: (to) => openPostgresClient(to, login),
-    ask: async (client) => toSessions(await client.query<ActivityRow>(sessionsQuery)),
-    explain: (error) => classifyPostgresError(error, subject),
+    query: async (client) => toSessions(await client.query<ActivityRow>(sessionsQuery)),
+    classifyError: (error) => classifyPostgresError(error, subject),
   });
 }
 

@@ -1,7 +1,7 @@
-import { bytes, duration } from '../../../base/format.ts';
+import { formatBytes, formatDuration } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Check, CheckProblem } from '../../kit/check.ts';
-import { fieldsOf } from '../../kit/fields.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
+import { recordOrEmpty } from '../../kit/fields.ts';
 import type { PatroniFacts } from './examined.ts';
 
 const walSegmentBytes = 16 * 2 ** 20;
@@ -11,13 +11,13 @@ const abandonedSlotBytes = 4 * walSegmentBytes;
 const memberSlotBytes = 16 * walSegmentBytes;
 
 /** Warns about replication slots that retain WAL, long before the disk is full or the limit is reached. */
-export const patroniSlotChecks: readonly Check[] = [
+export const patroniSlotChecks: readonly DoctorCheck[] = [
   {
     id: 'patroni.slots',
     area: 'patroni',
     what: 'no unused replication slot retains WAL',
     why: 'WAL retained for an unused slot fills the disk; beyond max_slot_wal_keep_size it is removed, and the consumer must be synchronised from scratch.',
-    mend: 'Start the consumer of the slot, or drop the slot.',
+    fix: 'Start the consumer of the slot, or drop the slot.',
     source: 'postgresql.org/docs/current/view-pg-replication-slots.html (wal_status); max_slot_wal_keep_size',
     find: findSlotsRetainingWal,
   },
@@ -43,8 +43,10 @@ const rank = ({ postgres }: PatroniFacts): number => (postgres?.inRecovery === f
  * Maps slot names to the members that exist or are expected back, including those of other profiles. Slot names are
  * derived as in Patroni (patroni/dcs, slot_name_from_member_name).
  */
-function slotOwnersOf({ seen, patroni, compose }: DoctorFacts): ReadonlyMap<string, string> {
-  const known = (seen?.snapshot.patroni ?? []).map(({ name, reading }) => [reading.value?.name || name, name] as const);
+function slotOwnersOf({ stackState, patroni, compose }: DoctorFacts): ReadonlyMap<string, string> {
+  const known = (stackState?.snapshot.patroni ?? []).map(
+    ({ name, reading }) => [reading.value?.name || name, name] as const,
+  );
   const others = [...(compose?.file.services ?? []).map(({ name }) => name), ...patroni.map(({ member }) => member)];
   return new Map(
     [...others.map((name) => [name, name] as const), ...known].map(([own, name]) => [slotNameOf(own), name]),
@@ -63,15 +65,15 @@ function slotProblemsOf(
   slot: Slot,
   { member, postgres, config }: PatroniFacts,
   owner: string | null,
-  { seen }: DoctorFacts,
+  { stackState }: DoctorFacts,
 ): readonly CheckProblem[] {
   const how = 'select * from pg_replication_slots';
   const { name, walStatus } = slot;
-  const mend = owner === null ? dropSlotAdvice(name, config) : `Start ${owner}; reinitialise it if it does not stream.`;
+  const fix = owner === null ? dropSlotAdvice(name, config) : `Start ${owner}; reinitialise it if it does not stream.`;
   if (walStatus === 'lost' || walStatus === 'unreserved') {
     const text = `WAL that slot ${name} still needs has been or is about to be removed`;
-    const resyncFix = owner === null ? `Its consumer must start over from a new snapshot. ${mend}` : mend;
-    return [{ level: 'bad', subject: member, text, how, mend: resyncFix }];
+    const resyncFix = owner === null ? `Its consumer must start over from a new snapshot. ${fix}` : fix;
+    return [{ level: 'bad', subject: member, text, how, fix: resyncFix }];
   }
   const others = (postgres?.slots ?? []).flatMap(({ active, heldBytes }) => (active ? [heldBytes ?? 0] : []));
   const limit = postgres?.slotLimitBytes ?? null;
@@ -79,18 +81,18 @@ function slotProblemsOf(
   const threshold = Math.min(defaultThreshold, (limit ?? Number.POSITIVE_INFINITY) / 2);
   const bytesHeld = slot.heldBytes ?? 0;
   if (slot.active || bytesHeld <= Math.max(threshold, ...others)) return [];
-  const now = seen?.snapshot.at ?? null;
-  const since = slot.since === null || now === null ? '' : ` for ${duration(Math.max(0, now - slot.since))}`;
+  const now = stackState?.snapshot.at ?? null;
+  const since = slot.since === null || now === null ? '' : ` for ${formatDuration(Math.max(0, now - slot.since))}`;
   const consumer =
     owner === null ? `slot ${name}, which has been unused${since}` : `${owner}, which has been disconnected${since}`;
-  const limitNote = limit === null ? 'only the disk size limits it' : `the limit is ${bytes(limit)}`;
-  const text = `${bytes(bytesHeld)} of WAL is retained for ${consumer}; ${limitNote}`;
-  return [{ level: 'warning', subject: member, text, how, mend }];
+  const limitNote = limit === null ? 'only the disk size limits it' : `the limit is ${formatBytes(limit)}`;
+  const text = `${formatBytes(bytesHeld)} of WAL is retained for ${consumer}; ${limitNote}`;
+  return [{ level: 'warning', subject: member, text, how, fix }];
 }
 
 /** Explains how to drop a slot. Patroni recreates a permanent slot within one cycle unless it is removed from the config. */
 function dropSlotAdvice(name: string, config: PatroniFacts['config']): string {
-  return name in fieldsOf(config?.slots)
+  return name in recordOrEmpty(config?.slots)
     ? `If the slot is no longer needed, drop it by removing it from Patroni's configuration:\npatronictl edit-config --set slots.${name}=null`
     : `If the slot is no longer needed, drop it on the leader:\nselect pg_drop_replication_slot('${name}')`;
 }

@@ -1,6 +1,6 @@
 import { clip } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Check, CheckProblem } from '../../kit/check.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { nonStreamingReplicas } from '../../kit/facts-logs.ts';
 import { findRestartCause, type RestartCause } from '../../kit/restart-causes.ts';
 
@@ -11,51 +11,51 @@ const streamCauses: readonly RestartCause[] = [
   {
     pattern: /password authentication failed for user "([^"]+)"/,
     cause: 'the leader rejects the password of user $1',
-    mend: 'Reset the password to the one that the containers use, in psql on the leader (key `E`). Do not use "Reinitialise": it would delete the data and then fail to log in too.\n\\getenv it PATRONI_REPLICATION_PASSWORD \\\\ alter role "$1" password :\'it\';',
+    fix: 'Reset the password to the one that the containers use, in psql on the leader (key `E`). Do not use "Reinitialise": it would delete the data and then fail to log in too.\n\\getenv it PATRONI_REPLICATION_PASSWORD \\\\ alter role "$1" password :\'it\';',
     source: `${postgresSource}/libpq/auth.c, auth_failed`,
   },
   {
     pattern: /no pg_hba\.conf entry for replication connection from host "([^"]+)"/,
     cause: 'pg_hba.conf on the leader has no entry for replication from $1',
-    mend: 'Add a replication entry to postgresql.pg_hba with patronictl edit-config. "Reinitialise" does not help: it needs that entry too.',
+    fix: 'Add a replication entry to postgresql.pg_hba with patronictl edit-config. "Reinitialise" does not help: it needs that entry too.',
     source: `${postgresSource}/libpq/auth.c, ClientAuthentication`,
   },
   {
     pattern: /requested WAL segment (\S+) has already been removed/,
     cause: 'the leader has already removed the next WAL segment ($1)',
-    mend: 'Rebuild the replica with the action "Reinitialise", or with patronictl reinit CLUSTER MEMBER.',
+    fix: 'Rebuild the replica with the action "Reinitialise", or with patronictl reinit CLUSTER MEMBER.',
     source: `${postgresSource}/access/transam/xlogutils.c`,
   },
   {
     pattern: /(?:new timeline \d+ forked off current database system timeline|is not in this server's history)/,
     cause: 'it has writes that the leader never received',
-    mend: 'Patroni rewinds the replica if use_pg_rewind is on. Otherwise rebuild it with the action "Reinitialise".',
+    fix: 'Patroni rewinds the replica if use_pg_rewind is on. Otherwise rebuild it with the action "Reinitialise".',
     source: `${postgresSource}/access/transam/xlogrecovery.c, rescanLatestTimeLine; replication/walsender.c, StartReplication`,
   },
   {
     pattern: /(?:hot standby is not possible|recovery aborted) because of insufficient parameter settings/,
     cause: 'a setting such as max_connections is lower than on the leader',
-    mend: 'Restart the replica with the action "Restart pending", or with patronictl restart CLUSTER --pending.',
+    fix: 'Restart the replica with the action "Restart pending", or with patronictl restart CLUSTER --pending.',
     source: `${postgresSource}/access/transam/xlogrecovery.c, RecoveryRequiresIntParameter`,
   },
 ];
 
-export const patroniStreamChecks: readonly Check[] = [
+export const patroniStreamChecks: readonly DoctorCheck[] = [
   {
     id: 'patroni.stream',
     area: 'patroni',
     what: 'every replica can stream from its leader',
     why: 'A replica that receives no WAL falls further behind and cannot take over, and its slot retains WAL on the leader.',
-    mend: 'Read the log of the replica: paws-top logs SERVICE.',
+    fix: 'Read the log of the replica: paws-top logs SERVICE.',
     source: 'postgresql.org/docs/current/warm-standby.html#STREAMING-REPLICATION',
     find: findStreamingFailures,
   },
 ];
 
 /** Reports only replicas with a known cause, because the verdict already covers the others. */
-function findStreamingFailures({ seen, lastLines }: DoctorFacts): readonly CheckProblem[] {
-  return nonStreamingReplicas(seen).flatMap((row) =>
-    diagnoseFromLog(row, 'the replica cannot stream', { lastLines, causes: streamCauses }),
+function findStreamingFailures({ stackState, lastLogLines }: DoctorFacts): readonly CheckProblem[] {
+  return nonStreamingReplicas(stackState).flatMap((row) =>
+    diagnoseFromLog(row, 'the replica cannot stream', { lastLogLines, causes: streamCauses }),
   );
 }
 
@@ -63,10 +63,10 @@ function findStreamingFailures({ seen, lastLines }: DoctorFacts): readonly Check
 export function diagnoseFromLog(
   { name, container }: { readonly name: string; readonly container: string | null },
   summary: string,
-  { lastLines, causes }: Pick<DoctorFacts, 'lastLines'> & { readonly causes: readonly RestartCause[] },
+  { lastLogLines, causes }: Pick<DoctorFacts, 'lastLogLines'> & { readonly causes: readonly RestartCause[] },
 ): readonly CheckProblem[] {
-  const found = findRestartCause(lastLines[container ?? ''] ?? [], causes);
+  const found = findRestartCause(lastLogLines[container ?? ''] ?? [], causes);
   if (found === null) return [];
-  const { cause, mend, line } = found;
-  return [{ level: 'bad', subject: name, text: `${summary}: ${cause}`, how: `log: ${clip(line.trim(), 200)}`, mend }];
+  const { cause, fix, line } = found;
+  return [{ level: 'bad', subject: name, text: `${summary}: ${cause}`, how: `log: ${clip(line.trim(), 200)}`, fix }];
 }

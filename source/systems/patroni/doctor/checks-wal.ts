@@ -1,16 +1,16 @@
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Check, CheckProblem } from '../../kit/check.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
 import { isOlderVersion } from '../../kit/version.ts';
 import type { PatroniFacts } from './examined.ts';
 
-export const patroniWalChecks: readonly Check[] = [
+export const patroniWalChecks: readonly DoctorCheck[] = [
   {
     id: 'patroni.timeline',
     area: 'patroni',
     what: 'all members are on one timeline',
     why: 'A replica that has diverged from the leader receives no more writes and cannot take over.',
-    mend: 'Rebuild the replica with the action "Reinitialise", or with patronictl reinit CLUSTER MEMBER.',
+    fix: 'Rebuild the replica with the action "Reinitialise", or with patronictl reinit CLUSTER MEMBER.',
     source:
       'https://patroni.readthedocs.io/en/latest/rest_api.html (timeline); postgresql.org/docs/current/app-pgrewind.html',
     find: findDivergedTimelines,
@@ -20,7 +20,7 @@ export const patroniWalChecks: readonly Check[] = [
     area: 'patroni',
     what: 'WAL is archived',
     why: 'Segments that cannot be archived are kept until the disk is full, and they delay a shutdown of the leader.',
-    mend: 'Find the error of archive_command in the log of the leader, then fix or remove the command.',
+    fix: 'Find the error of archive_command in the log of the leader, then fix or remove the command.',
     source:
       'postgresql.org/docs/current/monitoring-stats.html (pg_stat_archiver); https://github.com/patroni/patroni/issues/1905',
     find: ({ patroni }) => patroni.flatMap(findArchiveFailure),
@@ -37,15 +37,15 @@ function findDivergedTimelines(facts: DoctorFacts): readonly CheckProblem[] {
   const isStreaming = ({ member, streaming }: PatroniFacts): boolean =>
     streaming ||
     (probeResultsOf(facts, 'patroni').some(
-      (one) => one.member === member && isOlderVersion(one.claim.version, '3.0.4'),
+      (one) => one.member === member && isOlderVersion(one.status.version, '3.0.4'),
     ) &&
-      facts.seen?.report.patroni?.members.find(({ name }) => name === member)?.state === 'streaming');
+      facts.stackState?.report.patroni?.members.find(({ name }) => name === member)?.state === 'streaming');
   const followsLeader = (member: PatroniFacts) => isStreaming(member) && (member.timeline ?? 0) <= timeline;
   const other = patroni.filter((member) => member !== leader && member.timeline !== null && !followsLeader(member));
   return other
     .filter((member) => member.timeline !== timeline)
     .map((member) => {
-      const state = probeResultsOf(facts, 'patroni').find((one) => one.member === member.member)?.claim.state;
+      const state = probeResultsOf(facts, 'patroni').find((one) => one.member === member.member)?.status.state;
       const stateNote = state === undefined ? '' : ` (state: ${state})`;
       const text = `the replica is on timeline ${member.timeline}${stateNote}, but the leader ${leader.member} is on ${timeline}`;
       return { level: 'bad' as const, subject: member.member, text, how: 'GET /patroni: timeline' };

@@ -1,21 +1,21 @@
-import { bytes, duration, list } from '../../../base/format.ts';
+import { formatBytes, formatDuration, formatList } from '../../../base/format.ts';
 import type { PatroniSettings } from '../../../base/usage.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Check, CheckProblem } from '../../kit/check.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { clientBlockingProblems, memberCountOf, probeResultsOf } from '../../kit/facts-state.ts';
-import { isFields } from '../../kit/fields.ts';
-import { parseSettings } from '../ask/settings.ts';
+import { isUnknownRecord } from '../../kit/fields.ts';
+import { parsePatroniSettings } from '../ask/settings.ts';
 import type { PatroniFacts } from './examined.ts';
 
 const docs = 'https://patroni.readthedocs.io/en/latest';
 
-export const patroniChecks: readonly Check[] = [
+export const patroniChecks: readonly DoctorCheck[] = [
   {
     id: 'patroni.ttl-rule',
     area: 'patroni',
     what: 'ttl gives the leader enough time to renew its key',
     why: 'If the leader has to retry an etcd request, its key expires in the meantime and it is demoted unnecessarily.',
-    mend: 'Raise ttl, or lower retry_timeout, until loop_wait + 2 × retry_timeout ≤ ttl: patronictl edit-config --set ttl=…',
+    fix: 'Raise ttl, or lower retry_timeout, until loop_wait + 2 × retry_timeout ≤ ttl: patronictl edit-config --set ttl=…',
     source: `${docs}/dynamic_configuration.html (loop_wait + 2 * retry_timeout <= ttl)`,
     find: (facts) => checkSettings(facts, checkTtlRule),
   },
@@ -24,7 +24,7 @@ export const patroniChecks: readonly Check[] = [
     area: 'patroni',
     what: 'a failover loses no acknowledged writes',
     why: 'Without synchronous mode, a replica that lacks the newest writes may be promoted, and those writes are lost.',
-    mend: 'patronictl edit-config --set synchronous_mode=true',
+    fix: 'patronictl edit-config --set synchronous_mode=true',
     source: `${docs}/replication_modes.html (asynchronous mode durability)`,
     find: (facts) => (memberCountOf(facts, 'patroni') < 2 ? [] : checkSettings(facts, checkAsyncReplication)),
   },
@@ -33,7 +33,7 @@ export const patroniChecks: readonly Check[] = [
     area: 'patroni',
     what: 'commits wait for the sync standby',
     why: 'Otherwise a commit is acknowledged before the standby has it, even if Patroni is in synchronous mode.',
-    mend: 'patronictl edit-config --pg synchronous_commit=on',
+    fix: 'patronictl edit-config --pg synchronous_commit=on',
     source: `${docs}/replication_modes.html (synchronous_commit)`,
     find: (facts) => checkSettings(facts, (settings) => checkSynchronousCommit(settings, facts.patroni)),
   },
@@ -42,7 +42,7 @@ export const patroniChecks: readonly Check[] = [
     area: 'patroni',
     what: 'a former leader can be turned back into a replica',
     why: 'After a failover the old leader often has writes that no other member has; without pg_rewind it cannot rejoin until it is reinitialised.',
-    mend: 'patronictl edit-config --set postgresql.use_pg_rewind=true',
+    fix: 'patronictl edit-config --set postgresql.use_pg_rewind=true',
     source: `${docs}/dynamic_configuration.html (use_pg_rewind); postgresql.org/docs/current/app-pgrewind.html`,
     find: ({ patroni }) => [...checkRewindEnabled(patroni), ...patroni.flatMap(checkRewindPrerequisites)],
   },
@@ -51,7 +51,7 @@ export const patroniChecks: readonly Check[] = [
     area: 'patroni',
     what: 'data checksums detect corrupt pages',
     why: 'Without checksums, a page that is corrupted on disk is served to clients and copied to replicas unnoticed.',
-    mend: 'For one member at a time, the leader last: stop it, run pg_checksums --enable on its data, and start it.',
+    fix: 'For one member at a time, the leader last: stop it, run pg_checksums --enable on its data, and start it.',
     source: 'postgresql.org/docs/current/checksums.html',
     find: ({ patroni }) => patroni.flatMap(checkDataChecksums),
   },
@@ -60,7 +60,7 @@ export const patroniChecks: readonly Check[] = [
     area: 'patroni',
     what: 'no setting is waiting for a restart',
     why: 'A setting that is waiting for a restart takes effect unexpectedly at the next failover.',
-    mend: 'Use the action "Restart pending", or run patronictl restart CLUSTER --pending.',
+    fix: 'Use the action "Restart pending", or run patronictl restart CLUSTER --pending.',
     source: `${docs}/rest_api.html (pending_restart)`,
     find: ({ patroni }) => patroni.flatMap(checkPendingRestart),
   },
@@ -69,7 +69,7 @@ export const patroniChecks: readonly Check[] = [
     area: 'patroni',
     what: 'automatic failover is on',
     why: 'In maintenance mode, no replica is promoted when the leader fails.',
-    mend: 'Use the action "Maintenance off", or run patronictl resume.',
+    fix: 'Use the action "Maintenance off", or run patronictl resume.',
     source: `${docs}/pause.html`,
     find: checkMaintenanceMode,
   },
@@ -78,7 +78,7 @@ export const patroniChecks: readonly Check[] = [
     area: 'patroni',
     what: 'the replicas are failover candidates',
     why: 'A member tagged nofailover is never promoted. If all replicas have the tag, failover is impossible.',
-    mend: 'Remove the nofailover tag from the configuration of a replica and reload it: patronictl reload CLUSTER MEMBER.',
+    fix: 'Remove the nofailover tag from the configuration of a replica and reload it: patronictl reload CLUSTER MEMBER.',
     source: `${docs}/yaml_configuration.html (tags)`,
     find: checkFailoverCandidates,
   },
@@ -87,7 +87,7 @@ export const patroniChecks: readonly Check[] = [
     area: 'patroni',
     what: 'patronictl starts in the container',
     why: 'Some images lack Python modules that patronictl requires, such as ydiff or cdiff, and an outage is a bad time to find out.',
-    mend: 'Install the module in the image, from the same source as Patroni. Until then, use the REST API.',
+    fix: 'Install the module in the image, from the same source as Patroni. Until then, use the REST API.',
     source: 'https://github.com/patroni/patroni/issues/3104',
     find: ({ patroni }) => patroni.flatMap(checkPatronictl),
   },
@@ -96,7 +96,7 @@ export const patroniChecks: readonly Check[] = [
     area: 'patroni',
     what: 'database clients are not blocked',
     why: 'Blocked clients wait without an error, so the application appears to hang.',
-    mend: 'Find the blocking sessions: select pid, pg_blocking_pids(pid), state, query from pg_stat_activity',
+    fix: 'Find the blocking sessions: select pid, pg_blocking_pids(pid), state, query from pg_stat_activity',
     source: 'postgresql.org/docs/current/monitoring-stats.html (wait_event SyncRep, Lock)',
     find: (facts) => clientBlockingProblems(facts, 'patroni'),
   },
@@ -108,8 +108,8 @@ function checkSettings(
   judge: (settings: PatroniSettings, config: Readonly<Record<string, unknown>>) => readonly CheckProblem[],
 ): readonly CheckProblem[] {
   const config = patroni.find((member) => member.config !== null)?.config;
-  if (!isFields(config)) return [];
-  const settings = parseSettings(config);
+  if (!isUnknownRecord(config)) return [];
+  const settings = parsePatroniSettings(config);
   return settings === null ? [] : judge(settings, config);
 }
 
@@ -117,16 +117,16 @@ function checkTtlRule({ ttlMs, loopWaitMs, retryTimeoutMs }: PatroniSettings): r
   const minTtlMs = loopWaitMs + 2 * retryTimeoutMs;
   if (minTtlMs <= ttlMs) return [];
   const text =
-    `ttl is ${duration(ttlMs)}, but loop_wait ${duration(loopWaitMs)} + 2 × retry_timeout ` +
-    `${duration(retryTimeoutMs)} is ${duration(minTtlMs)}`;
+    `ttl is ${formatDuration(ttlMs)}, but loop_wait ${formatDuration(loopWaitMs)} + 2 × retry_timeout ` +
+    `${formatDuration(retryTimeoutMs)} is ${formatDuration(minTtlMs)}`;
   return [{ level: 'bad', subject: null, text, how: 'GET /config' }];
 }
 
 function checkAsyncReplication({ synchronousMode, maximumLagBytes, ttlMs }: PatroniSettings): readonly CheckProblem[] {
   if (synchronousMode !== 'off') return [];
   const text =
-    `replication is asynchronous: a failover may lose ${bytes(maximumLagBytes)} of WAL (maximum_lag_on_failover) ` +
-    `plus the writes of the last ${duration(ttlMs)} (ttl)`;
+    `replication is asynchronous: a failover may lose ${formatBytes(maximumLagBytes)} of WAL (maximum_lag_on_failover) ` +
+    `plus the writes of the last ${formatDuration(ttlMs)} (ttl)`;
   return [{ level: 'warning', subject: null, text, how: 'GET /config: synchronous_mode is off' }];
 }
 
@@ -146,15 +146,15 @@ function checkSynchronousCommit(
 function checkRewindEnabled(patroni: readonly PatroniFacts[]): readonly CheckProblem[] {
   const names = patroni.filter(({ usesRewind }) => usesRewind === false).map(({ member }) => member);
   if (names.length === 0) return [];
-  const text = `pg_rewind is not used by ${list(names)}`;
+  const text = `pg_rewind is not used by ${formatList(names)}`;
   return [{ level: 'warning', subject: null, text, how: 'GET /config: postgresql.use_pg_rewind' }];
 }
 
 function checkRewindPrerequisites({ member, usesRewind, postgres }: PatroniFacts): readonly CheckProblem[] {
   if (usesRewind !== true || postgres === null || postgres.dataChecksums || postgres.walLogHints) return [];
   const text = 'pg_rewind requires data checksums or wal_log_hints, but both are off';
-  const mend = 'Run patronictl edit-config --pg wal_log_hints=on, then restart the members.';
-  return [{ level: 'bad', subject: member, text, how: 'show data_checksums; show wal_log_hints', mend }];
+  const fix = 'Run patronictl edit-config --pg wal_log_hints=on, then restart the members.';
+  return [{ level: 'bad', subject: member, text, how: 'show data_checksums; show wal_log_hints', fix }];
 }
 
 function checkDataChecksums({ member, postgres }: PatroniFacts): readonly CheckProblem[] {
@@ -165,13 +165,13 @@ function checkDataChecksums({ member, postgres }: PatroniFacts): readonly CheckP
 function checkPendingRestart({ member, pendingRestart }: PatroniFacts): readonly CheckProblem[] {
   if (pendingRestart === null) return [];
   const changes = Object.entries(pendingRestart).map(([name, change]) => `${name} ${change.old} → ${change.new}`);
-  const text = `a restart is pending${changes.length === 0 ? '' : `: ${list(changes)}`}`;
+  const text = `a restart is pending${changes.length === 0 ? '' : `: ${formatList(changes)}`}`;
   return [{ level: 'warning', subject: member, text, how: 'GET /patroni: pending_restart' }];
 }
 
 function checkMaintenanceMode(facts: DoctorFacts): readonly CheckProblem[] {
   const isReportedPaused = probeResultsOf(facts, 'patroni').some(
-    ({ claim }) => claim.paused || claim.cluster?.paused === true,
+    ({ status }) => status.paused || status.cluster?.paused === true,
   );
   const isConfiguredPaused = facts.patroni.some(({ config }) => config?.pause === true);
   if (!isReportedPaused && !isConfiguredPaused) return [];
@@ -181,24 +181,24 @@ function checkMaintenanceMode(facts: DoctorFacts): readonly CheckProblem[] {
 
 function checkFailoverCandidates(facts: DoctorFacts): readonly CheckProblem[] {
   const leads = (role: string) => /^(primary|master|standby_leader)$/.test(role);
-  const replicas = probeResultsOf(facts, 'patroni').filter(({ claim }) => !leads(claim.role));
+  const replicas = probeResultsOf(facts, 'patroni').filter(({ status }) => !leads(status.role));
   // Patroni treats failover_priority 0 like nofailover (patroni/tags.py).
   const ineligible = replicas.filter(
-    ({ claim: { tags } }) => tags.nofailover === true || (tags.failover_priority === 0 && tags.nofailover !== false),
+    ({ status: { tags } }) => tags.nofailover === true || (tags.failover_priority === 0 && tags.nofailover !== false),
   );
   if (ineligible.length === 0) return [];
   const all = ineligible.length === replicas.length;
-  const names = list(ineligible.map(({ member }) => member));
+  const names = formatList(ineligible.map(({ member }) => member));
   const text = `${all ? 'no' : 'not every'} replica can be promoted: nofailover is set on ${names}`;
   return [{ level: all ? 'bad' : 'warning', subject: null, text, how: 'GET /patroni: tags' }];
 }
 
 function checkPatronictl({ member, patronictl }: PatroniFacts): readonly CheckProblem[] {
   if (patronictl === null || patronictl.works) return [];
-  const [, module] = /No module named '?([\w.]+)'?/.exec(patronictl.said) ?? [];
+  const [, module] = /No module named '?([\w.]+)'?/.exec(patronictl.lastOutputLine) ?? [];
   const text =
     module === undefined
-      ? `patronictl does not start: ${patronictl.said}`
+      ? `patronictl does not start: ${patronictl.lastOutputLine}`
       : `patronictl does not start: the Python module ${module} is missing`;
   return [{ level: 'warning', subject: member, text, how: 'patronictl version, in its container' }];
 }

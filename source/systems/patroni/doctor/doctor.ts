@@ -1,4 +1,4 @@
-import type { Examination, ExaminedMember } from '../../system.ts';
+import type { ExaminedMember, SystemDoctor } from '../../system.ts';
 import { patroniChecks } from './checks.ts';
 import { patroniSlotChecks } from './checks-slots.ts';
 import { patroniStreamChecks } from './checks-streams.ts';
@@ -6,9 +6,10 @@ import { patroniWalChecks } from './checks-wal.ts';
 import { examinePatroniMember } from './examine.ts';
 import type { PatroniFacts } from './examined.ts';
 
-export const examination: Examination<PatroniFacts> = {
+export const patroniExamination: SystemDoctor<PatroniFacts> = {
   checks: [...patroniChecks, ...patroniStreamChecks, ...patroniWalChecks, ...patroniSlotChecks],
-  read: (member, { among, unread }) => examinePatroniMember(member, isFirstOfImage(member, among), unread),
+  read: (member, { members, readFailures }) =>
+    examinePatroniMember(member, isFirstOfImage(member, members), readFailures),
 };
 
 /** patronictl is tested only once per image, because starting Python costs a third of a second of CPU time. */

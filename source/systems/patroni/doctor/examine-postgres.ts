@@ -1,5 +1,12 @@
-import type { Access } from '../../../engine/types.ts';
-import { fieldsOf, isFields, listOf, numberOrNull, textOf, textOrNull } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import {
+  arrayOrEmpty,
+  isUnknownRecord,
+  numberOrNull,
+  recordOrEmpty,
+  stringOrEmpty,
+  stringOrNull,
+} from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
 import { withPostgresClient } from '../ask/query-once.ts';
 import type { PatroniFacts } from './examined.ts';
@@ -30,19 +37,19 @@ from pg_replication_slots join pg_ls_waldir() as segment on segment.name = pg_wa
 where not active`;
 
 /** Queries a Patroni member's Postgres over a dedicated connection. @throws StackError */
-export const readPostgresFacts = (access: Access): Promise<PostgresFacts> =>
+export const readPostgresFacts = (access: MemberAccess): Promise<PostgresFacts> =>
   withPostgresClient(access, doctorQueryTimeoutMs, async (client) => {
     const [row] = await client.query(factsQuery);
-    const hasInactiveSlot = listOf(fieldsOf(row).slots).some((slot) => fieldsOf(slot).active === false);
-    const since = hasInactiveSlot && fieldsOf(row).lists_wal === true ? await client.query(sinceQuery) : [];
+    const hasInactiveSlot = arrayOrEmpty(recordOrEmpty(row).slots).some((slot) => recordOrEmpty(slot).active === false);
+    const since = hasInactiveSlot && recordOrEmpty(row).lists_wal === true ? await client.query(sinceQuery) : [];
     return parsePostgresFacts(row, since);
   });
 
 function parsePostgresFacts(row: unknown, inactiveSlots: readonly unknown[]): PostgresFacts {
-  const fields = fieldsOf(row);
-  const since = new Map(inactiveSlots.map(fieldsOf).map((slot) => [slot.name, numberOrNull(slot.since)]));
+  const fields = recordOrEmpty(row);
+  const since = new Map(inactiveSlots.map(recordOrEmpty).map((slot) => [slot.name, numberOrNull(slot.since)]));
   const settings = Object.fromEntries(
-    Object.entries(fieldsOf(fields.settings)).map(([name, value]) => [name, textOf(value)]),
+    Object.entries(recordOrEmpty(fields.settings)).map(([name, value]) => [name, stringOrEmpty(value)]),
   );
   return {
     inRecovery: fields.in_recovery === true,
@@ -50,12 +57,12 @@ function parsePostgresFacts(row: unknown, inactiveSlots: readonly unknown[]): Po
     walLogHints: settings.wal_log_hints === 'on',
     archiveFailing: (settings.archive_mode ?? 'off') !== 'off' && fields.archive_failing === true,
     settings,
-    slots: listOf(fields.slots)
-      .filter(isFields)
+    slots: arrayOrEmpty(fields.slots)
+      .filter(isUnknownRecord)
       .map((slot) => ({
-        name: textOf(slot.name),
+        name: stringOrEmpty(slot.name),
         active: slot.active === true,
-        walStatus: textOrNull(slot.walStatus),
+        walStatus: stringOrNull(slot.walStatus),
         heldBytes: numberOrNull(slot.heldBytes),
         since: since.get(slot.name) ?? null,
       })),

@@ -1,13 +1,13 @@
 import { sanitizeLine } from '../../../base/format.ts';
-import type { Access, Engine } from '../../../engine/types.ts';
-import { memberConfig } from '../../find/config.ts';
-import { subjectOf } from '../../kit/connection.ts';
-import { failure, noEndpointError, socketFailure } from '../../kit/failures.ts';
-import { type Fields, fieldsOf, isFields, textOf } from '../../kit/fields.ts';
+import type { Engine, MemberAccess } from '../../../engine/types.ts';
+import { readMemberConfig } from '../../find/config.ts';
+import { formatMemberLabel } from '../../kit/connection.ts';
+import { createProbeError, noEndpointError, socketFailure } from '../../kit/failures.ts';
+import { isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
 import type { ExaminedMember } from '../../system.ts';
-import { parsePatroni } from '../ask/probe.ts';
+import { parsePatroniStatus } from '../ask/probe.ts';
 import { patroniDiscovery } from '../find.ts';
 import { readPostgresFacts } from './examine-postgres.ts';
 import type { PatroniFacts } from './examined.ts';
@@ -43,23 +43,23 @@ export async function examinePatroniMember(
 
 type RestFacts = Pick<PatroniFacts, 'config' | 'pendingRestart' | 'timeline' | 'streaming'>;
 
-async function readRest(access: Access): Promise<RestFacts> {
-  const subject = subjectOf(access.member.name, access.endpoint);
+async function readRest(access: MemberAccess): Promise<RestFacts> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
   if (access.endpoint === null) throw noEndpointError(subject);
   const client = openJsonClient(access.endpoint, access.tls, subject);
   const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
   try {
     // `/patroni` returns 503 on any member but the primary. `/config` has no configuration to return without a DCS.
     const [own, config] = await Promise.all([client.get('/patroni', signal), client.get('/config', signal)]);
-    const status = parsePatroni(own.body, subject);
+    const status = parsePatroniStatus(own.body, subject);
     return {
-      config: config.status === 200 && isFields(config.body) ? config.body : null,
-      pendingRestart: status.pendingRestart ? pendingRestartReasonsOf(fieldsOf(own.body)) : null,
+      config: config.status === 200 && isUnknownRecord(config.body) ? config.body : null,
+      pendingRestart: status.pendingRestart ? pendingRestartReasonsOf(recordOrEmpty(own.body)) : null,
       timeline: status.timeline,
       streaming: status.replicationState === 'streaming' || status.state === 'streaming',
     };
   } catch (error) {
-    if (signal.aborted) throw failure('timeout', subject, error);
+    if (signal.aborted) throw createProbeError('timeout', subject, error);
     throw socketFailure(subject, error);
   } finally {
     client.close();
@@ -67,33 +67,36 @@ async function readRest(access: Access): Promise<RestFacts> {
 }
 
 /** Returns the reasons for a pending restart. Only Patroni 4 reports them (docs/rest_api.rst, `pending_restart_reason`). */
-function pendingRestartReasonsOf(own: Fields): NonNullable<PatroniFacts['pendingRestart']> {
-  const reasons = Object.entries(fieldsOf(own.pending_restart_reason));
-  const changeOf = ({ old_value, new_value }: Fields) => ({ old: textOf(old_value), new: textOf(new_value) });
-  return Object.fromEntries(reasons.map(([name, reason]) => [name, changeOf(fieldsOf(reason))]));
+function pendingRestartReasonsOf(own: UnknownRecord): NonNullable<PatroniFacts['pendingRestart']> {
+  const reasons = Object.entries(recordOrEmpty(own.pending_restart_reason));
+  const changeOf = ({ old_value, new_value }: UnknownRecord) => ({
+    old: stringOrEmpty(old_value),
+    new: stringOrEmpty(new_value),
+  });
+  return Object.fromEntries(reasons.map(([name, reason]) => [name, changeOf(recordOrEmpty(reason))]));
 }
 
 /** Reads use_pg_rewind from etcd first. The member's file overrides it (docs/patroni_configuration.rst) but rarely sets it. */
 async function readUsesRewind(
   { engine, details, access }: ExaminedMember,
-  config: Fields,
+  config: UnknownRecord,
   unread: ReadFailures,
 ): Promise<boolean | null> {
-  const shared = fieldsOf(config.postgresql).use_pg_rewind;
+  const shared = recordOrEmpty(config.postgresql).use_pg_rewind;
   if (typeof shared === 'boolean') return shared;
   const what = `Setting use_pg_rewind of ${access.member.name}`;
   if (details === null) return null;
-  const own = await unread.attempt(what, () => memberConfig(engine, details, patroniDiscovery));
+  const own = await unread.attempt(what, () => readMemberConfig(engine, details, patroniDiscovery));
   if (own?.file == null) {
-    if (own !== null) unread.say(`${what}: not set in etcd, and the configuration file was not found`);
+    if (own !== null) unread.add(`${what}: not set in etcd, and the configuration file was not found`);
     return null;
   }
-  return fieldsOf(own.file.postgresql).use_pg_rewind === true;
+  return recordOrEmpty(own.file.postgresql).use_pg_rewind === true;
 }
 
 /** Python imports its modules before it parses arguments, so `patronictl version` is enough to reveal a missing one. */
 async function tryPatronictl(engine: Engine, id: string): Promise<PatroniFacts['patronictl']> {
   const { exitCode, output } = await engine.control.command(id, ['patronictl', 'version']);
   const lines = output.split(/\r?\n/).filter((line) => line.trim() !== '');
-  return { works: exitCode === 0, said: sanitizeLine(lines.at(-1) ?? '').slice(0, 200) };
+  return { works: exitCode === 0, lastOutputLine: sanitizeLine(lines.at(-1) ?? '').slice(0, 200) };
 }

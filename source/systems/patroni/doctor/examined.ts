@@ -29,6 +29,6 @@ export type PatroniFacts = {
     /** The maximum WAL that a slot may retain; null if unlimited. */
     readonly slotLimitBytes: number | null;
   } | null;
-  /** The result of `patronictl version` in the container. `said` is its last output line. null if it was not run. */
-  readonly patronictl: { readonly works: boolean; readonly said: string } | null;
+  /** The result of `patronictl version` in the container. `lastOutputLine` is its last output line. null if it was not run. */
+  readonly patronictl: { readonly works: boolean; readonly lastOutputLine: string } | null;
 };

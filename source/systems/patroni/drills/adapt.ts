@@ -1,4 +1,4 @@
-import type { Drill, DrillFacts, Expectation, StackState } from '../../kit/drills/types.ts';
+import type { Drill, DrillExpectation, DrillFacts, StackState } from '../../kit/drills/types.ts';
 import { isSyncRole } from '../rows.ts';
 import { patroniSettings } from './settings.ts';
 
@@ -10,7 +10,7 @@ export function adaptPatroniDrill(drill: Drill, state: StackState, facts: DrillF
   return { ...changed, expects: { ...changed.expects, patroni: adaptExpectation(patroni, changed, state) } };
 }
 
-function adaptExpectation(expectation: Expectation, drill: Drill, state: StackState): Expectation {
+function adaptExpectation(expectation: DrillExpectation, drill: Drill, state: StackState): DrillExpectation {
   const settings = patroniSettings(state);
   // Without synchronous replication, an acknowledged write may exist only on the leader.
   const loss = settings.synchronousMode === 'off' ? 'as-configured' : expectation.loss;

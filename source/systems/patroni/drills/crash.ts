@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import type { ContainerControl } from '../../../engine/types.ts';
-import { effectTime } from '../../kit/drills/network-rules.ts';
+import { parseInjectionTime } from '../../kit/drills/network-rules.ts';
 import type { DrillTarget } from '../../kit/drills/types.ts';
 
 /**
@@ -32,7 +32,7 @@ export async function crashPostgres(control: ContainerControl, target: DrillTarg
   const argv = ['sh', '-c', script];
   let { exitCode, output } = await control.command(target.containerId, argv);
   if (exitCode === 1) ({ exitCode, output } = await control.command(target.containerId, argv, { user: '0' }));
-  if (exitCode === 0) return effectTime(output) ?? before;
+  if (exitCode === 0) return parseInjectionTime(output) ?? before;
   const reason = exitCode === 3 ? 'process not found' : output.trim().split('\n').at(-1) || `exit code ${exitCode}`;
   throw new StackError('rejected.kill-failed', `cannot kill the postgres process of ${target.name}: ${reason}`);
 }

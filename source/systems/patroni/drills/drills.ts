@@ -1,38 +1,39 @@
-import { byName } from '../../../base/topology.ts';
+import { compareByName } from '../../../base/topology.ts';
 import type { PatroniReport } from '../../../stack/report.ts';
 import {
   type DrillSupport,
-  holdFor,
+  expectNewLeader,
+  expectNoDowntime,
+  expectSameLeader,
+  faultObservationMs,
+  holdFaultFor,
   holdUntilRecovered,
-  listOfName,
-  newLeader,
-  noDowntime,
+  nameToList,
   nothingToUndo,
-  observationMs,
-  sameLeader,
 } from '../../kit/drills/breakable.ts';
 import type { StackState } from '../../kit/drills/types.ts';
 import { isSyncRole } from '../rows.ts';
 import { adaptPatroniDrill } from './adapt.ts';
-import { predictPatroni, readOnlyByMs } from './predict.ts';
+import { maxMsUntilReadOnly, predictPatroniDowntime } from './predict.ts';
 import { patroniSettings } from './settings.ts';
 
 /** Network faults are held longer than the default, so that the slowdown of writes becomes visible. */
 const networkFaultMs = 20_000;
 
-export const drills: DrillSupport = {
+export const patroniDrills: DrillSupport = {
   roles: {
     leader: {
-      of: ({ patroni }) => listOfName(patroni?.leader),
-      missing: 'Patroni has no leader: wait until one is elected',
+      membersIn: ({ patroni }) => nameToList(patroni?.leader),
+      missingMessage: 'Patroni has no leader: wait until one is elected',
     },
     sync_standby: {
-      of: ({ patroni }) => listOfName(patroni?.members.filter((row) => isSyncRole(row.role)).toSorted(byName)[0]?.name),
-      missing: 'Patroni has no sync standby: wait until it picks one, or turn synchronous_mode on',
+      membersIn: ({ patroni }) =>
+        nameToList(patroni?.members.filter((row) => isSyncRole(row.role)).toSorted(compareByName)[0]?.name),
+      missingMessage: 'Patroni has no sync standby: wait until it picks one, or turn synchronous_mode on',
     },
     replica: {
-      of: ({ patroni }) => listOfName(replicaOf(patroni)),
-      missing: 'Patroni has no replica other than the sync standby: start another member',
+      membersIn: ({ patroni }) => nameToList(replicaOf(patroni)),
+      missingMessage: 'Patroni has no replica other than the sync standby: start another member',
     },
   },
   drills: [
@@ -41,7 +42,7 @@ export const drills: DrillSupport = {
       label: 'kill leader',
       does: 'Kills the container of the Patroni leader (SIGKILL); a replica takes over when the lease expires.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.leader' }],
-      expects: { patroni: newLeader },
+      expects: { patroni: expectNewLeader },
       ...holdUntilRecovered,
     },
     {
@@ -49,7 +50,7 @@ export const drills: DrillSupport = {
       label: 'stop leader',
       does: 'Stops the container of the Patroni leader gracefully, so that it gives up the leader key first.',
       breaks: [{ fault: { kind: 'stop' }, target: 'patroni.leader' }],
-      expects: { patroni: newLeader },
+      expects: { patroni: expectNewLeader },
       ...holdUntilRecovered,
     },
     {
@@ -57,7 +58,7 @@ export const drills: DrillSupport = {
       label: 'freeze leader',
       does: 'Freezes the container of the Patroni leader; when resumed, it still acts as the leader.',
       breaks: [{ fault: { kind: 'pause' }, target: 'patroni.leader' }],
-      expects: { patroni: newLeader },
+      expects: { patroni: expectNewLeader },
       ...holdUntilRecovered,
     },
     {
@@ -65,7 +66,7 @@ export const drills: DrillSupport = {
       label: 'cut off leader',
       does: 'Cuts the Patroni leader off from all other members with a firewall; clients on the host still reach it.',
       breaks: [{ fault: { kind: 'partition', from: 'all' }, target: 'patroni.leader' }],
-      expects: { patroni: newLeader },
+      expects: { patroni: expectNewLeader },
       ...holdUntilRecovered,
     },
     {
@@ -73,7 +74,7 @@ export const drills: DrillSupport = {
       label: 'unplug leader',
       does: 'Disconnects the Patroni leader from its network, so that neither members nor clients reach it.',
       breaks: [{ fault: { kind: 'isolate' }, target: 'patroni.leader' }],
-      expects: { patroni: newLeader },
+      expects: { patroni: expectNewLeader },
       ...holdUntilRecovered,
     },
     {
@@ -81,7 +82,7 @@ export const drills: DrillSupport = {
       label: 'crash Postgres',
       does: 'Kills the postgres process of the Patroni leader; Patroni restarts it in place, without a failover.',
       breaks: [{ fault: { kind: 'crash' }, target: 'patroni.leader' }],
-      expects: { patroni: sameLeader },
+      expects: { patroni: expectSameLeader },
       ...nothingToUndo,
     },
     {
@@ -89,7 +90,7 @@ export const drills: DrillSupport = {
       label: 'switch over',
       does: 'Asks Patroni to switch over: the leader hands over to a replica gracefully.',
       breaks: [{ fault: { kind: 'patroni-switchover' }, target: 'patroni.leader' }],
-      expects: { patroni: newLeader },
+      expects: { patroni: expectNewLeader },
       ...nothingToUndo,
     },
     {
@@ -97,7 +98,7 @@ export const drills: DrillSupport = {
       label: 'fail over',
       does: 'Asks Patroni to fail over to the sync standby, as an operator would in a manual failover.',
       breaks: [{ fault: { kind: 'patroni-failover' }, target: 'patroni.leader' }],
-      expects: { patroni: newLeader },
+      expects: { patroni: expectNewLeader },
       ...nothingToUndo,
     },
     {
@@ -105,58 +106,58 @@ export const drills: DrillSupport = {
       label: 'kill replica',
       does: 'Kills an asynchronous replica; writes continue.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.replica' }],
-      expects: { patroni: noDowntime },
-      ...holdFor(observationMs),
+      expects: { patroni: expectNoDowntime },
+      ...holdFaultFor(faultObservationMs),
     },
     {
       id: 'patroni-standby-kill',
       label: 'kill sync standby',
       does: 'Kills the sync standby; commits wait until Patroni picks another one.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.sync_standby' }],
-      expects: { patroni: sameLeader },
-      ...holdFor(observationMs),
+      expects: { patroni: expectSameLeader },
+      ...holdFaultFor(faultObservationMs),
     },
     {
       id: 'slow-network',
       label: 'slow network',
       does: 'Delays the packets of the sync standby by 100 ms, which slows down every commit.',
       breaks: [{ fault: { kind: 'delay', ms: 100, jitterMs: 20 }, target: 'patroni.sync_standby' }],
-      expects: { patroni: noDowntime },
-      ...holdFor(networkFaultMs),
+      expects: { patroni: expectNoDowntime },
+      ...holdFaultFor(networkFaultMs),
     },
     {
       id: 'network-loss',
       label: 'lose packets',
       does: 'Drops 20 % of the packets of the sync standby, so that commits wait for retransmissions.',
       breaks: [{ fault: { kind: 'loss', percent: 20 }, target: 'patroni.sync_standby' }],
-      expects: { patroni: sameLeader },
-      ...holdFor(networkFaultMs),
+      expects: { patroni: expectSameLeader },
+      ...holdFaultFor(networkFaultMs),
     },
     {
       id: 'network-rate',
       label: 'limit bandwidth',
       does: 'Limits the outgoing bandwidth of the sync standby to 256 kbit/s.',
       breaks: [{ fault: { kind: 'rate', kbit: 256 }, target: 'patroni.sync_standby' }],
-      expects: { patroni: noDowntime },
-      ...holdFor(networkFaultMs),
+      expects: { patroni: expectNoDowntime },
+      ...holdFaultFor(networkFaultMs),
     },
   ],
-  obstacles: findDrillObstacles,
+  blockers: findDrillObstacles,
   adapt: adaptPatroniDrill,
-  lastFacts: async (access) => ({
+  preInjectionFacts: async (access) => ({
     leaseLeftMs: await (await import('../ask/leader-key.ts')).readLeaderLeaseMs(access),
   }),
-  predict: predictPatroni,
-  stopsByMs: (seen) => readOnlyByMs(patroniSettings(seen)),
+  predict: predictPatroniDowntime,
+  stopsByMs: (seen) => maxMsUntilReadOnly(patroniSettings(seen)),
 };
 
 /** Picks a replica that no commit waits for. In quorum mode no single replica is required, so it picks the last one. */
 function replicaOf(patroni: PatroniReport | null): string | null {
   const replicas = (patroni?.members ?? []).filter((row) => row.name !== patroni?.leader && row.role !== null);
-  const asyncReplica = replicas.filter((row) => !isSyncRole(row.role)).toSorted(byName)[0];
+  const asyncReplica = replicas.filter((row) => !isSyncRole(row.role)).toSorted(compareByName)[0];
   if (asyncReplica !== undefined) return asyncReplica.name;
   return patroni?.syncMode === 'quorum' && replicas.length > 1
-    ? (replicas.toSorted(byName).at(-1)?.name ?? null)
+    ? (replicas.toSorted(compareByName).at(-1)?.name ?? null)
     : null;
 }
 

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
@@ -7,20 +7,21 @@ import {
   ledgerAccessOf,
   ledgerRequestTimeoutMs,
 } from '../../kit/drills/ledger-store.ts';
-import { codeOf, noEndpointError } from '../../kit/failures.ts';
+import { noEndpointError, systemErrorCodeOf } from '../../kit/failures.ts';
 import { openPostgresClient, type PostgresClient } from '../ask/postgres-client.ts';
 import { withPostgresClient } from '../ask/query-once.ts';
-import { isWritable, markersOn, maxMarkersPerDelete } from '../markers.ts';
+import { createWriteMarkerStore, isPostgresWritable, maxMarkersPerDelete } from '../markers.ts';
 
 /** Stores each id as a marker, `RUN:ID`, in the database of the given connections. */
-export function openPostgresStore(access: readonly Access[], run: string): LedgerStore {
+export function openPostgresLedgerStore(access: readonly MemberAccess[], run: string): LedgerStore {
   const prefix = `${run}:`;
 
   const onPrimary = <T>(
-    member: Access,
+    member: MemberAccess,
     work: (client: PostgresClient) => Promise<T>,
     timeoutMs = ledgerRequestTimeoutMs,
-  ) => withPostgresClient(member, timeoutMs, async (client) => ((await isWritable(client)) ? work(client) : null));
+  ) =>
+    withPostgresClient(member, timeoutMs, async (client) => ((await isPostgresWritable(client)) ? work(client) : null));
   /** Runs `work` on the first writable member, trying them in list order. */
   const onAnyPrimary = async <T>(work: (client: PostgresClient) => Promise<T>, timeoutMs?: number): Promise<T> => {
     let lastError: unknown = null;
@@ -37,9 +38,9 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
 
   return {
     system: 'patroni',
-    spread: false,
+    isMultiWriter: false,
     // A backend that waits for a standby does not notice a disconnect, and the shipped stack allows 50 connections.
-    mostHung: 30,
+    maxHungWrites: 30,
     connect: (member) => openLedgerConnection(ledgerAccessOf(access, member), prefix),
     prepare: () => onAnyPrimary((client) => confirmWrite(client, 'cannot send test writes to PostgreSQL')),
     database: () =>
@@ -55,10 +56,13 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
     },
     durability: () => onAnyPrimary(durabilityOf),
     async clean() {
-      const remaining = await onAnyPrimary((client) => markersOn(client).list('ledger', prefix), finalReadTimeoutMs);
+      const remaining = await onAnyPrimary(
+        (client) => createWriteMarkerStore(client).list('ledger', prefix),
+        finalReadTimeoutMs,
+      );
       await onAnyPrimary(
         async (client) => {
-          const markers = markersOn(client);
+          const markers = createWriteMarkerStore(client);
           // Only the last commit needs to wait for standbys, because it covers all earlier ones.
           await client.query('set synchronous_commit = local');
           for (let first = 0; first < remaining.length; first += maxMarkersPerDelete) {
@@ -94,23 +98,23 @@ export async function dropLegacyTable(
   await client.query("set lock_timeout = '3s'");
   await client.query(`drop table if exists paws_top."${name}"`);
   await client.query('drop schema if exists paws_top restrict').catch((error: unknown) => {
-    if (codeOf(error) !== dependentObjects) throw error;
+    if (systemErrorCodeOf(error) !== dependentObjects) throw error;
   });
 }
 
-export function openMemberPostgresClient({ member, postgres }: Access): PostgresClient {
+export function openMemberPostgresClient({ member, postgres }: MemberAccess): PostgresClient {
   if (postgres?.endpoint) return openPostgresClient(postgres.endpoint, postgres);
   throw noEndpointError(`Postgres on ${member.name}`);
 }
 
 /** Commits a write, which waits until all earlier commits are as durable as the server's settings guarantee. */
 async function confirmWrite(client: PostgresClient, failureText: string): Promise<void> {
-  const result = await markersOn(client).probe();
+  const result = await createWriteMarkerStore(client).probe();
   if (result.outcome !== 'acked') throw new StackError('rejected.test-write', `${failureText}: ${result.why}`);
 }
 
 async function readIds(client: PostgresClient, prefix: string): Promise<ReadonlySet<string>> {
-  const markers = await markersOn(client).list('ledger', prefix);
+  const markers = await createWriteMarkerStore(client).list('ledger', prefix);
   await confirmWrite(client, 'the final read was not confirmed');
   return new Set(markers.map(({ text }) => text.slice(prefix.length)));
 }
@@ -130,11 +134,11 @@ async function durabilityOf(client: PostgresClient): Promise<string> {
   return fsync === 'on' ? description : `${description}; fsync ${fsync}`;
 }
 
-function openLedgerConnection(memberAccess: Access, prefix: string): LedgerConnection {
+function openLedgerConnection(memberAccess: MemberAccess, prefix: string): LedgerConnection {
   const client = openMemberPostgresClient(memberAccess);
-  const markers = markersOn(client);
+  const markers = createWriteMarkerStore(client);
   return {
-    check: () => isWritable(client),
+    check: () => isPostgresWritable(client),
     write: (id) => markers.create('ledger', `${prefix}${id}`),
     isDead: () => client.isDead?.() ?? false,
     close: () => client.close(),

@@ -1,15 +1,15 @@
 import { plural } from '../../../base/format.ts';
 import { parseSyncNames } from '../../../base/tolerance.ts';
 import type { PatroniSettings } from '../../../base/usage.ts';
-import { isSilentFault, makesUnavailable } from '../../kit/drills/fault-kinds.ts';
+import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
   type PredictionInput,
-  predictionOf,
   predictionStep,
   predictNoDowntime,
+  sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
-import type { Prediction } from '../../kit/drills/types.ts';
+import type { DowntimePrediction } from '../../kit/drills/types.ts';
 import { isSyncRole } from '../rows.ts';
 
 /**
@@ -17,12 +17,15 @@ import { isSyncRole } from '../rows.ts';
  * broke, or else when the standby's lease expires (patroni/ha.py, process_sync_replication). Returns null if no sync
  * standby is lost.
  */
-export function predictStandbyLoss({ broken, seen }: PredictionInput, settings: PatroniSettings): Prediction | null {
-  const { report, snapshot } = seen;
+export function predictStandbyLoss(
+  { faultedMembers, stackState }: PredictionInput,
+  settings: PatroniSettings,
+): DowntimePrediction | null {
+  const { report, snapshot } = stackState;
   if (settings.synchronousMode === 'off') return null;
   const confirming = (report.patroni?.members ?? []).filter((row) => isSyncRole(row.role)).map((row) => row.name);
-  const lost = broken.filter(
-    ({ system, name, fault }) => system === 'patroni' && confirming.includes(name) && makesUnavailable(fault),
+  const lost = faultedMembers.filter(
+    ({ system, name, fault }) => system === 'patroni' && confirming.includes(name) && makesMemberUnavailable(fault),
   );
   if (lost.length === 0) return null;
   const setting = snapshot.patroni?.find((member) => member.name === report.patroni?.leader)?.postgres.value;
@@ -33,9 +36,9 @@ export function predictStandbyLoss({ broken, seen }: PredictionInput, settings: 
   }
   const { ttlMs, loopWaitMs } = settings;
   const expiry = `its lease expires after ${formatSecondsRange(ttlMs - loopWaitMs, ttlMs)}`;
-  const isSilent = lost.some(({ fault }) => isSilentFault(fault));
+  const isSilent = lost.some(({ fault }) => causesPeerTimeouts(fault));
   const detection = isSilent ? [predictionStep(Math.max(0, ttlMs - loopWaitMs), ttlMs + 500, expiry)] : [];
-  return predictionOf([
+  return sumPredictionSteps([
     predictionStep(0, 0, 'commits wait for the sync standby'),
     ...detection,
     predictionStep(0, loopWaitMs, `Patroni drops it in its next cycle, within ${formatSecondsRange(loopWaitMs)}`),

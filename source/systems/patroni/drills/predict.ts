@@ -1,16 +1,21 @@
-import { defaultElectionTimeoutMs, etcdElectionStep, etcdLoss, etcdReelectionStep } from '../../etcd/drills/predict.ts';
-import { isSilentFault, makesUnavailable } from '../../kit/drills/fault-kinds.ts';
+import {
+  assessEtcdFaultImpact,
+  defaultElectionTimeoutMs,
+  etcdElectionStep,
+  etcdReelectionStep,
+} from '../../etcd/drills/predict.ts';
+import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import { predictNetworkFaults } from '../../kit/drills/prediction-network.ts';
 import {
   formatSecondsRange,
-  healingStep,
+  healingPredictionStep,
   type PredictionInput,
   type PredictionStep,
-  predictionOf,
   predictionStep,
   predictNoDowntime,
+  sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
-import type { Fault, Prediction } from '../../kit/drills/types.ts';
+import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
 import { predictStandbyLoss } from './predict-standby.ts';
 import { patroniSettings } from './settings.ts';
 
@@ -23,37 +28,39 @@ const peerQueryTimeoutMs = 2000;
 const promote = predictionStep(500, 2000, '0.5–2 s to promote');
 
 /** Predicts the write downtime of Postgres (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). */
-export function predictPatroni(input: PredictionInput): Prediction {
-  const { broken, seen } = input;
-  const settings = patroniSettings(seen);
-  const leader = broken.filter(({ system, name }) => system === 'patroni' && name === seen.report.patroni?.leader);
-  const etcd = etcdLoss(input);
-  if (!etcd.stands) return predictEtcdOutage(settings, input);
+export function predictPatroniDowntime(input: PredictionInput): DowntimePrediction {
+  const { faultedMembers, stackState } = input;
+  const settings = patroniSettings(stackState);
+  const leader = faultedMembers.filter(
+    ({ system, name }) => system === 'patroni' && name === stackState.report.patroni?.leader,
+  );
+  const etcd = assessEtcdFaultImpact(input);
+  if (!etcd.hasQuorum) return predictEtcdOutage(settings, input);
   const fatal = leader.map(({ fault }) => fault).find(losesLease);
-  if (fatal !== undefined) return predictLeaderLoss(fatal, settings, input, etcd.leader !== null);
+  if (fatal !== undefined) return predictLeaderLoss(fatal, settings, input, etcd.leaderFault !== null);
   const kinds = leader.map(({ fault }) => fault.kind);
-  if (kinds.includes('patroni-switchover') || kinds.includes('patroni-failover')) return predictionOf(handover);
+  if (kinds.includes('patroni-switchover') || kinds.includes('patroni-failover')) return sumPredictionSteps(handover);
   if (kinds.includes('crash')) return predictCrash(settings, input);
   const standby = predictStandbyLoss(input, settings);
   if (standby !== null) return standby;
   const sync = settings.synchronousMode !== 'off' && leader.length === 0;
   const network = predictNetworkFaults(
-    broken.filter(({ system }) => system === 'patroni'),
+    faultedMembers.filter(({ system }) => system === 'patroni'),
     sync ? 'confirmations from the standby' : 'responses',
   );
   if (network !== null) return network;
-  if (etcd.leader !== null) {
+  if (etcd.leaderFault !== null) {
     const retryTimeout = formatSecondsRange(settings.retryTimeoutMs);
     return predictNoDowntime(`Patroni keeps its leader: it has ${retryTimeout} to switch to another etcd member`);
   }
-  return broken.some(({ system }) => system === 'patroni')
+  return faultedMembers.some(({ system }) => system === 'patroni')
     ? predictNoDowntime('no commit waits for this member, so writes continue')
     : predictNoDowntime('Patroni keeps its leader, so writes continue');
 }
 
 /** Whether the fault stops the leader from renewing its lease. A partition from only the replicas or Redis does not. */
 const losesLease = (fault: Fault): boolean =>
-  makesUnavailable(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('etcd'));
+  makesMemberUnavailable(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('etcd'));
 
 const handover = [
   predictionStep(300, 3000, 'the leader stops Postgres gracefully and releases the leader key in 0.3–3 s'),
@@ -65,18 +72,22 @@ function predictLeaderLoss(
   settings: PredictionSettings,
   input: PredictionInput,
   isEtcdLeaderLost: boolean,
-): Prediction {
-  if (input.seen.report.patroni?.members.length === 1) {
-    return predictionOf([predictionStep(0, 0, 'there is no other member'), healingStep(input), restartStep]);
+): DowntimePrediction {
+  if (input.stackState.report.patroni?.members.length === 1) {
+    return sumPredictionSteps([
+      predictionStep(0, 0, 'there is no other member'),
+      healingPredictionStep(input),
+      restartStep,
+    ]);
   }
-  if (fault.kind === 'stop' || fault.kind === 'restart') return predictionOf(handover);
-  const condition = isSilentFault(fault) ? 'unresponsive' : 'dead';
+  if (fault.kind === 'stop' || fault.kind === 'restart') return sumPredictionSteps(handover);
+  const condition = causesPeerTimeouts(fault) ? 'unresponsive' : 'dead';
   const peerQuery = predictionStep(0, peerQueryTimeoutMs, `up to 2 s to query the ${condition} leader`);
   const lease = isEtcdLeaderLost ? renewedLeaseSteps(settings, input) : [leaseExpiryStep(fault, settings, input)];
   const demotes = `the old primary steps down by itself within ${formatSecondsRange(settings.retryTimeoutMs + settings.loopWaitMs)}`;
   const cut = fault.kind === 'partition' || fault.kind === 'isolate' ? [predictionStep(0, 0, demotes)] : [];
   const leaseCheck = predictionStep(0, leaseCheckMs, 'etcd detects that within 0.5 s');
-  return predictionOf([...assumedDefaultsNote(settings), ...lease, leaseCheck, peerQuery, promote, ...cut]);
+  return sumPredictionSteps([...assumedDefaultsNote(settings), ...lease, leaseCheck, peerQuery, promote, ...cut]);
 }
 
 /** The lease is renewed once per cycle, so up to one cycle of it has already elapsed. */
@@ -109,12 +120,12 @@ function renewedLeaseSteps({ ttlMs }: PredictionSettings, { facts }: PredictionI
 }
 
 /** Patroni restarts Postgres in place in its next cycle (patroni/ha.py, recover), unless primary_start_timeout is 0. */
-function predictCrash(settings: PredictionSettings, { seen }: PredictionInput): Prediction {
+function predictCrash(settings: PredictionSettings, { stackState }: PredictionInput): DowntimePrediction {
   const { loopWaitMs, primaryStartTimeoutMs, synchronousMode } = settings;
   const detection = [...assumedDefaultsNote(settings), nextCycleStep(settings, 'the crash')];
-  const others = (seen.report.patroni?.members.length ?? 0) > 1;
+  const others = (stackState.report.patroni?.members.length ?? 0) > 1;
   if (primaryStartTimeoutMs === 0 && others)
-    return predictionOf([
+    return sumPredictionSteps([
       ...detection,
       predictionStep(0, 0, 'primary_start_timeout is 0, so it fails over'),
       ...handover,
@@ -123,7 +134,7 @@ function predictCrash(settings: PredictionSettings, { seen }: PredictionInput): 
   const waitMs = Math.min(5000, loopWaitMs + 1000);
   const again = predictionStep(0, waitMs, `up to ${formatSecondsRange(waitMs)} until a sync standby confirms again`);
   const restart = predictionStep(300, 3000, 'it restarts Postgres in 0.3–3 s including recovery, without a failover');
-  return predictionOf([...detection, restart, ...(synchronousMode !== 'off' && others ? [again] : [])]);
+  return sumPredictionSteps([...detection, restart, ...(synchronousMode !== 'off' && others ? [again] : [])]);
 }
 
 const nextCycleStep = ({ loopWaitMs }: PredictionSettings, event: string): PredictionStep =>
@@ -141,16 +152,25 @@ const demotionMs = 2000;
  * failed attempt to publish its WAL position (retry_timeout / 3 if etcd accepts connections but has no quorum).
  * Measured: 4 to 10.3 s with retry_timeout 5 and loop_wait 2.
  */
-export const readOnlyByMs = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs: number; retryTimeoutMs: number }): number =>
-  loopWaitMs + retryTimeoutMs / 3 + deadEtcdConnectMs + retryTimeoutMs + demotionMs;
+export const maxMsUntilReadOnly = ({
+  loopWaitMs,
+  retryTimeoutMs,
+}: {
+  loopWaitMs: number;
+  retryTimeoutMs: number;
+}): number => loopWaitMs + retryTimeoutMs / 3 + deadEtcdConnectMs + retryTimeoutMs + demotionMs;
 
 /** Without the DCS the leader demotes itself, and reacquires the leader key when etcd is back. */
-function predictEtcdOutage(settings: PredictionSettings, input: PredictionInput): Prediction {
+function predictEtcdOutage(settings: PredictionSettings, input: PredictionInput): DowntimePrediction {
   if (settings.failsafe) return predictNoDowntime('failsafe_mode keeps the leader as long as it reaches every member');
-  return predictionOf([
+  return sumPredictionSteps([
     ...assumedDefaultsNote(settings),
-    predictionStep(0, 0, `without etcd the leader goes read-only within ${formatSecondsRange(readOnlyByMs(settings))}`),
-    healingStep(input),
+    predictionStep(
+      0,
+      0,
+      `without etcd the leader goes read-only within ${formatSecondsRange(maxMsUntilReadOnly(settings))}`,
+    ),
+    healingPredictionStep(input),
     etcdReelectionStep(input.facts.etcdElectionMs ?? defaultElectionTimeoutMs),
     nextCycleStep(settings, 'that'),
     restartStep,

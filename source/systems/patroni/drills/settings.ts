@@ -1,9 +1,9 @@
 import type { PatroniSettings } from '../../../base/usage.ts';
 import type { StackState } from '../../kit/drills/types.ts';
-import { parseSettings } from '../ask/settings.ts';
+import { parsePatroniSettings } from '../ask/settings.ts';
 
 /** Used when no member reports its settings. */
-const defaults = parseSettings({}) as PatroniSettings;
+const defaults = parsePatroniSettings({}) as PatroniSettings;
 
 /** Returns the settings reported by the leader, or else by any member. The synchronous mode is the observed one. */
 export function patroniSettings({ snapshot, report }: StackState): PatroniSettings & { readonly assumed: boolean } {

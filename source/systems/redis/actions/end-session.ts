@@ -1,55 +1,55 @@
 import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
-import { cancelChoice, previewOf, refusedPreview } from '../../kit/preview.ts';
-import type { Action, ActionDependencies, Target } from '../../kit/types.ts';
+import { cancelChoice, createActionPreview, refusedPreview } from '../../kit/preview.ts';
+import type { Action, ActionDependencies, ActionTarget } from '../../kit/types.ts';
 import type { RedisCommand } from '../ask/client.ts';
 import { openRedisSession } from '../ask/session.ts';
-import { parseClients } from '../clients/sessions.ts';
+import { parseRedisClientList } from '../clients/sessions.ts';
 
 const timeoutMs = 3_000;
 
-async function sendCommand(means: ActionDependencies, target: Target, command: RedisCommand): Promise<unknown> {
+async function sendCommand(means: ActionDependencies, target: ActionTarget, command: RedisCommand): Promise<unknown> {
   const name = target.member ?? target.name;
   const access = (await means.access()).find(({ member }) => member.system === 'redis' && member.name === name);
   if (access === undefined) throw new StackError('precondition.member-gone', `${target.name} no longer exists`);
   const session = openRedisSession(access, timeoutMs);
-  return (await session.ask(command).finally(session.close))[0];
+  return (await session.send(command).finally(session.close))[0];
 }
 
-export const endSession: Action = {
+export const redisEndSessionAction: Action = {
   id: 'redis.end-session',
   label: 'End a session',
-  does: 'Closes one client connection to this Redis server.',
+  description: 'Closes one client connection to this Redis server.',
   scope: 'member',
   system: 'redis',
   danger: 'disrupts',
-  many: false,
-  ask: { what: 'Client', hint: 'client ID from Sessions (Q) or CLIENT LIST', initial: '' },
+  acceptsMultiple: false,
+  prompt: { label: 'Client', hint: 'client ID from Sessions (Q) or CLIENT LIST', initial: '' },
   unavailable: ({ member, name }, { report }) =>
     report.redis?.members.find((row) => row.name === (member ?? name))?.reading === 'ok'
       ? null
       : 'this member is not responding',
-  async preview({ targets: [target], input, means }) {
+  async preview({ targets: [target], input, dependencies }) {
     if (target === undefined || !/^\d{1,15}$/.test(input)) return refusedPreview('the client ID must be a number');
-    const clients = parseClients(String(await sendCommand(means, target, ['client', 'list'])));
+    const clients = parseRedisClientList(String(await sendCommand(dependencies, target, ['client', 'list'])));
     const client = clients.find(({ id }) => id === input);
     if (client === undefined) {
       const why = 'it has disconnected, or it is a replica, a Sentinel or paws-top itself';
       return refusedPreview(`client ${input} not found on ${target.name}: ${why}`);
     }
     const nameSuffix = client.application === '' ? '' : `, as "${sanitizeLine(client.application)}"`;
-    return previewOf({
+    return createActionPreview({
       effects: [
         `${sanitizeLine(client.user) || 'A client'} is connected from ${client.address ?? 'its container'}${nameSuffix}.`,
         'Any open transaction is discarded, and the client must reconnect.',
       ],
-      literal: [`CLIENT KILL ID ${input}`],
+      commands: [`CLIENT KILL ID ${input}`],
       choices: [{ id: 'end', label: 'end the session' }, cancelChoice],
     });
   },
-  async run({ targets: [target], input, means }) {
+  async run({ targets: [target], input, dependencies }) {
     if (target === undefined) throw new StackError('internal', 'the action has no target');
-    const ended = Number(await sendCommand(means, target, ['client', 'kill', 'id', input]));
+    const ended = Number(await sendCommand(dependencies, target, ['client', 'kill', 'id', input]));
     return ended === 1 ? `session ${input} ended` : `session ${input} had already ended`;
   },
 };

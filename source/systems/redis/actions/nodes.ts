@@ -1,19 +1,23 @@
 import { StackError } from '../../../base/errors.ts';
-import { memberAt, mostFrequent } from '../../../base/members.ts';
+import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { RedisProbeResult } from '../../../base/usage.ts';
-import type { Access } from '../../../engine/types.ts';
-import { listOf, numberOrNull, textOf } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { arrayOrEmpty, numberOrNull, stringOrEmpty } from '../../kit/fields.ts';
 import { retryOnce } from '../../kit/until.ts';
 import { parseRedisInfo } from '../ask/probe.ts';
 import { openRedisSession, type RedisSession } from '../ask/session.ts';
 import { readSoleMasterName } from '../sentinel/failover.ts';
-import { fieldsOfReply } from '../sentinel/probe.ts';
+import { redisReplyToObject } from '../sentinel/probe.ts';
 
 const timeoutMs = 1_000;
 
 /** A Redis server or Sentinel, with a session for sending it commands. */
-export type RedisNodeHandle = { readonly member: Member; readonly access: Access; readonly session: RedisSession };
+export type RedisNodeHandle = {
+  readonly member: Member;
+  readonly access: MemberAccess;
+  readonly session: RedisSession;
+};
 export type RedisAddress = { readonly ip: string; readonly port: string };
 export type RedisNodeHandles = {
   readonly redis: readonly RedisNodeHandle[];
@@ -22,7 +26,7 @@ export type RedisNodeHandles = {
 };
 
 /** Creates a session for every Redis server and Sentinel. The sessions connect on first use. */
-export function openRedisNodes(access: readonly Access[]): RedisNodeHandles {
+export function openRedisNodes(access: readonly MemberAccess[]): RedisNodeHandles {
   const of = (system: 'redis' | 'sentinel'): readonly RedisNodeHandle[] =>
     access
       .filter(({ member }) => member.system === system)
@@ -39,10 +43,10 @@ export function openRedisNodes(access: readonly Access[]): RedisNodeHandles {
 }
 
 /** Filters out Redis servers that do not answer, so that their `replica-priority` is neither read nor changed. */
-export async function excludeUnresponsiveRedis(access: readonly Access[]): Promise<readonly Access[]> {
+export async function excludeUnresponsiveRedis(access: readonly MemberAccess[]): Promise<readonly MemberAccess[]> {
   const nodes = openRedisNodes(access);
   try {
-    const answers = await Promise.allSettled(nodes.redis.map((node) => retryOnce(() => replicationOf(node))));
+    const answers = await Promise.allSettled(nodes.redis.map((node) => retryOnce(() => readReplicationStatus(node))));
     const unresponsive = nodes.redis.filter((_, index) => answers[index]?.status === 'rejected');
     return access.filter((one) => !unresponsive.some((node) => node.access === one));
   } finally {
@@ -51,15 +55,15 @@ export async function excludeUnresponsiveRedis(access: readonly Access[]): Promi
 }
 
 /** Reads the node's current replication role and offset. @throws StackError */
-export async function replicationOf({ member, session }: RedisNodeHandle): Promise<RedisProbeResult> {
-  const [info] = await session.ask(['info', 'replication']);
-  return parseRedisInfo(textOf(info), member.name);
+export async function readReplicationStatus({ member, session }: RedisNodeHandle): Promise<RedisProbeResult> {
+  const [info] = await session.send(['info', 'replication']);
+  return parseRedisInfo(stringOrEmpty(info), member.name);
 }
 
 /** @throws StackError */
-export async function priorityOf({ session }: RedisNodeHandle): Promise<number> {
-  const [reply] = await session.ask(['config', 'get', 'replica-priority']);
-  const priority = numberOrNull(fieldsOfReply(reply)['replica-priority']);
+export async function readReplicaPriority({ session }: RedisNodeHandle): Promise<number> {
+  const [reply] = await session.send(['config', 'get', 'replica-priority']);
+  const priority = numberOrNull(redisReplyToObject(reply)['replica-priority']);
   if (priority === null)
     throw new StackError('rejected.setting-unknown', `cannot read replica-priority from ${session.subject}`);
   return priority;
@@ -69,36 +73,36 @@ export async function priorityOf({ session }: RedisNodeHandle): Promise<number> 
  * Sets `replica-priority` and saves it to the config file, if the node has one: a Sentinel saves the temporary value
  * there when it changes the node's role. @throws StackError
  */
-export async function setPriority({ session }: RedisNodeHandle, priority: number): Promise<void> {
-  await session.ask(['config', 'set', 'replica-priority', String(priority)]);
+export async function setReplicaPriority({ session }: RedisNodeHandle, priority: number): Promise<void> {
+  await session.send(['config', 'set', 'replica-priority', String(priority)]);
   await rewriteConfig(session);
 }
 
 /** Runs CONFIG REWRITE. Ignores the refusal from a node that was started without a config file. @throws StackError */
 async function rewriteConfig(session: RedisSession): Promise<void> {
-  await session.ask(['config', 'rewrite']).catch((error: unknown) => {
+  await session.send(['config', 'rewrite']).catch((error: unknown) => {
     if (!(error instanceof StackError) || error.kind !== 'rejected') throw error;
   });
 }
 
 /** Makes the node a replica of `master` and persists that. Paused clients wait until it is unpaused. @throws StackError */
 export async function makeReplicaOf({ session }: RedisNodeHandle, master: RedisAddress): Promise<void> {
-  await session.ask(['replicaof', master.ip, master.port]);
+  await session.send(['replicaof', master.ip, master.port]);
   await rewriteConfig(session);
 }
 
 /** Lists the replicas that this Sentinel knows. @throws StackError */
 export async function readSentinelReplicas({ session }: RedisNodeHandle, masterName: string) {
-  const [replies] = await session.ask(['sentinel', 'replicas', masterName]);
-  return listOf(replies).map((reply) => {
-    const { ip, port, 'slave-priority': priority } = fieldsOfReply(reply);
-    return { ip: textOf(ip), port: textOf(port), priority: numberOrNull(priority) ?? 100 };
+  const [replies] = await session.send(['sentinel', 'replicas', masterName]);
+  return arrayOrEmpty(replies).map((reply) => {
+    const { ip, port, 'slave-priority': priority } = redisReplyToObject(reply);
+    return { ip: stringOrEmpty(ip), port: stringOrEmpty(port), priority: numberOrNull(priority) ?? 100 };
   });
 }
 
 /** The master's address according to this Sentinel. It changes as soon as a replica is promoted. @throws StackError */
 export async function readSentinelMasterAddress({ session }: RedisNodeHandle, masterName: string) {
-  const [reply] = await session.ask(['sentinel', 'get-master-addr-by-name', masterName]);
+  const [reply] = await session.send(['sentinel', 'get-master-addr-by-name', masterName]);
   const [ip, port] = Array.isArray(reply) ? reply.map(String) : [];
   if (ip === undefined || port === undefined)
     throw new StackError(
@@ -111,18 +115,21 @@ export async function readSentinelMasterAddress({ session }: RedisNodeHandle, ma
 /** Whether this Sentinel is currently running a failover. @throws StackError */
 export async function isFailoverInProgress(node: RedisNodeHandle, masterName: string): Promise<boolean> {
   const { flags } = await masterFields(node, masterName);
-  return textOf(flags).split(',').includes('failover_in_progress');
+  return stringOrEmpty(flags).split(',').includes('failover_in_progress');
 }
 
 async function masterFields({ session }: RedisNodeHandle, masterName: string): Promise<Record<string, unknown>> {
-  const [reply] = await session.ask(['sentinel', 'master', masterName]);
-  return fieldsOfReply(reply);
+  const [reply] = await session.send(['sentinel', 'master', masterName]);
+  return redisReplyToObject(reply);
 }
 
 /** Finds the node for an address reported by a Sentinel. */
-export function nodeAt(nodes: readonly RedisNodeHandle[], { ip, port }: RedisAddress): RedisNodeHandle | null {
+export function findNodeByAddress(
+  nodes: readonly RedisNodeHandle[],
+  { ip, port }: RedisAddress,
+): RedisNodeHandle | null {
   const members = nodes.map((node) => node.member);
-  const member = memberAt(members, `${ip.includes(':') ? `[${ip}]` : ip}:${port}`);
+  const member = findMemberByAddress(members, `${ip.includes(':') ? `[${ip}]` : ip}:${port}`);
   return nodes.find((node) => node.member === member) ?? null;
 }
 
@@ -142,9 +149,9 @@ export async function monitoredRedisNodes({ redis, sentinels }: RedisNodeHandles
   const addresses = async (node: RedisNodeHandle): Promise<readonly RedisAddress[]> => {
     // During a failover, the leading Sentinel reports the promoted replica as master; only this reply has the old one.
     const { ip, port } = await masterFields(node, masterName);
-    return [{ ip: textOf(ip), port: textOf(port) }, ...(await readSentinelReplicas(node, masterName))];
+    return [{ ip: stringOrEmpty(ip), port: stringOrEmpty(port) }, ...(await readSentinelReplicas(node, masterName))];
   };
   const known = await Promise.all(sentinels.map((node) => addresses(node).catch(() => [])));
-  const watched = new Set(known.flat().map((address) => nodeAt(redis, address)));
+  const watched = new Set(known.flat().map((address) => findNodeByAddress(redis, address)));
   return redis.filter((node) => watched.has(node));
 }

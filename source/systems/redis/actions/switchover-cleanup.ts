@@ -1,20 +1,20 @@
 import { StackError } from '../../../base/errors.ts';
 import { mostFrequent } from '../../../base/members.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import { pollUntil, retryOnce } from '../../kit/until.ts';
 import {
+  findNodeByAddress,
   isFailoverInProgress,
   makeReplicaOf,
   monitoredMasterName,
   monitoredRedisNodes,
-  nodeAt,
   openRedisNodes,
-  priorityOf,
   type RedisNodeHandle,
   type RedisNodeHandles,
+  readReplicaPriority,
+  readReplicationStatus,
   readSentinelMasterAddress,
-  replicationOf,
-  setPriority,
+  setReplicaPriority,
 } from './nodes.ts';
 
 /** The journal's undo entry for the temporary changes made by a planned switchover. */
@@ -25,18 +25,23 @@ export type RedisSwitchoverUndo = {
 };
 
 /** Builds the undo entry from each Redis server's `replica-priority`. @throws StackError if a server does not answer */
-export async function redisSwitchoverUndo(access: readonly Access[]): Promise<RedisSwitchoverUndo> {
+export async function createRedisSwitchoverUndo(access: readonly MemberAccess[]): Promise<RedisSwitchoverUndo> {
   const nodes = openRedisNodes(access);
   try {
-    return { op: 'redis-settle', name: 'replica-priority', priorities: await readPriorities(nodes.redis) };
+    return { op: 'redis-settle', name: 'replica-priority', priorities: await readReplicaPriorities(nodes.redis) };
   } finally {
     nodes.close();
   }
 }
 
-export async function readPriorities(redis: readonly RedisNodeHandle[]): Promise<RedisSwitchoverUndo['priorities']> {
+export async function readReplicaPriorities(
+  redis: readonly RedisNodeHandle[],
+): Promise<RedisSwitchoverUndo['priorities']> {
   return Promise.all(
-    redis.map(async (node) => ({ member: node.member.name, priority: await retryOnce(() => priorityOf(node)) })),
+    redis.map(async (node) => ({
+      member: node.member.name,
+      priority: await retryOnce(() => readReplicaPriority(node)),
+    })),
   );
 }
 
@@ -45,14 +50,14 @@ export async function readPriorities(redis: readonly RedisNodeHandle[]): Promise
  * Idempotent. Resolves with a summary of the changes, or null if there were none.
  * @throws StackError if a member could not be reached, after the other members have been repaired
  */
-export async function cleanUpRedisSwitchover(undo: RedisSwitchoverUndo, access: readonly Access[]) {
+export async function cleanUpRedisSwitchover(undo: RedisSwitchoverUndo, access: readonly MemberAccess[]) {
   const nodes = openRedisNodes(access);
   try {
     const known = nodes.redis.filter(({ member }) => undo.priorities.some((entry) => entry.member === member.name));
     const masterName = await monitoredMasterName(nodes.sentinels).catch(ignoreStackError);
     const demoted = masterName === null ? [] : await demoteSecondMasters(nodes, masterName);
     // Unpause only after the demotion, so that a second master does not accept the paused writes.
-    await Promise.all(known.map(({ session }) => session.ask(['client', 'unpause']).catch(() => undefined)));
+    await Promise.all(known.map(({ session }) => session.send(['client', 'unpause']).catch(() => undefined)));
     const done = [...demoted, ...(await restoreReplicaPriorities(known, undo.priorities))];
     return done.length === 0 ? null : done.join(', ');
   } finally {
@@ -68,9 +73,9 @@ export async function restoreReplicaPriorities(
   const results = await Promise.allSettled(
     priorities.map(async ({ member, priority }) => {
       const node = redis.find((other) => other.member.name === member);
-      if (node === undefined || (await priorityOf(node)) === priority) return null; // removed or unchanged
-      await setPriority(node, priority);
-      const now = await priorityOf(node);
+      if (node === undefined || (await readReplicaPriority(node)) === priority) return null; // removed or unchanged
+      await setReplicaPriority(node, priority);
+      const now = await readReplicaPriority(node);
       if (now !== priority)
         throw new StackError(
           'rejected.not-restored',
@@ -91,32 +96,32 @@ async function waitForFailoverEnd({ sentinels }: RedisNodeHandles, masterName: s
     return busy.includes(true) ? null : true;
   };
   // Give up on a stuck failover: the Sentinels' own failover timeout is much longer than callers can wait.
-  await pollUntil(over, { everyMs: 100, deadlineMs: 5_000, what: 'the failover has finished' }).catch(() => {});
+  await pollUntil(over, { intervalMs: 100, timeoutMs: 5_000, what: 'the failover has finished' }).catch(() => {});
 }
 
 /** Resolves a split brain early, but only if a majority of Sentinels agrees on a node that itself reports being master. */
 async function demoteSecondMasters(nodes: RedisNodeHandles, masterName: string): Promise<string[]> {
   const { sentinels } = nodes;
   await waitForFailoverEnd(nodes, masterName);
-  const masters = await mastersAmong(await monitoredRedisNodes(nodes, masterName));
+  const masters = await findRedisMasters(await monitoredRedisNodes(nodes, masterName));
   if (masters.length < 2) return [];
   const named = await Promise.all(sentinels.map((one) => readSentinelMasterAddress(one, masterName).catch(() => null)));
   const top = mostFrequent(named.map((address) => (address === null ? null : `${address.ip} ${address.port}`)));
   if (top === null || top.votes <= sentinels.length / 2) return [];
   const [ip = '', port = ''] = top.value.split(' ');
-  const electedMaster = nodeAt(masters, { ip, port });
+  const electedMaster = findNodeByAddress(masters, { ip, port });
   if (electedMaster === null) return [];
   const staleMasters = masters.filter((node) => node !== electedMaster);
   for (const node of staleMasters) await makeReplicaOf(node, { ip, port });
-  const [still] = await mastersAmong(staleMasters);
+  const [still] = await findRedisMasters(staleMasters);
   if (still !== undefined)
     throw new StackError('rejected.split-brain', `split brain: cannot demote ${still.member.name}`);
   return staleMasters.map((node) => `${node.member.name} now replicates from ${electedMaster.member.name}`);
 }
 
 /** Returns the nodes that report the master role. Nodes that do not answer are left out. */
-export async function mastersAmong(redis: readonly RedisNodeHandle[]): Promise<readonly RedisNodeHandle[]> {
-  const statuses = await Promise.all(redis.map((node) => replicationOf(node).catch(ignoreStackError)));
+export async function findRedisMasters(redis: readonly RedisNodeHandle[]): Promise<readonly RedisNodeHandle[]> {
+  const statuses = await Promise.all(redis.map((node) => readReplicationStatus(node).catch(ignoreStackError)));
   return redis.filter((_, index) => statuses[index]?.role === 'master');
 }
 

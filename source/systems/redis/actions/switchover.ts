@@ -1,21 +1,21 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import { pollUntil, retryOnce } from '../../kit/until.ts';
 import {
+  findNodeByAddress,
   makeReplicaOf,
   monitoredMasterName,
   monitoredRedisNodes,
-  nodeAt,
   openRedisNodes,
-  priorityOf,
   type RedisAddress,
   type RedisNodeHandle,
   type RedisNodeHandles,
+  readReplicaPriority,
+  readReplicationStatus,
   readSentinelMasterAddress,
   readSentinelReplicas,
-  replicationOf,
 } from './nodes.ts';
-import { mastersAmong, readPriorities, restoreReplicaPriorities } from './switchover-cleanup.ts';
+import { findRedisMasters, readReplicaPriorities, restoreReplicaPriorities } from './switchover-cleanup.ts';
 
 /** A Sentinel asks a replica for its INFO every 10 s (redis src/sentinel.c, sentinel_info_period). */
 const sentinelRefreshTimeoutMs = 15_000;
@@ -26,13 +26,13 @@ const convergenceTimeoutMs = 20_000;
 const pauseMs = 8_000;
 
 export type RedisSwitchoverOptions = {
-  readonly access: readonly Access[];
+  readonly access: readonly MemberAccess[];
   /** The master's name in Sentinel. Defaults to the only master that the Sentinels monitor. */
   readonly masterName?: string | null;
   /** The replica to promote; null selects the replica with the highest replication offset. */
   readonly candidate: string | null;
   /** Awaited after a Sentinel prefers the candidate and before writes are paused. A rejection cancels the switchover. */
-  readonly before?: () => Promise<void>;
+  readonly beforePause?: () => Promise<void>;
   /** Cancels the switchover if it is aborted before writes are paused. */
   readonly signal?: AbortSignal;
   /** Progress callback; `at` is monotonic time in ms. */
@@ -50,12 +50,12 @@ export type RedisSwitchoverResult = { readonly at: number; readonly text: string
  * run `cleanUpRedisSwitchover`, which determines the current master. @throws StackError
  */
 export async function switchOverRedis(options: RedisSwitchoverOptions): Promise<RedisSwitchoverResult> {
-  const { access, masterName, candidate, before: beforePause, signal, onStep } = options;
+  const { access, masterName, candidate, beforePause, signal, onStep } = options;
   const logStep = (text: string) => onStep?.({ at: performance.now(), text });
   const nodes = openRedisNodes(access);
   try {
     const plan = await planFor(nodes, masterName ?? null, candidate);
-    const before = await readPriorities(nodes.redis);
+    const before = await readReplicaPriorities(nodes.redis);
     const restorePriorities = async (): Promise<void> => {
       for (const text of await restoreReplicaPriorities(nodes.redis, before)) logStep(text);
     };
@@ -87,7 +87,7 @@ type Plan = {
 /** Identifies the current master and the replica to promote. @throws StackError `rejected` if either is unclear */
 async function planFor(nodes: RedisNodeHandles, named: string | null, candidate: string | null): Promise<Plan> {
   const masterName = named ?? (await monitoredMasterName(nodes.sentinels));
-  const [masters, watched] = await Promise.all([mastersAmong(nodes.redis), monitoredRedisNodes(nodes, masterName)]);
+  const [masters, watched] = await Promise.all([findRedisMasters(nodes.redis), monitoredRedisNodes(nodes, masterName)]);
   const [master, ...more] = masters.filter((node) => watched.includes(node));
   if (master === undefined) throw new StackError('rejected.no-leader', 'no responding Redis node is a master');
   if (more.length > 0) {
@@ -101,7 +101,7 @@ async function planFor(nodes: RedisNodeHandles, named: string | null, candidate:
   const statuses = await Promise.all(
     replicas
       .filter(({ member }) => candidate === null || member.name === candidate)
-      .map(async (node) => ({ node, status: await replicationOf(node).catch(() => null) })),
+      .map(async (node) => ({ node, status: await readReplicationStatus(node).catch(() => null) })),
   );
   const linked = statuses.flatMap(({ node, status }) =>
     status?.link === 'up' ? [{ node, offset: status.offset }] : [],
@@ -126,11 +126,11 @@ async function makeSentinelPreferTarget(
 ): Promise<RedisNodeHandle> {
   const { masterName, master, target, others } = plan;
   const ifPrefersTarget = async (node: RedisNodeHandle): Promise<RedisNodeHandle | null> => {
-    if (nodeAt(redis, await readSentinelMasterAddress(node, masterName)) !== master) return null;
+    if (findNodeByAddress(redis, await readSentinelMasterAddress(node, masterName)) !== master) return null;
     const replicas = await readSentinelReplicas(node, masterName);
-    const wanted = replicas.find((replica) => nodeAt(redis, replica) === target);
+    const wanted = replicas.find((replica) => findNodeByAddress(redis, replica) === target);
     // The lowest priority wins, except that a replica with priority 0 is never promoted.
-    const rivals = replicas.filter((replica) => nodeAt(redis, replica) !== target && replica.priority > 0);
+    const rivals = replicas.filter((replica) => findNodeByAddress(redis, replica) !== target && replica.priority > 0);
     if (wanted === undefined || wanted.priority === 0) return null;
     return rivals.every(({ priority }) => priority > wanted.priority) ? node : null;
   };
@@ -143,11 +143,15 @@ async function makeSentinelPreferTarget(
   const ready = (await isPreferred(plan)) ? await findPreferringSentinel() : null;
   if (ready !== null) return ready;
 
-  await target.session.ask(['config', 'set', 'replica-priority', '1']);
+  await target.session.send(['config', 'set', 'replica-priority', '1']);
   for (const node of others)
-    await node.session.ask(['config', 'set', 'replica-priority', '100']).catch(() => undefined);
+    await node.session.send(['config', 'set', 'replica-priority', '100']).catch(() => undefined);
   logStep(`replica-priority of ${target.member.name} temporarily set to 1; Sentinels check it every 10 s`);
-  const wait = { everyMs: 200, deadlineMs: sentinelRefreshTimeoutMs, what: `a Sentinel prefers ${target.member.name}` };
+  const wait = {
+    intervalMs: 200,
+    timeoutMs: sentinelRefreshTimeoutMs,
+    what: `a Sentinel prefers ${target.member.name}`,
+  };
   const sentinel = await pollUntil(findPreferringSentinel, wait);
   logStep(`${sentinel.member.name} now prefers ${target.member.name} as the failover candidate`);
   return sentinel;
@@ -155,8 +159,8 @@ async function makeSentinelPreferTarget(
 
 /** Whether the priorities configured on the nodes favor the target. A node that does not answer cannot be promoted. */
 async function isPreferred({ target, others }: Plan): Promise<boolean> {
-  const wanted = await priorityOf(target);
-  const rivals = await Promise.all(others.map((node) => priorityOf(node).catch(() => 0)));
+  const wanted = await readReplicaPriority(target);
+  const rivals = await Promise.all(others.map((node) => readReplicaPriority(node).catch(() => 0)));
   return wanted > 0 && rivals.every((priority) => priority === 0 || priority > wanted);
 }
 
@@ -172,20 +176,20 @@ async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogSte
   let begun = false;
   try {
     const at = Date.now();
-    await master.session.ask(['client', 'pause', String(pauseMs), 'write']);
+    await master.session.send(['client', 'pause', String(pauseMs), 'write']);
     logStep(`writes paused on ${master.member.name}`);
     // Every acknowledged write precedes this offset; only replication pings follow it.
-    const { offset } = await replicationOf(master);
-    const hasCaughtUp = async () => ((await replicationOf(target)).offset >= offset ? true : null);
-    await pollUntil(hasCaughtUp, { everyMs: 10, deadlineMs: catchUpTimeoutMs, what: `${name} has caught up` });
+    const { offset } = await readReplicationStatus(master);
+    const hasCaughtUp = async () => ((await readReplicationStatus(target)).offset >= offset ? true : null);
+    await pollUntil(hasCaughtUp, { intervalMs: 10, timeoutMs: catchUpTimeoutMs, what: `${name} has caught up` });
     logStep(`${name} has caught up to offset ${offset}`);
     begun = true; // even if the reply never arrives
-    await sentinel.session.ask(['sentinel', 'failover', masterName]).catch((error: unknown) => {
+    await sentinel.session.send(['sentinel', 'failover', masterName]).catch((error: unknown) => {
       begun = !(error instanceof StackError && ['rejected', 'unauthorized'].includes(error.kind));
       if (!begun) throw error; // otherwise it may have run; the poll below finds out
     });
-    const isPromoted = async () => ((await replicationOf(target)).role === 'master' ? true : null);
-    await pollUntil(isPromoted, { everyMs: 10, deadlineMs: promotionTimeoutMs, what: `${name} is promoted` });
+    const isPromoted = async () => ((await readReplicationStatus(target)).role === 'master' ? true : null);
+    await pollUntil(isPromoted, { intervalMs: 10, timeoutMs: promotionTimeoutMs, what: `${name} is promoted` });
     logStep(`${name} promoted to master`);
     await makeReplicaOf(master, address);
     logStep(`${master.member.name} now replicates from ${name} and rejects the paused writes`);
@@ -194,7 +198,7 @@ async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogSte
   } catch (error) {
     // Once the failover has begun, stay paused: the old master's writes could be lost. `cleanUpRedisSwitchover` cleans up.
     if (!begun) {
-      await master.session.ask(['client', 'unpause']).catch(() => undefined); // expires anyway
+      await master.session.send(['client', 'unpause']).catch(() => undefined); // expires anyway
       logStep(`writes resumed on ${master.member.name}`);
     }
     throw error;
@@ -204,7 +208,7 @@ async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogSte
 /** The target's address as the Sentinel knows it. The other nodes will replicate from this address. */
 async function addressOf({ masterName, target }: Plan, sentinel: RedisNodeHandle): Promise<RedisAddress> {
   const reportedReplicas = await readSentinelReplicas(sentinel, masterName);
-  const found = reportedReplicas.find((replica) => nodeAt([target], replica) !== null);
+  const found = reportedReplicas.find((replica) => findNodeByAddress([target], replica) !== null);
   if (found === undefined)
     throw new StackError(
       'rejected.unknown-replica',
@@ -218,8 +222,8 @@ async function addressOf({ masterName, target }: Plan, sentinel: RedisNodeHandle
  * The order matters: a client that is disconnected first cannot know whether its write was applied.
  */
 async function releaseClients({ session }: RedisNodeHandle): Promise<void> {
-  await session.ask(['client', 'unpause']);
-  await session.ask(['client', 'kill', 'type', 'normal', 'skipme', 'yes']);
+  await session.send(['client', 'unpause']);
+  await session.send(['client', 'kill', 'type', 'normal', 'skipme', 'yes']);
 }
 
 /** Waits until all responding Sentinels report the new master and all other responding nodes replicate from it. */
@@ -229,11 +233,13 @@ async function waitForConvergence(nodes: RedisNodeHandles, plan: Plan, logStep: 
     const named = await Promise.all(
       nodes.sentinels.map((node) => readSentinelMasterAddress(node, masterName).catch(() => null)),
     );
-    if (!named.every((address) => address === null || nodeAt(nodes.redis, address) === target)) return null;
-    const statuses = await Promise.all([master, ...others].map((node) => replicationOf(node).catch(() => null)));
+    if (!named.every((address) => address === null || findNodeByAddress(nodes.redis, address) === target)) return null;
+    const statuses = await Promise.all(
+      [master, ...others].map((node) => readReplicationStatus(node).catch(() => null)),
+    );
     return statuses.every((status) => status === null || status.link === 'up') ? true : null;
   };
   const what = `all nodes and Sentinels have switched to ${target.member.name}`;
-  await pollUntil(agreed, { everyMs: 100, deadlineMs: convergenceTimeoutMs, what });
+  await pollUntil(agreed, { intervalMs: 100, timeoutMs: convergenceTimeoutMs, what });
   logStep(`the Sentinels agree on ${target.member.name}, and the other nodes replicate from it`);
 }

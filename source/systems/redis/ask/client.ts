@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
 import { StackError } from '../../../base/errors.ts';
-import type { Access, Endpoint } from '../../../engine/types.ts';
+import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
 import type { ProbeConnection } from '../../kit/connection.ts';
-import { failure, messageOf, missingPasswordError, socketFailure } from '../../kit/failures.ts';
+import { createProbeError, messageOf, missingPasswordError, socketFailure } from '../../kit/failures.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
 export type RedisCommand = readonly [name: string, ...parameters: (string | Buffer)[]];
@@ -20,7 +20,11 @@ export type RedisClient = ProbeConnection & {
  * Opens one connection to a Redis server or Sentinel. The ioredis features that would hide an outage (queueing,
  * resending, retrying, reconnecting) are disabled. RESP2 is sufficient here and saves the HELLO command.
  */
-export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access, timeoutMs: number): RedisClient {
+export function openRedisClient(
+  endpoint: Endpoint,
+  { tls, credentials }: MemberAccess,
+  timeoutMs: number,
+): RedisClient {
   let lastError: Error | null = null;
   let connected: Promise<void> | null = null;
   const redis = new Redis({
@@ -96,7 +100,7 @@ const isDenied = ({ message }: Error): boolean => /^-?DENIED/.test(message);
 const isReply = (error: Error): boolean => error.name === 'ReplyError';
 
 /** Converts Redis error replies and ioredis errors to a `StackError`. */
-export function explainRedis(error: unknown, subject: string): StackError | null {
+export function translateRedisError(error: unknown, subject: string): StackError | null {
   const text = messageOf(error);
   if (error instanceof Error && isDenied(error)) {
     const why = 'rejects connections from outside its container: set a password or turn off protected-mode';
@@ -105,21 +109,22 @@ export function explainRedis(error: unknown, subject: string): StackError | null
   if (error instanceof Error && isReply(error)) {
     if (/^NOAUTH/.test(text)) return missingPasswordError(subject, error);
     const kind = /^(NOAUTH|WRONGPASS|NOPERM|ERR invalid password|ERR AUTH)/.test(text) ? 'unauthorized' : 'rejected';
-    return failure(kind, subject, error, text);
+    return createProbeError(kind, subject, error, text);
   }
-  if (/RESP type|ParserError/.test(text)) return failure('garbage', subject, error, 'not the Redis protocol (RESP)');
+  if (/RESP type|ParserError/.test(text))
+    return createProbeError('garbage', subject, error, 'not the Redis protocol (RESP)');
   if (/Connection is closed|aborted due to connection close|isn't writeable/.test(text)) {
-    return failure('closed', subject, error);
+    return createProbeError('closed', subject, error);
   }
   return socketFailure(subject, error);
 }
 
 /** Parses an INFO reply into its keys and values. */
-export function parseInfo(text: string): ReadonlyMap<string, string> {
+export function parseInfoReply(text: string): ReadonlyMap<string, string> {
   const lines = text.split('\r\n').filter((line) => line !== '' && !line.startsWith('#'));
-  return parsePairs(lines, ':');
+  return parseKeyValuePairs(lines, ':');
 }
 
 /** Splits each item into a name and a value at the first separator. */
-export const parsePairs = (items: readonly string[], separator: string): ReadonlyMap<string, string> =>
+export const parseKeyValuePairs = (items: readonly string[], separator: string): ReadonlyMap<string, string> =>
   new Map(items.map((item) => [item.slice(0, item.indexOf(separator)), item.slice(item.indexOf(separator) + 1)]));

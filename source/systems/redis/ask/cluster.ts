@@ -1,12 +1,12 @@
 import type { RedisCluster } from '../../../base/usage.ts';
-import { parseInfo } from './client.ts';
+import { parseInfoReply } from './client.ts';
 
 /**
  * Parses CLUSTER INFO and CLUSTER NODES (redis.io/docs/latest/commands/cluster-nodes). Returns null if there is no
  * cluster data. Node lines are `ID IP:PORT@BUSPORT,HOSTNAME FLAGS MASTER PING PONG EPOCH LINK SLOT …`.
  */
-export function parseCluster(info: unknown, nodes: unknown): RedisCluster | null {
-  const state = parseInfo(String(info)).get('cluster_state');
+export function parseRedisCluster(info: unknown, nodes: unknown): RedisCluster | null {
+  const state = parseInfoReply(String(info)).get('cluster_state');
   if (state === undefined || nodes instanceof Error) return null;
   const lines = String(nodes).split('\n').filter(Boolean);
   return {

@@ -1,28 +1,34 @@
 import type { RedisProbeResult } from '../../../base/usage.ts';
-import type { Access } from '../../../engine/types.ts';
-import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
-import { failure } from '../../kit/failures.ts';
-import { numberOf, numberOrNull } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
+import { createProbeError } from '../../kit/failures.ts';
+import { numberOrNull, numberOrZero } from '../../kit/fields.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { explainRedis, openRedisClient, parseInfo, parsePairs, type RedisCommand } from './client.ts';
-import { parseCluster } from './cluster.ts';
+import {
+  openRedisClient,
+  parseInfoReply,
+  parseKeyValuePairs,
+  type RedisCommand,
+  translateRedisError,
+} from './client.ts';
+import { parseRedisCluster } from './cluster.ts';
 
 const sections = ['server', 'clients', 'memory', 'persistence', 'replication', 'stats', 'keyspace'] as const;
 /** Valkey 8 reports `server_mode` unless extended-redis-compatibility is on (src/server.c, genValkeyInfoString). */
 const clusterMode = /^(redis|server)_mode:cluster/m;
 
 /** Polls one Redis server with INFO, which Redis answers even while it is loading its data. */
-export function openRedisProbe(access: Access, deadlineMs: number): Probe<RedisProbeResult> {
-  const subject = subjectOf(access.member.name, access.endpoint);
+export function openRedisProbe(access: MemberAccess, timeoutMs: number): Probe<RedisProbeResult> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
   // INFO accepts several sections since Redis 7.0; older versions return either one section or all of them.
   let supportsMultipleSections = true;
 
   return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
-    deadlineMs,
-    open: (endpoint) => openRedisClient(endpoint, access, deadlineMs),
-    async ask(client) {
+    timeoutMs,
+    open: (endpoint) => openRedisClient(endpoint, access, timeoutMs),
+    async query(client) {
       let [reply] = await client.send([supportsMultipleSections ? ['info', ...sections] : ['info']]);
       if (reply instanceof Error && /syntax error/.test(reply.message)) {
         supportsMultipleSections = false;
@@ -34,23 +40,24 @@ export function openRedisProbe(access: Access, deadlineMs: number): Probe<RedisP
       const needsRefusalCheck = status.role === 'master' && status.full === undefined && mayRefuseWrites(String(reply));
       if (!isCluster && !needsRefusalCheck) return status;
       const replies = await client.send(isCluster ? [...refusalCommands, ['cluster', 'nodes']] : refusalCommands);
-      const cluster = isCluster ? parseCluster(replies[2], replies[3]) : null;
+      const cluster = isCluster ? parseRedisCluster(replies[2], replies[3]) : null;
       return {
         ...status,
-        ...(needsRefusalCheck ? writeRefusalOf(String(reply), replies) : {}),
+        ...(needsRefusalCheck ? diagnoseRejectedWrites(String(reply), replies) : {}),
         ...(cluster === null ? {} : { cluster }),
       };
     },
-    explain: (error) => explainRedis(error, subject),
+    classifyError: (error) => translateRedisError(error, subject),
   });
 }
 
 /** Parses an INFO reply. Throws if the reply contains no role. */
 export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResult {
-  const info = parseInfo(text);
+  const info = parseInfoReply(text);
   const active = info.get('role') === 'active-replica';
   const role = active ? 'master' : info.get('role');
-  if (role !== 'master' && role !== 'slave') throw failure('garbage', subject, undefined, 'the INFO reply has no role');
+  if (role !== 'master' && role !== 'slave')
+    throw createProbeError('garbage', subject, undefined, 'the INFO reply has no role');
   const replica = role === 'slave';
   return {
     // Valkey also reports the Redis version it is compatible with, so its own version is checked first.
@@ -64,12 +71,12 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResul
     replicationIds: ['master_replid', 'master_replid2'].flatMap(
       (name) => info.get(name)?.match(/^(?!0+$).+/)?.[0] ?? [],
     ),
-    offset: numberOf((replica ? info.get('slave_repl_offset') : null) ?? info.get('master_repl_offset')),
+    offset: numberOrZero((replica ? info.get('slave_repl_offset') : null) ?? info.get('master_repl_offset')),
     replicas: replicasOf(info),
-    opsPerSecond: numberOf(info.get('instantaneous_ops_per_sec')),
-    memoryBytes: numberOf(info.get('used_memory')),
+    opsPerSecond: numberOrZero(info.get('instantaneous_ops_per_sec')),
+    memoryBytes: numberOrZero(info.get('used_memory')),
     maxMemoryBytes: numberOrNull(info.get('maxmemory')) || null,
-    clients: numberOf(info.get('connected_clients')),
+    clients: numberOrZero(info.get('connected_clients')),
     keys: keysOf(info),
     loading: info.get('loading') === '1',
     ...(replica && info.get('slave_priority') === '0' ? { neverMaster: true } : {}),
@@ -79,8 +86,8 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResul
 
 /** Detects a full memory or disk. Replica and AOF buffers do not count toward maxmemory (src/evict.c, getMaxmemoryState). */
 function exhaustedResourceOf(info: ReadonlyMap<string, string>): Pick<RedisProbeResult, 'full'> {
-  const maxMemory = numberOf(info.get('maxmemory'));
-  const used = numberOf(info.get('used_memory')) - numberOf(info.get('mem_not_counted_for_evict'));
+  const maxMemory = numberOrZero(info.get('maxmemory'));
+  const used = numberOrZero(info.get('used_memory')) - numberOrZero(info.get('mem_not_counted_for_evict'));
   if (maxMemory > 0 && used > maxMemory && info.get('maxmemory_policy') === 'noeviction') return { full: 'memory' };
   return info.get('aof_last_write_status') === 'err' ? { full: 'disk' } : {};
 }
@@ -100,12 +107,12 @@ const refusalCommands: readonly RedisCommand[] = [
  * off. With too few good replicas, only writes fail (src/server.c, processCommand; src/replication.c,
  * checkGoodReplicasStatus). In a failed cluster, every key command fails (src/cluster.c, CLUSTERDOWN).
  */
-export function writeRefusalOf(text: string, replies: readonly unknown[]): Pick<RedisProbeResult, 'full'> {
+export function diagnoseRejectedWrites(text: string, replies: readonly unknown[]): Pick<RedisProbeResult, 'full'> {
   const [ping, config, cluster] = replies;
   if (ping instanceof Error && /^MISCONF/.test(ping.message)) return { full: 'snapshot' };
   if (/^cluster_state:fail/m.test(String(cluster))) return { full: 'cluster' };
-  const wanted = Array.isArray(config) ? numberOf(config[1]) : 0;
-  const good = numberOrNull(parseInfo(text).get('min_slaves_good_slaves'));
+  const wanted = Array.isArray(config) ? numberOrZero(config[1]) : 0;
+  const good = numberOrNull(parseInfoReply(text).get('min_slaves_good_slaves'));
   return good !== null && good < wanted ? { full: 'replicas' } : {};
 }
 
@@ -115,8 +122,8 @@ function replicasOf(info: ReadonlyMap<string, string>): RedisProbeResult['replic
   return replicas.map((pairs) => ({
     address: `${pairs.get('ip') ?? ''}:${pairs.get('port') ?? ''}`,
     state: pairs.get('state') ?? '',
-    offset: numberOf(pairs.get('offset')),
-    lagSeconds: numberOf(pairs.get('lag')),
+    offset: numberOrZero(pairs.get('offset')),
+    lagSeconds: numberOrZero(pairs.get('lag')),
   }));
 }
 
@@ -124,6 +131,6 @@ function replicasOf(info: ReadonlyMap<string, string>): RedisProbeResult['replic
 const keysOf = (info: ReadonlyMap<string, string>): number =>
   [...info]
     .filter(([key]) => /^db\d+$/.test(key))
-    .reduce((sum, [, value]) => sum + numberOf(pairsOf(value).get('keys')), 0);
+    .reduce((sum, [, value]) => sum + numberOrZero(pairsOf(value).get('keys')), 0);
 
-const pairsOf = (text: string) => parsePairs(text.split(','), '=');
+const pairsOf = (text: string) => parseKeyValuePairs(text.split(','), '=');

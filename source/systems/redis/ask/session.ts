@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
-import { subjectOf } from '../../kit/connection.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { formatMemberLabel } from '../../kit/connection.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
 import { noEndpointError } from '../../kit/failures.ts';
 import type { RedisClient, RedisCommand } from './client.ts';
@@ -12,7 +12,7 @@ export type RedisSession = {
    * Sends the commands in one write and resolves with their replies. Rejects on an error reply or a timeout. Any
    * failure other than a rejected command drops the connection. Commands are never resent. @throws StackError
    */
-  ask(...commands: readonly RedisCommand[]): Promise<readonly unknown[]>;
+  send(...commands: readonly RedisCommand[]): Promise<readonly unknown[]>;
   close(): void;
 };
 
@@ -20,8 +20,8 @@ export type RedisSession = {
  * Opens a session with one Redis server or Sentinel. It connects lazily and reconnects when needed, because a Sentinel
  * disconnects all clients of a node whose role it changes (redis src/sentinel.c, sentinelSendSlaveOf).
  */
-export function openRedisSession(access: Access, timeoutMs: number): RedisSession {
-  const subject = subjectOf(access.member.name, access.endpoint);
+export function openRedisSession(access: MemberAccess, timeoutMs: number): RedisSession {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
   let client: RedisClient | null = null;
   const drop = () => {
     client?.close();
@@ -29,8 +29,8 @@ export function openRedisSession(access: Access, timeoutMs: number): RedisSessio
   };
   return {
     subject,
-    async ask(...commands) {
-      const { explainRedis, openRedisClient } = await import('./client.ts');
+    async send(...commands) {
+      const { translateRedisError, openRedisClient } = await import('./client.ts');
       if (access.endpoint === null) throw noEndpointError(subject);
       if (client?.isDead?.()) drop();
       client ??= openRedisClient(access.endpoint, access, timeoutMs);
@@ -40,7 +40,7 @@ export function openRedisSession(access: Access, timeoutMs: number): RedisSessio
         if (refused !== undefined) throw refused;
         return replies;
       } catch (error) {
-        const known = error instanceof StackError ? error : explainRedis(error, subject);
+        const known = error instanceof StackError ? error : translateRedisError(error, subject);
         if (known?.kind !== 'rejected') drop();
         throw known ?? error;
       }

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listOf, numberOf } from '../../kit/fields.ts';
+import { arrayOrEmpty, numberOrZero } from '../../kit/fields.ts';
 import type { KeyScanResult, LargeKey } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
 import { createRedisProbe, type SendRedisCommands } from './probe.ts';
@@ -13,7 +13,7 @@ const maxKeys = 100;
 const scanSliceMs = 900;
 
 /** Finds the largest keys in all databases of a master. MEMORY USAGE estimates a collection's size from five elements. */
-export const openKeysProbe: OpenProbe<KeyScanResult> = (access, deadlineMs) => {
+export const openLargestKeysProbe: OpenProbe<KeyScanResult> = (access, deadlineMs) => {
   let databases: string[] | null = null;
   let cursor = '0';
   let total = 0;
@@ -30,12 +30,12 @@ export const openKeysProbe: OpenProbe<KeyScanResult> = (access, deadlineMs) => {
 
   async function step(send: SendRedisCommands, database: string): Promise<void> {
     // Read the names as bytes, because a key name may be binary.
-    const [next, found] = listOf((await send([['scanBuffer', cursor, 'count', batch]]))[0]);
-    const names = listOf(found).filter((name) => Buffer.isBuffer(name));
+    const [next, found] = arrayOrEmpty((await send([['scanBuffer', cursor, 'count', batch]]))[0]);
+    const names = arrayOrEmpty(found).filter((name) => Buffer.isBuffer(name));
     const sizes = await send(names.map((name) => ['memory', 'usage', name]));
     const minBytes = largest[maxKeys - 1]?.bytes ?? 0;
     const larger = names
-      .map((name, index) => ({ name, bytes: numberOf(sizes[index]) }))
+      .map((name, index) => ({ name, bytes: numberOrZero(sizes[index]) }))
       .filter(({ bytes }) => bytes > minBytes);
     if (larger.length > 0) {
       const types = await send(larger.map(({ name }) => ['type', name]));

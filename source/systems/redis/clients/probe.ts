@@ -1,29 +1,29 @@
-import type { Access } from '../../../engine/types.ts';
-import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { explainRedis, openRedisClient, type RedisCommand } from '../ask/client.ts';
+import { openRedisClient, type RedisCommand, translateRedisError } from '../ask/client.ts';
 
 /** Sends the commands in one write and resolves with their replies. Rejects if any reply is an error. */
 export type SendRedisCommands = (commands: readonly RedisCommand[]) => Promise<readonly unknown[]>;
 
 /** Creates a probe that queries one Redis server over a persistent connection. */
 export function createRedisProbe<T>(
-  access: Access,
-  deadlineMs: number,
+  access: MemberAccess,
+  timeoutMs: number,
   ask: (send: SendRedisCommands, subject: string) => Promise<T>,
 ): Probe<T> {
-  const subject = subjectOf(access.member.name, access.endpoint);
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
   return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
-    deadlineMs,
-    open: (endpoint) => openRedisClient(endpoint, access, deadlineMs),
-    ask: (client) =>
+    timeoutMs,
+    open: (endpoint) => openRedisClient(endpoint, access, timeoutMs),
+    query: (client) =>
       ask(async (commands) => {
         const replies = await client.send(commands);
         for (const reply of replies) if (reply instanceof Error) throw reply;
         return replies;
       }, subject),
-    explain: (error) => explainRedis(error, subject),
+    classifyError: (error) => translateRedisError(error, subject),
   });
 }

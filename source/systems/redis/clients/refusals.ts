@@ -1,15 +1,15 @@
-import { bytes } from '../../../base/format.ts';
-import { numberOf } from '../../kit/fields.ts';
+import { formatBytes } from '../../../base/format.ts';
+import { numberOrZero } from '../../kit/fields.ts';
 import type { RefusalCounter } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
-import { parseInfo } from '../ask/client.ts';
+import { parseInfoReply } from '../ask/client.ts';
 import { createRedisProbe } from './probe.ts';
 
 /** Counts refusals and evictions since the server started or its statistics were reset. Error counts need Redis 6.2. */
-export const openRefusalsProbe: OpenProbe<readonly RefusalCounter[]> = (access, deadlineMs) => {
+export const openRejectionCountersProbe: OpenProbe<readonly RefusalCounter[]> = (access, deadlineMs) => {
   let first: readonly RefusalCounter[] | null = null;
   return createRedisProbe(access, deadlineMs, async (send) => {
-    const all = refusalsIn(parseInfo(String((await send([['info']]))[0])));
+    const all = refusalsIn(parseInfoReply(String((await send([['info']]))[0])));
     first ??= all;
     return all.map((one) => {
       const before = first?.find(({ id }) => id === one.id)?.count ?? 0;
@@ -20,9 +20,9 @@ export const openRefusalsProbe: OpenProbe<readonly RefusalCounter[]> = (access, 
 
 function refusalsIn(info: ReadonlyMap<string, string>): readonly RefusalCounter[] {
   const of = (name: string): string => info.get(name) ?? 'unknown';
-  const maxMemory = numberOf(of('maxmemory'));
-  const limit = maxMemory === 0 ? 'no limit' : `limit ${bytes(maxMemory)}`;
-  const memory = `${bytes(numberOf(of('used_memory')))} used, ${limit}, policy ${of('maxmemory_policy')}`;
+  const maxMemory = numberOrZero(of('maxmemory'));
+  const limit = maxMemory === 0 ? 'no limit' : `limit ${formatBytes(maxMemory)}`;
+  const memory = `${formatBytes(numberOrZero(of('used_memory')))} used, ${limit}, policy ${of('maxmemory_policy')}`;
   const disk = `last snapshot: ${of('rdb_last_bgsave_status')}, append-only file: ${of('aof_last_write_status')}`;
   const replicas = `${of('connected_slaves')} connected now`;
   const kinds = [
@@ -35,6 +35,6 @@ function refusalsIn(info: ReadonlyMap<string, string>): readonly RefusalCounter[
     ['READONLY', 'errorstat_READONLY', 'a drill, or a client that missed a failover, wrote to this replica'],
   ] as const;
   return kinds
-    .map(([id, field, why]) => ({ id, count: numberOf(of(field).replace('count=', '')), added: 0, why }))
+    .map(([id, field, why]) => ({ id, count: numberOrZero(of(field).replace('count=', '')), added: 0, why }))
     .filter(({ count }) => count > 0);
 }

@@ -1,8 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
-import { numberOf } from '../../kit/fields.ts';
+import { numberOrZero } from '../../kit/fields.ts';
 import type { Session } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
-import { parseInfo, parsePairs } from '../ask/client.ts';
+import { parseInfoReply, parseKeyValuePairs } from '../ask/client.ts';
 import { createRedisProbe } from './probe.ts';
 
 /** CLIENT LIST blocks the server while it builds the list, which takes about 1 ms for this many clients. */
@@ -12,24 +12,24 @@ const maxClients = 1_000;
 export const openRedisSessionsProbe: OpenProbe<readonly Session[]> = (access, deadlineMs) =>
   createRedisProbe(access, deadlineMs, async (send, subject) => {
     const [info] = await send([['info', 'clients']]);
-    const clients = numberOf(parseInfo(String(info)).get('connected_clients'));
+    const clients = numberOrZero(parseInfoReply(String(info)).get('connected_clients'));
     if (clients > maxClients) {
       throw new StackError(
         'rejected.too-many-clients',
         `${subject} has ${clients} clients; the limit for listing them is ${maxClients}`,
       );
     }
-    return parseClients(String((await send([['client', 'list']]))[0]));
+    return parseRedisClientList(String((await send([['client', 'list']]))[0]));
   });
 
 /** Parses CLIENT LIST output as documented by Redis. Client names and user names cannot contain spaces. */
-export const parseClients = (text: string): readonly Session[] =>
+export const parseRedisClientList = (text: string): readonly Session[] =>
   text.split('\n').flatMap((line) => {
-    const fields = parsePairs(line.split(' '), '=');
+    const fields = parseKeyValuePairs(line.split(' '), '=');
     const of = (name: string): string => fields.get(name) ?? '';
     const flags = of('flags');
     if (of('id') === '' || isInternalClient(of('name'), flags)) return [];
-    const idle = numberOf(of('idle'));
+    const idle = numberOrZero(of('idle'));
     const address = of('addr');
     const command = of('cmd').replace('|', ' ');
     return [
@@ -39,8 +39,8 @@ export const parseClients = (text: string): readonly Session[] =>
         database: `db${of('db')}`,
         application: of('name').slice(0, 200),
         address: address.startsWith('/') ? null : address.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''),
-        port: numberOf(address.split(':').at(-1)),
-        ageMs: Math.max(0, numberOf(of('age')) - 1) * 1_000,
+        port: numberOrZero(address.split(':').at(-1)),
+        ageMs: Math.max(0, numberOrZero(of('age')) - 1) * 1_000,
         state: flags.includes('x') ? 'idle in transaction' : flags.includes('b') || idle === 0 ? 'active' : 'idle',
         sinceMs: idle * 1_000,
         waits: flags.includes('b') ? command : null,

@@ -1,23 +1,23 @@
 import { hostOf } from '../../../base/members.ts';
 import { redactRedisCommand } from '../../../base/redact/arguments.ts';
-import { listOf, numberOf, textOf } from '../../kit/fields.ts';
+import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
 import type { SlowCommand } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
 import { createRedisProbe } from './probe.ts';
 
-export const openSlowProbe: OpenProbe<readonly SlowCommand[]> = (access, deadlineMs) =>
+export const openSlowLogProbe: OpenProbe<readonly SlowCommand[]> = (access, deadlineMs) =>
   createRedisProbe(access, deadlineMs, async (send) => parseSlowLog((await send([['slowlog', 'get', '128']]))[0]));
 
 /** A SLOWLOG entry holds: ID, time (epoch seconds), duration (microseconds), arguments, client address, client name. */
 export const parseSlowLog = (reply: unknown): readonly SlowCommand[] =>
-  listOf(reply).map((entry) => {
-    const [id, at, took, args, address, name] = listOf(entry);
+  arrayOrEmpty(reply).map((entry) => {
+    const [id, at, took, args, address, name] = arrayOrEmpty(entry);
     return {
       id: String(id),
-      at: numberOf(at) * 1_000,
-      tookMs: numberOf(took) / 1_000,
-      command: redactRedisCommand(listOf(args).map(textOf)),
-      address: hostOf(textOf(address)),
-      application: textOf(name).slice(0, 200),
+      at: numberOrZero(at) * 1_000,
+      tookMs: numberOrZero(took) / 1_000,
+      command: redactRedisCommand(arrayOrEmpty(args).map(stringOrEmpty)),
+      address: hostOf(stringOrEmpty(address)),
+      application: stringOrEmpty(name).slice(0, 200),
     };
   });

@@ -1,5 +1,5 @@
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Check, CheckProblem } from '../../kit/check.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { unlinkedRedisNodes } from '../../kit/facts-logs.ts';
 import type { RestartCause } from '../../kit/restart-causes.ts';
 import { diagnoseFromLog } from '../../patroni/doctor/checks-streams.ts';
@@ -11,25 +11,25 @@ const linkCauses: readonly RestartCause[] = [
   {
     pattern: /Opening the temp file needed for MASTER <-> REPLICA synchronization: (.+)/,
     cause: 'the data from the master cannot be written to disk: $1',
-    mend: 'Make the data directory writable for the Redis user, and check its free space: df /data',
+    fix: 'Make the data directory writable for the Redis user, and check its free space: df /data',
     source: `${replication}, syncWithMaster: Redis retries for 5 s and does not respond in that time`,
   },
   {
     pattern: /WRONGPASS|invalid password|NOAUTH|NOPERM|Unable to AUTH to MASTER/,
     cause: 'the master rejects its password (masterauth)',
-    mend: 'If the container is configured with the correct password, use the action "Restart". Otherwise, run this in redis-cli on the replica (`E` in the UI):\nCONFIG SET masterauth PASSWORD',
+    fix: 'If the container is configured with the correct password, use the action "Restart". Otherwise, run this in redis-cli on the replica (`E` in the UI):\nCONFIG SET masterauth PASSWORD',
     source: `${replication}, syncWithMaster`,
   },
   {
     pattern: /Error condition on socket for SYNC: (.+)|Unable to connect to MASTER: (.+)/,
     cause: 'the connection failed: $1',
-    mend: 'Check that the master is running and reachable at the address that the replica uses (master_host in INFO replication).',
+    fix: 'Check that the master is running and reachable at the address that the replica uses (master_host in INFO replication).',
     source: `${replication}, connectWithMaster`,
   },
   {
     pattern: /Timeout (?:connecting to|receiving bulk data from) (?:the )?MASTER/i,
     cause: 'the connection timed out',
-    mend: 'Check for a slow network, or a master that is busy writing a snapshot. As a long-term fix, raise repl-timeout on both nodes.',
+    fix: 'Check for a slow network, or a master that is busy writing a snapshot. As a long-term fix, raise repl-timeout on both nodes.',
     source: `${replication}, replicationCron`,
   },
 ];
@@ -50,13 +50,13 @@ function recentFullResyncs(lines: readonly string[]): readonly string[] {
 const passwordFix =
   'Restart the node to discard the change made with CONFIG SET. To change the password permanently, change it on every node.';
 
-export const redisLinkChecks: readonly Check[] = [
+export const redisReplicationLinkChecks: readonly DoctorCheck[] = [
   {
     id: 'redis.password',
     area: 'redis',
     what: 'every node accepts the password configured for its container',
     why: 'The node also rejects Sentinels, replicas and the application. If it is the master, it is replaced, and writes from clients that know the new password are lost.',
-    mend: passwordFix,
+    fix: passwordFix,
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/security/acl/ (requirepass)',
     find: findChangedPasswords,
   },
@@ -65,16 +65,16 @@ export const redisLinkChecks: readonly Check[] = [
     area: 'redis',
     what: 'every replica can replicate from its master',
     why: 'A disconnected replica receives no writes, so new data has fewer copies and is lost if those nodes fail.',
-    mend: 'Read the log of the replica: paws-top logs SERVICE.',
+    fix: 'Read the log of the replica: paws-top logs SERVICE.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/',
     find: findBrokenReplicationLinks,
   },
 ];
 
 /** Finds nodes that reject our password. NOAUTH is ignored: it means that we have no password, not that it changed. */
-function findChangedPasswords({ seen }: DoctorFacts): readonly CheckProblem[] {
-  const master = seen?.report.redis?.master ?? null;
-  return (seen?.snapshot.redis ?? []).flatMap(({ name, container, reading: { problem, value } }) => {
+function findChangedPasswords({ stackState }: DoctorFacts): readonly CheckProblem[] {
+  const master = stackState?.report.redis?.master ?? null;
+  return (stackState?.snapshot.redis ?? []).flatMap(({ name, container, reading: { problem, value } }) => {
     if (problem?.kind !== 'unauthorized' || !/WRONGPASS|invalid password/.test(problem.message)) return [];
     // A node that has never answered may also have been the master.
     const replaced = master !== null && master !== name && value?.role !== 'slave';
@@ -82,8 +82,8 @@ function findChangedPasswords({ seen }: DoctorFacts): readonly CheckProblem[] {
       ? `; if it was master before ${master}, writes that it still accepts will be lost`
       : '';
     const text = `the node rejects the password that its container was started with${dataLossWarning}`;
-    const mend = `${passwordFix}\ndocker restart ${container}`;
-    return [{ level: 'bad', subject: name, text, how: `AUTH: ${problem.message}`, mend }];
+    const fix = `${passwordFix}\ndocker restart ${container}`;
+    return [{ level: 'bad', subject: name, text, how: `AUTH: ${problem.message}`, fix }];
   });
 }
 
@@ -91,19 +91,19 @@ function findChangedPasswords({ seen }: DoctorFacts): readonly CheckProblem[] {
 const linkRestoredPattern =
   /Successful partial resynchronization|REPLICA sync: (Finished|Master accepted)|MASTER MODE enabled/;
 
-function findBrokenReplicationLinks({ seen, lastLines }: DoctorFacts): readonly CheckProblem[] {
-  return unlinkedRedisNodes(seen).flatMap((row) => {
-    const lines = lastLines[row.container ?? ''] ?? [];
+function findBrokenReplicationLinks({ stackState, lastLogLines }: DoctorFacts): readonly CheckProblem[] {
+  return unlinkedRedisNodes(stackState).flatMap((row) => {
+    const lines = lastLogLines[row.container ?? ''] ?? [];
     const resyncs = recentFullResyncs(lines);
     if (resyncs.length < resyncLoopThreshold) {
       const recent = lines.slice(lines.findLastIndex((line) => linkRestoredPattern.test(line)) + 1);
       const since = { [row.container ?? '']: recent };
-      return diagnoseFromLog(row, 'the replication link is down', { lastLines: since, causes: linkCauses });
+      return diagnoseFromLog(row, 'the replication link is down', { lastLogLines: since, causes: linkCauses });
     }
     const text = 'the replica keeps repeating a full resync and is disconnected before it catches up';
     const how = `logged ${resyncs.length} times: ${resyncs.at(-1)?.trim()}`;
-    const mend =
+    const fix =
       'Raise the replication buffer limit in redis-cli on the master:\nCONFIG SET client-output-buffer-limit "replica 0 0 0"';
-    return [{ level: 'bad', subject: row.name, text, how, mend }];
+    return [{ level: 'bad', subject: row.name, text, how, fix }];
   });
 }

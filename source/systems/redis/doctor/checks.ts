@@ -1,64 +1,69 @@
-import { list } from '../../../base/format.ts';
+import { formatList } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Check, CheckProblem } from '../../kit/check.ts';
-import { clientBlockingProblems, memberCountOf, probeResultsOf, replicatedRedis } from '../../kit/facts-state.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
+import {
+  clientBlockingProblems,
+  memberCountOf,
+  probeResultsOf,
+  redisFactsByReplicationSet,
+} from '../../kit/facts-state.ts';
 import type { RedisFacts } from './examined.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';
 
-export const redisChecks: readonly Check[] = [
+export const redisChecks: readonly DoctorCheck[] = [
   {
     id: 'redis.masterauth',
     area: 'redis',
     what: 'every node can authenticate to another as a replica',
     why: 'Without the password, a former master cannot replicate from the new one after a failover, so it stays out of date.',
-    mend: 'Set masterauth to the password of the other nodes in the configuration file, because any node can become a replica.',
+    fix: 'Set masterauth to the password of the other nodes in the configuration file, because any node can become a replica.',
     source: `${replication} (setting a replica to authenticate to a master)`,
     find: (facts) =>
-      replicatedRedis(facts).flatMap((nodes) => findMissingMasterauth(nodes, hasAutomaticFailover(facts))),
+      redisFactsByReplicationSet(facts).flatMap((nodes) => findMissingMasterauth(nodes, hasAutomaticFailover(facts))),
   },
   {
     id: 'redis.requirepass',
     area: 'redis',
     what: 'either all nodes require a password or none does',
     why: 'Clients, replicas and Sentinels use one password for all nodes, so after a failover they are rejected or the master is unprotected.',
-    mend: 'Set the same requirepass on every node.',
+    fix: 'Set the same requirepass on every node.',
     source: `${replication} (setting a replica to authenticate to a master)`,
-    find: (facts) => replicatedRedis(facts).flatMap(findInconsistentPasswords),
+    find: (facts) => redisFactsByReplicationSet(facts).flatMap(findInconsistentPasswords),
   },
   {
     id: 'redis.persistence',
     area: 'redis',
     what: 'a master that restarts keeps its data',
     why: 'If a master restarts without its data before a failover begins, its replicas copy the empty data set and lose their data too.',
-    mend: 'CONFIG SET appendonly yes, then CONFIG REWRITE.',
+    fix: 'CONFIG SET appendonly yes, then CONFIG REWRITE.',
     source: `${replication} (safety of replication when master has persistence turned off)`,
-    find: (facts) => replicatedRedis(facts).flatMap(findMissingPersistence),
+    find: (facts) => redisFactsByReplicationSet(facts).flatMap(findMissingPersistence),
   },
   {
     id: 'redis.replica-writable',
     area: 'redis',
     what: 'replicas are read-only',
     why: 'Data written to a replica exists on no other node and is lost at the next full resync.',
-    mend: 'CONFIG SET replica-read-only yes, then CONFIG REWRITE.',
+    fix: 'CONFIG SET replica-read-only yes, then CONFIG REWRITE.',
     source: `${replication} (read-only replica)`,
-    find: (facts) => replicatedRedis(facts).flatMap(findWritableReplicas),
+    find: (facts) => redisFactsByReplicationSet(facts).flatMap(findWritableReplicas),
   },
   {
     id: 'redis.no-candidate',
     area: 'redis',
     what: 'at least one replica can be promoted',
     why: 'Sentinels never promote a replica with priority 0. If all replicas have priority 0, there is no failover candidate.',
-    mend: 'CONFIG SET replica-priority 100 on a replica, then CONFIG REWRITE.',
+    fix: 'CONFIG SET replica-priority 100 on a replica, then CONFIG REWRITE.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/ (replicas priority)',
-    find: (facts) => replicatedRedis(facts).flatMap((nodes) => findMissingFailoverCandidate(nodes, facts)),
+    find: (facts) => redisFactsByReplicationSet(facts).flatMap((nodes) => findMissingFailoverCandidate(nodes, facts)),
   },
   {
     id: 'redis.eviction',
     area: 'redis',
     what: 'keys are never evicted',
     why: 'With an eviction policy, a node deletes keys when its memory is full, so acknowledged writes can disappear.',
-    mend: 'Unless Redis is only a cache, run CONFIG SET maxmemory-policy noeviction, then CONFIG REWRITE.',
+    fix: 'Unless Redis is only a cache, run CONFIG SET maxmemory-policy noeviction, then CONFIG REWRITE.',
     source: 'https://redis.io/docs/latest/develop/reference/eviction/',
     find: ({ redis }) => redis.flatMap(findEvictionPolicy),
   },
@@ -67,7 +72,7 @@ export const redisChecks: readonly Check[] = [
     area: 'redis',
     what: 'the Redis master accepts writes',
     why: 'A master in this state still serves reads and appears healthy, but it rejects every write.',
-    mend: 'Check the log of the master for the cause.',
+    fix: 'Check the log of the master for the cause.',
     source:
       'redis.io/docs/latest/operate/oss_and_stack/management/persistence/; redis.conf (stop-writes-on-bgsave-error, min-replicas-to-write)',
     find: (facts) => clientBlockingProblems(facts, 'redis'),
@@ -88,7 +93,7 @@ function findMissingMasterauth(redis: readonly RedisFacts[], hasSentinels: boole
 function findInconsistentPasswords(redis: readonly RedisFacts[]): readonly CheckProblem[] {
   const passwordless = redis.filter(({ requirepassSet }) => !requirepassSet).map(({ member }) => member);
   if (passwordless.length === 0 || passwordless.length === redis.length) return [];
-  const text = `no password is set on ${list(passwordless)}, but the other nodes require one`;
+  const text = `no password is set on ${formatList(passwordless)}, but the other nodes require one`;
   return [{ level: 'bad', subject: null, text, how: 'CONFIG GET requirepass' }];
 }
 
@@ -101,11 +106,11 @@ function findMissingPersistence(redis: readonly RedisFacts[]): readonly CheckPro
 
 function findMissingFailoverCandidate(redis: readonly RedisFacts[], facts: DoctorFacts): readonly CheckProblem[] {
   if (!hasAutomaticFailover(facts)) return [];
-  const roles = new Map(probeResultsOf(facts, 'redis').map(({ member, claim }) => [member, claim.role]));
+  const roles = new Map(probeResultsOf(facts, 'redis').map(({ member, status }) => [member, status.role]));
   const replicas = redis.filter(({ member }) => roles.get(member) === 'slave');
   const unpromotable = replicas.filter(({ config }) => config['replica-priority'] === '0').map(({ member }) => member);
   if (unpromotable.length === 0 || unpromotable.length < replicas.length) return [];
-  const text = `no replica can be promoted: replica-priority is 0 on ${list(unpromotable)}`;
+  const text = `no replica can be promoted: replica-priority is 0 on ${formatList(unpromotable)}`;
   return [{ level: 'bad', subject: null, text, how: 'CONFIG GET replica-priority' }];
 }
 

@@ -1,9 +1,9 @@
-import type { Access } from '../../../engine/types.ts';
-import { textOf } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { stringOrEmpty } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
-import { parseInfo } from '../ask/client.ts';
+import { parseInfoReply } from '../ask/client.ts';
 import { openRedisSession } from '../ask/session.ts';
-import { fieldsOfReply } from '../sentinel/probe.ts';
+import { redisReplyToObject } from '../sentinel/probe.ts';
 import type { RedisFacts } from './examined.ts';
 
 /** The settings to read. None of them is a secret. */
@@ -21,20 +21,22 @@ const settings = [
 const secrets = ['masterauth', 'requirepass'];
 
 /** Reads a server's settings with CONFIG GET and INFO. Passwords are redacted to set or not set. @throws StackError */
-export async function readRedisFacts(access: Access): Promise<RedisFacts> {
+export async function readRedisFacts(access: MemberAccess): Promise<RedisFacts> {
   const session = openRedisSession(access, doctorQueryTimeoutMs);
   try {
     // One command per setting: CONFIG GET accepts several names only since Redis 7.
     const names = [...settings, ...secrets];
     const commands = names.map((name) => ['config', 'get', name] as const);
-    const [info, ...replies] = await session.ask(['info', 'server'], ...commands);
-    const found = Object.fromEntries(replies.flatMap((reply) => Object.entries(fieldsOfReply(reply))));
+    const [info, ...replies] = await session.send(['info', 'server'], ...commands);
+    const found = Object.fromEntries(replies.flatMap((reply) => Object.entries(redisReplyToObject(reply))));
     return {
       member: access.member.name,
-      config: Object.fromEntries(settings.flatMap((name) => (name in found ? [[name, textOf(found[name])]] : []))),
-      masterauthSet: textOf(found.masterauth) !== '',
-      requirepassSet: textOf(found.requirepass) !== '',
-      configFile: parseInfo(textOf(info)).get('config_file') || null,
+      config: Object.fromEntries(
+        settings.flatMap((name) => (name in found ? [[name, stringOrEmpty(found[name])]] : [])),
+      ),
+      masterauthSet: stringOrEmpty(found.masterauth) !== '',
+      requirepassSet: stringOrEmpty(found.requirepass) !== '',
+      configFile: parseInfoReply(stringOrEmpty(info)).get('config_file') || null,
     };
   } finally {
     session.close();

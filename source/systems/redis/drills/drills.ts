@@ -1,28 +1,31 @@
-import { byName } from '../../../base/topology.ts';
+import { compareByName } from '../../../base/topology.ts';
 import {
   type DrillSupport,
-  holdFor,
+  expectNewLeader,
+  holdFaultFor,
   holdUntilRecovered,
-  listOfName,
-  newLeader,
+  nameToList,
   nothingToUndo,
 } from '../../kit/drills/breakable.ts';
-import { predictRedis } from './predict.ts';
+import { predictRedisDowntime } from './predict.ts';
 
 /** The old master is demoted after the Sentinel's next INFO poll, sent every 10 s (sentinel.c, SENTINEL_INFO_PERIOD). */
 const splitBrainWindowMs = 12_000;
 
-export const drills: DrillSupport = {
+export const redisDrills: DrillSupport = {
   roles: {
-    master: { of: ({ redis }) => listOfName(redis?.master), missing: 'Redis has no master: wait until there is one' },
+    master: {
+      membersIn: ({ redis }) => nameToList(redis?.master),
+      missingMessage: 'Redis has no master: wait until there is one',
+    },
     replica: {
-      of: ({ redis }) =>
+      membersIn: ({ redis }) =>
         (redis?.members ?? [])
           .filter((row) => row.role === 'slave' && row.name !== redis?.master)
-          .toSorted(byName)
+          .toSorted(compareByName)
           .slice(0, 1)
           .map(({ name }) => name),
-      missing: 'Redis has no replica: start another member',
+      missingMessage: 'Redis has no replica: start another member',
     },
   },
   drills: [
@@ -31,7 +34,7 @@ export const drills: DrillSupport = {
       label: 'kill master',
       does: 'Kills the container of the Redis master (SIGKILL); the Sentinels promote a replica.',
       breaks: [{ fault: { kind: 'kill' }, target: 'redis.master' }],
-      expects: { redis: newLeader },
+      expects: { redis: expectNewLeader },
       ...holdUntilRecovered,
     },
     {
@@ -39,7 +42,7 @@ export const drills: DrillSupport = {
       label: 'freeze master',
       does: 'Freezes the container of the Redis master; it still acts as a master when it resumes.',
       breaks: [{ fault: { kind: 'pause' }, target: 'redis.master' }],
-      expects: { redis: newLeader },
+      expects: { redis: expectNewLeader },
       ...holdUntilRecovered,
     },
     {
@@ -47,7 +50,7 @@ export const drills: DrillSupport = {
       label: 'cut off master',
       does: 'Isolates the Redis master from all other members with firewall rules, while clients on the host can still write to it.',
       breaks: [{ fault: { kind: 'partition', from: 'all' }, target: 'redis.master' }],
-      expects: { redis: newLeader },
+      expects: { redis: expectNewLeader },
       ...holdUntilRecovered,
     },
     {
@@ -55,17 +58,17 @@ export const drills: DrillSupport = {
       label: 'fail over',
       does: 'Runs a plain SENTINEL FAILOVER; both the old and the new master accept writes for about 10 s (split brain).',
       breaks: [{ fault: { kind: 'sentinel-failover' }, target: 'redis.master' }],
-      expects: { redis: newLeader },
-      ...holdFor(splitBrainWindowMs),
+      expects: { redis: expectNewLeader },
+      ...holdFaultFor(splitBrainWindowMs),
     },
     {
       id: 'redis-switchover',
       label: 'switch over',
       does: 'Runs a planned switchover: pauses writes until a replica has caught up, then promotes that replica.',
       breaks: [{ fault: { kind: 'redis-switchover' }, target: 'redis.master' }],
-      expects: { redis: { ...newLeader, loss: 'none' } },
+      expects: { redis: { ...expectNewLeader, loss: 'none' } },
       ...nothingToUndo,
     },
   ],
-  predict: predictRedis,
+  predict: predictRedisDowntime,
 };

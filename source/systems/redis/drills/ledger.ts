@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
-import { subjectOf } from '../../kit/connection.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { formatMemberLabel } from '../../kit/connection.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
 import {
   finalReadTimeoutMs,
@@ -11,8 +11,8 @@ import {
   ledgerRequestTimeoutMs,
   type WriteOutcome,
 } from '../../kit/drills/ledger-store.ts';
-import { failure, messageOf, noEndpointError, socketFailure } from '../../kit/failures.ts';
-import { explainRedis, openRedisClient, type RedisClient, type RedisCommand } from '../ask/client.ts';
+import { createProbeError, messageOf, noEndpointError, socketFailure } from '../../kit/failures.ts';
+import { openRedisClient, type RedisClient, type RedisCommand, translateRedisError } from '../ask/client.ts';
 
 /** A deletion reaches the replicas within milliseconds, unless one of them is being promoted. */
 const deletionTimeoutMs = 2_000;
@@ -30,17 +30,21 @@ const refusals = /^(READONLY|NOREPLICAS|LOADING|MASTERDOWN|MISCONF|OOM|NOAUTH|NO
 const noMasterError = () => new StackError('rejected.no-leader', 'no responding Redis node is a master');
 
 /** Stores a run's ledger IDs in one Redis set, so that each write and the final read take a single command. */
-export function openRedisStore(access: readonly Access[], run: string): LedgerStore {
+export function openRedisLedgerStore(access: readonly MemberAccess[], run: string): LedgerStore {
   const key = `paws-top:ledger:${run}`;
 
   /** Sends commands to a member over a new connection. Returns null if the member is not a master. */
-  const onMaster = async (target: Access, commands: readonly RedisCommand[], timeoutMs = ledgerRequestTimeoutMs) => {
-    const subject = subjectOf(target.member.name, target.endpoint);
+  const onMaster = async (
+    target: MemberAccess,
+    commands: readonly RedisCommand[],
+    timeoutMs = ledgerRequestTimeoutMs,
+  ) => {
+    const subject = formatMemberLabel(target.member.name, target.endpoint);
     const client = openRedisMemberClient(target, timeoutMs);
     try {
       return await withMemberTimeout(sendIfMaster(client, commands), timeoutMs, subject);
     } catch (error) {
-      throw explainRedis(error, subject) ?? socketFailure(subject, error);
+      throw translateRedisError(error, subject) ?? socketFailure(subject, error);
     } finally {
       client.close();
     }
@@ -63,7 +67,7 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
    * Whether the key could reappear from this member: it still has the key, or it is a disconnected replica that may be
    * about to be promoted. False if it does not answer, because a returning replica resyncs from its master.
    */
-  const mayRetainKey = async (target: Access): Promise<boolean> => {
+  const mayRetainKey = async (target: MemberAccess): Promise<boolean> => {
     const client = openRedisMemberClient(target, ledgerRequestTimeoutMs);
     const pending = client
       .send([['role'], ['exists', key]])
@@ -83,8 +87,8 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
 
   return {
     system: 'redis',
-    spread: false,
-    mostHung: Number.POSITIVE_INFINITY,
+    isMultiWriter: false,
+    maxHungWrites: Number.POSITIVE_INFINITY,
     connect: (member) => openLedgerConnection(ledgerAccessOf(access, member), key),
     async prepare() {
       const [policy] = await onAnyMaster(['config', 'get', 'maxmemory-policy']);
@@ -96,9 +100,9 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
     async read(member) {
       const target = ledgerAccessOf(access, member);
       const replies = await onMaster(target, [['smembers', key]], finalReadTimeoutMs);
-      if (replies === null) throw failure('rejected', member, undefined, 'the node is not a master');
+      if (replies === null) throw createProbeError('rejected', member, undefined, 'the node is not a master');
       const ids = replies[0];
-      if (!Array.isArray(ids)) throw ids instanceof Error ? ids : failure('garbage', member);
+      if (!Array.isArray(ids)) throw ids instanceof Error ? ids : createProbeError('garbage', member);
       return new Set(ids.map(String).filter((id) => id !== placeholderElement));
     },
     async durability() {
@@ -129,7 +133,7 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
 /** Placeholder element that creates the key, so that its expiry is set before the first ID is written. */
 const placeholderElement = 'began';
 
-export function openRedisMemberClient(target: Access, timeoutMs: number): RedisClient {
+export function openRedisMemberClient(target: MemberAccess, timeoutMs: number): RedisClient {
   const { endpoint, member } = target;
   if (endpoint === null) throw noEndpointError(member.name);
   return openRedisClient(endpoint, target, timeoutMs);
@@ -157,7 +161,7 @@ const isDisconnectedReplica = (role: unknown): boolean =>
 /** Returns the value from a CONFIG GET reply, or null if the command was not permitted. */
 const settingOf = (reply: unknown): string | null => (Array.isArray(reply) ? String(reply[1] ?? '') : null);
 
-function openLedgerConnection(target: Access, key: string): LedgerConnection {
+function openLedgerConnection(target: MemberAccess, key: string): LedgerConnection {
   const client = openRedisMemberClient(target, ledgerRequestTimeoutMs);
   return {
     check: () => isMaster(client),

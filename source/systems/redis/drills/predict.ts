@@ -1,14 +1,14 @@
-import { isSilentFault, makesUnavailable } from '../../kit/drills/fault-kinds.ts';
+import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import { predictNetworkFaults } from '../../kit/drills/prediction-network.ts';
 import {
   formatSecondsRange,
-  healingStep,
+  healingPredictionStep,
   type PredictionInput,
-  predictionOf,
   predictionStep,
   predictNoDowntime,
+  sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
-import type { Fault, Prediction } from '../../kit/drills/types.ts';
+import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
 import { sentinelSettings } from '../sentinel/settings.ts';
 
 /** Sentinels query each other every second (sentinel.c, SENTINEL_ASK_PERIOD) and ping as often, or every down-after. */
@@ -20,27 +20,31 @@ const infoMs = 10_000;
 const timerMs = 200;
 
 /** Predicts the write downtime of Redis with Sentinel during a drill (based on redis src/sentinel.c). */
-export function predictRedis(input: PredictionInput): Prediction {
-  const { broken, seen } = input;
-  const master = broken.filter(({ system, name }) => system === 'redis' && name === seen.report.redis?.master);
+export function predictRedisDowntime(input: PredictionInput): DowntimePrediction {
+  const { faultedMembers, stackState } = input;
+  const master = faultedMembers.filter(
+    ({ system, name }) => system === 'redis' && name === stackState.report.redis?.master,
+  );
   const kinds = master.map(({ fault }) => fault.kind);
   if (kinds.includes('redis-switchover')) {
     const wait = `writes continue for up to ${formatSecondsRange(infoMs)}, until a Sentinel prefers the candidate`;
-    return predictionOf([predictionStep(0, 2000, `${wait}; then they pause for at most 2 s while it is promoted`)]);
+    return sumPredictionSteps([
+      predictionStep(0, 2000, `${wait}; then they pause for at most 2 s while it is promoted`),
+    ]);
   }
   if (kinds.includes('sentinel-failover')) {
     const text = 'a replica is promoted within 2 s without a vote; both masters accept writes for about 10 s';
-    return predictionOf([predictionStep(0, 2000, `${text}, until the old one is demoted`)]);
+    return sumPredictionSteps([predictionStep(0, 2000, `${text}, until the old one is demoted`)]);
   }
   const fault = master.map((one) => one.fault).find(triggersFailover);
   if (fault === undefined) {
-    const faulted = broken.filter(({ system }) => system === 'redis');
+    const faulted = faultedMembers.filter(({ system }) => system === 'redis');
     return predictNetworkFaults(faulted, 'answers') ?? predictNoDowntime(noDowntimeReason(input));
   }
   if (!canElect(input)) {
-    return predictionOf([
+    return sumPredictionSteps([
       predictionStep(0, 0, 'too few Sentinels or replicas remain to fail over'),
-      healingStep(input),
+      healingPredictionStep(input),
     ]);
   }
   return predictFailover(fault, input);
@@ -48,19 +52,20 @@ export function predictRedis(input: PredictionInput): Prediction {
 
 /** Whether the fault hides the master from the Sentinels. A master cut off only from its replicas remains master. */
 const triggersFailover = (fault: Fault): boolean =>
-  makesUnavailable(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('sentinel'));
+  makesMemberUnavailable(fault) &&
+  (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('sentinel'));
 
-function predictFailover(fault: Fault, { seen }: PredictionInput): Prediction {
-  const { downAfterMs = 30_000, failoverTimeoutMs = 180_000 } = sentinelSettings(seen) ?? {};
+function predictFailover(fault: Fault, { stackState }: PredictionInput): DowntimePrediction {
+  const { downAfterMs = 30_000, failoverTimeoutMs = 180_000 } = sentinelSettings(stackState) ?? {};
   const down = formatSecondsRange(downAfterMs);
   const ping = Math.min(pingMs, downAfterMs);
   const restart = fault.kind === 'restart';
   const silent = `the next PING, within ${formatSecondsRange(ping)}, gets no answer, and the master is marked down ${down} later`;
   const closed = `connections to the master close at once, and it is marked down after ${down} without an answer`;
   const tie = `a tied vote is rare and adds ${formatSecondsRange(2 * failoverTimeoutMs)}`;
-  return predictionOf([
+  return sumPredictionSteps([
     ...(restart ? [predictionStep(0, 0, 'the master keeps its role if it restarts before it is marked down')] : []),
-    isSilentFault(fault)
+    causesPeerTimeouts(fault)
       ? predictionStep(downAfterMs, downAfterMs + ping + timerMs, silent)
       : predictionStep(restart ? 0 : downAfterMs, downAfterMs + timerMs, closed),
     predictionStep(0, sentinelQueryIntervalMs, 'the Sentinels query each other once a second and agree within 1 s'),
@@ -69,20 +74,20 @@ function predictFailover(fault: Fault, { seen }: PredictionInput): Prediction {
 }
 
 /** Whether at least one replica and a majority of the Sentinels survive the faults. */
-function canElect({ broken, seen: { report } }: PredictionInput): boolean {
+function canElect({ faultedMembers, stackState: { report } }: PredictionInput): boolean {
   const lostOf = (system: 'redis' | 'sentinel') =>
-    broken.filter((one) => one.system === system && makesUnavailable(one.fault)).length;
+    faultedMembers.filter((one) => one.system === system && makesMemberUnavailable(one.fault)).length;
   const { sentinel, redis } = report;
   if (sentinel === null || redis === null) return false;
   const left = sentinel.quorum.healthy - lostOf('sentinel');
   return left >= Math.max(sentinel.quorum.majority, sentinel.quorum.needed) && redis.members.length > lostOf('redis');
 }
 
-function noDowntimeReason({ broken }: PredictionInput): string {
-  if (broken.some(({ system, fault }) => system === 'sentinel' && makesUnavailable(fault))) {
+function noDowntimeReason({ faultedMembers }: PredictionInput): string {
+  if (faultedMembers.some(({ system, fault }) => system === 'sentinel' && makesMemberUnavailable(fault))) {
     return 'Sentinels only monitor, so losing one does not affect writes';
   }
-  return broken.some(({ system }) => system === 'redis')
+  return faultedMembers.some(({ system }) => system === 'redis')
     ? 'replication is asynchronous, so the master does not wait for replicas'
     : 'the drill does not affect Redis';
 }

@@ -1,14 +1,14 @@
 import { StackError } from '../../../base/errors.ts';
-import { list } from '../../../base/format.ts';
+import { formatList } from '../../../base/format.ts';
 import { findMemberAccess, respondingMembers } from '../../kit/actions/targets.ts';
-import { textOf } from '../../kit/fields.ts';
-import { previewOf } from '../../kit/preview.ts';
+import { stringOrEmpty } from '../../kit/fields.ts';
+import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, StackState } from '../../kit/types.ts';
 import { openRedisSession } from '../ask/session.ts';
 
 const queryTimeoutMs = 2_000;
 
-const base = { scope: 'cluster', system: 'sentinel', many: false, ask: null } as const;
+const base = { scope: 'cluster', system: 'sentinel', acceptsMultiple: false, prompt: null } as const;
 
 const noMasterName = 'no Sentinel reports a monitored master';
 
@@ -17,14 +17,15 @@ const masterNameOf = ({ report }: StackState): string | null => report.redis?.ma
 /** Returns the Sentinel's CKQUORUM reply. @throws StackError with the Sentinel's message if a failover is not possible */
 async function checkQuorum(means: ActionDependencies, name: string, masterName: string): Promise<string> {
   const session = openRedisSession(await findMemberAccess(means, 'sentinel', name), queryTimeoutMs);
-  return textOf((await session.ask(['sentinel', 'ckquorum', masterName]).finally(session.close))[0]);
+  return stringOrEmpty((await session.send(['sentinel', 'ckquorum', masterName]).finally(session.close))[0]);
 }
 
 const reset: Action = {
   ...base,
   id: 'sentinel.reset',
   label: 'Reset Sentinels',
-  does: 'Makes each Sentinel in turn rediscover the replicas and the other Sentinels, which removes those that no longer exist.',
+  description:
+    'Makes each Sentinel in turn rediscover the replicas and the other Sentinels, which removes those that no longer exist.',
   danger: 'disrupts',
   unavailable(_target, seen) {
     if (masterNameOf(seen) === null) return noMasterName;
@@ -33,21 +34,21 @@ const reset: Action = {
       ? 'Redis has no master, so a reset Sentinel could not find the replicas'
       : null;
   },
-  async preview({ seen }) {
-    const name = masterNameOf(seen);
-    const names = respondingMembers('sentinel', seen);
-    return previewOf({
+  async preview({ stackState }) {
+    const name = masterNameOf(stackState);
+    const names = respondingMembers('sentinel', stackState);
+    return createActionPreview({
       effects: [
         'Sentinels are reset one at a time, so a majority can always fail over. Each needs about 10 s to rediscover the replicas and the other Sentinels.',
         'Reads and writes continue.',
       ],
-      literal: names.map((sentinel) => `SENTINEL RESET ${name}   # on ${sentinel}`),
+      commands: names.map((sentinel) => `SENTINEL RESET ${name}   # on ${sentinel}`),
       choices: [{ id: 'go', label: 'reset' }],
     });
   },
-  async run({ means, seen, say, signal }) {
+  async run({ dependencies, stackState, log, signal }) {
     const { resetSentinels } = await import('./reset.ts');
-    return `${list(await resetSentinels(means, { say, signal }))} rediscovered ${masterNameOf(seen)}`;
+    return `${formatList(await resetSentinels(dependencies, { log, signal }))} rediscovered ${masterNameOf(stackState)}`;
   },
 };
 
@@ -55,35 +56,35 @@ const ckquorum: Action = {
   ...base,
   id: 'sentinel.ckquorum',
   label: 'Check quorum',
-  does: 'Asks each Sentinel whether it can reach enough Sentinels to fail over.',
+  description: 'Asks each Sentinel whether it can reach enough Sentinels to fail over.',
   danger: 'safe',
   unavailable: (_target, seen) => (masterNameOf(seen) === null ? noMasterName : null),
-  preview: async ({ seen }) =>
-    previewOf({
+  preview: async ({ stackState }) =>
+    createActionPreview({
       effects: ['Nothing is changed.'],
-      literal: respondingMembers('sentinel', seen).map(
-        (name) => `SENTINEL CKQUORUM ${masterNameOf(seen)}   # on ${name}`,
+      commands: respondingMembers('sentinel', stackState).map(
+        (name) => `SENTINEL CKQUORUM ${masterNameOf(stackState)}   # on ${name}`,
       ),
       choices: [{ id: 'go', label: 'check' }],
     }),
-  async run({ means, seen, say }) {
-    const masterName = masterNameOf(seen) ?? '';
-    const names = respondingMembers('sentinel', seen);
+  async run({ dependencies, stackState, log }) {
+    const masterName = masterNameOf(stackState) ?? '';
+    const names = respondingMembers('sentinel', stackState);
     const failed: string[] = [];
     for (const name of names) {
-      const reply = await checkQuorum(means, name, masterName).catch((error: unknown) => {
+      const reply = await checkQuorum(dependencies, name, masterName).catch((error: unknown) => {
         if (!(error instanceof StackError)) throw error;
         failed.push(name);
         return error.message;
       });
-      say(`${name}: ${reply}`);
+      log(`${name}: ${reply}`);
     }
     if (failed.length > 0)
       throw new StackError(
         'rejected.no-quorum',
-        `quorum check failed on ${list(failed)}: a failover would not be possible`,
+        `quorum check failed on ${formatList(failed)}: a failover would not be possible`,
       );
-    return `${list(names)} can fail over: enough Sentinels are reachable`;
+    return `${formatList(names)} can fail over: enough Sentinels are reachable`;
   },
 };
 

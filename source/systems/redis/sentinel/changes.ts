@@ -1,33 +1,33 @@
 import type { Fact } from '../../../base/events.ts';
-import type { Difference } from '../../../stack/differences.ts';
+import type { ChangeEvent } from '../../../stack/differences.ts';
 import type { SentinelReport } from '../../../stack/report.ts';
 import { createDifference, pairRowsByName } from '../../kit/changes.ts';
-import type { FactMeaning } from '../../system.ts';
-import { disagreementOf, downFlagEvent, masterAgreementEvent, tiltEvent } from './facts.ts';
+import type { FactInterpretation } from '../../system.ts';
+import { describeSentinelDisagreement, masterAgreementEvent, masterDownFlagEvent, sentinelTiltEvent } from './facts.ts';
 
 /** Lists changes in the Sentinels' view of the master (identity, s_down, o_down) and in their ability to fail over. */
-export function sentinelChanges(old: SentinelReport, now: SentinelReport): Difference[] {
+export function diffSentinelReports(old: SentinelReport, now: SentinelReport): ChangeEvent[] {
   const changed = pairRowsByName(old.members, now.members).filter(({ is }) => is.reading === 'ok');
   const viewsOf = (report: SentinelReport) =>
     report.members.flatMap((row) =>
       row.reading === 'ok' && row.masterSeen !== null ? [[row.name, row.masterSeen] as const] : [],
     );
-  const events: Difference[] = [];
+  const events: ChangeEvent[] = [];
   for (const flag of ['sdown', 'odown'] as const) {
     for (const isSet of [true, false]) {
       const rows = changed.filter(
         ({ was, is }) => is[flag] === isSet && was[flag] === !isSet && was.masterSeen === is.masterSeen,
       );
       const [master, names] = [rows[0]?.is.masterSeen, rows.map(({ is }) => is.name)];
-      if (master != null) events.push(downFlagEvent(flag, isSet, master, names));
+      if (master != null) events.push(masterDownFlagEvent(flag, isSet, master, names));
     }
   }
   const [first] = viewsOf(now);
-  const disagreement = disagreementOf(viewsOf(now));
-  if (first !== undefined && disagreement !== disagreementOf(viewsOf(old)))
+  const disagreement = describeSentinelDisagreement(viewsOf(now));
+  if (first !== undefined && disagreement !== describeSentinelDisagreement(viewsOf(old)))
     events.push(masterAgreementEvent(disagreement, first[1]));
   for (const { was, is } of changed)
-    if (was.tilt !== is.tilt && was.tilt !== null) events.push(tiltEvent(is.name, is.tilt === true));
+    if (was.tilt !== is.tilt && was.tilt !== null) events.push(sentinelTiltEvent(is.name, is.tilt === true));
   const lostText = `too few Sentinels to fail over · ${now.quorum.healthy}/${now.quorum.size}`;
   if (old.verdict !== 'down' && now.verdict === 'down')
     events.push(createDifference('sentinel.quorum-lost', 'bad', lostText));
@@ -37,10 +37,10 @@ export function sentinelChanges(old: SentinelReport, now: SentinelReport): Diffe
 }
 
 /** Interprets a Sentinel fact for incident tracking. The s_down and o_down facts apply to Redis, not to Sentinel. */
-export function sentinelMeaning({ topic, value }: Fact): FactMeaning {
+export function interpretSentinelFact({ topic, value }: Fact): FactInterpretation {
   if (topic === 'sentinel.master') return { elected: value !== null };
   if (!/^sentinel\.[so]down\./.test(topic)) return {};
   // A master in o_down counts as not accepting writes, even if it still reports the master role.
   const gone = topic.startsWith('sentinel.odown.') && value === 'yes';
-  return { of: 'redis', detected: value === 'yes', ...(gone ? { taken: false } : {}) };
+  return { system: 'redis', detected: value === 'yes', ...(gone ? { acceptsWrites: false } : {}) };
 }

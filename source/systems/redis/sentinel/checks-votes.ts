@@ -1,17 +1,17 @@
-import { list, plural } from '../../../base/format.ts';
+import { formatList, plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
-import type { Check, CheckProblem } from '../../kit/check.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import type { SentinelFacts } from './examined.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
-export const sentinelVoteChecks: readonly Check[] = [
+export const sentinelVoteChecks: readonly DoctorCheck[] = [
   {
     id: 'sentinel.few',
     area: 'sentinel',
     what: 'there are at least three Sentinels',
     why: 'A failover requires a majority of votes: two Sentinels cannot lose either one, and a single Sentinel has no other to confirm a failure.',
-    mend: 'Run three Sentinels, on separate machines if possible.',
+    fix: 'Run three Sentinels, on separate machines if possible.',
     source: `${docs} (fundamental things to know before deploying)`,
     find: ({ sentinel }) => findTooFewSentinels(sentinel),
   },
@@ -20,7 +20,7 @@ export const sentinelVoteChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'the number of voters is odd',
     why: 'An even number of Sentinels tolerates no more failures than one Sentinel fewer, but requires a larger majority.',
-    mend: 'Add or remove a Sentinel. After a removal, run SENTINEL RESET NAME on the others so that they stop counting it.',
+    fix: 'Add or remove a Sentinel. After a removal, run SENTINEL RESET NAME on the others so that they stop counting it.',
     source: `${docs} (Sentinel quorum)`,
     find: ({ sentinel }) => findEvenVoterCount(sentinel),
   },
@@ -29,7 +29,7 @@ export const sentinelVoteChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'the quorum is a majority',
     why: 'With a lower quorum, a minority of Sentinels can trigger a failover; with a higher one, losing a minority prevents all failovers.',
-    mend: 'Run SENTINEL SET NAME quorum NUMBER on every Sentinel, where NUMBER is a majority of the Sentinels.',
+    fix: 'Run SENTINEL SET NAME quorum NUMBER on every Sentinel, where NUMBER is a majority of the Sentinels.',
     source: `${docs} (Sentinel quorum)`,
     find: ({ sentinel }) => findBadQuorums(sentinel),
   },
@@ -38,7 +38,7 @@ export const sentinelVoteChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'the Sentinels know the same voters',
     why: 'A Sentinel that still counts a removed peer may never get enough votes; one that is missing a peer can fail over without a true majority.',
-    mend: 'Run SENTINEL RESET NAME on each Sentinel in turn, 30 s apart, while the master is up.',
+    fix: 'Run SENTINEL RESET NAME on each Sentinel in turn, 30 s apart, while the master is up.',
     source: `${docs} (adding or removing Sentinels); gitlab.com/gitlab-com/gl-infra/observability/team/-/issues/1385`,
     find: ({ sentinel }) => findDifferingSetting(sentinel, 'voters', 'the number of voters'),
   },
@@ -47,7 +47,7 @@ export const sentinelVoteChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'all Sentinels have the same settings',
     why: 'SENTINEL SET changes only one Sentinel, so the others then decide by different rules.',
-    mend: 'Run the same SENTINEL SET command on every Sentinel.',
+    fix: 'Run the same SENTINEL SET command on every Sentinel.',
     source: `${docs} (reconfiguring Sentinel at runtime)`,
     find: ({ sentinel }) => [
       ...findDifferingSetting(sentinel, 'quorum', 'quorum'),
@@ -94,7 +94,7 @@ function findBadQuorums(sentinel: readonly SentinelFacts[]): readonly CheckProbl
     const nonMajority = views.filter(({ quorum }) => quorum !== majority);
     const groups = [...Map.groupBy(nonMajority, ({ quorum }) => quorum)].toSorted(([a], [b]) => a - b);
     return groups.map(([quorum, group]): CheckProblem => {
-      const where = group.length === views.length ? 'every Sentinel' : list(group.map(({ member }) => member));
+      const where = group.length === views.length ? 'every Sentinel' : formatList(group.map(({ member }) => member));
       const text = `the quorum for ${name} is ${quorum} of ${voters} on ${where}: ${describeQuorumRisk(quorum, voters, majority)}`;
       return { level: quorum > voters ? 'bad' : 'warning', subject: null, text, how: 'SENTINEL MASTERS: quorum' };
     });
@@ -115,7 +115,7 @@ function findDifferingSetting(
   return byMaster(sentinel).flatMap(([name, views]) => {
     if (new Set(views.map((view) => view[field])).size < 2) return [];
     const each = views.map((view) => `${view[field]} on ${view.member}`);
-    const text = `${settingName} for ${name} is ${list(each)}`;
+    const text = `${settingName} for ${name} is ${formatList(each)}`;
     return [{ level: 'warning' as const, subject: null, text, how: 'SENTINEL MASTERS on each Sentinel' }];
   });
 }

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
-import { duration, list } from '../../../base/format.ts';
-import { memberAt, mostFrequent } from '../../../base/members.ts';
+import { formatDuration, formatList } from '../../../base/format.ts';
+import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Check, CheckProblem } from '../../kit/check.ts';
+import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
 import type { SentinelFacts } from './examined.ts';
 
@@ -15,13 +15,13 @@ const longDownAfterMs = 60_000;
 /** The election, the promotion and each replica's reconfiguration all use part of failover-timeout (redis src/sentinel.c). */
 const minFailoverTimeoutFactor = 3;
 
-export const sentinelChecks: readonly Check[] = [
+export const sentinelChecks: readonly DoctorCheck[] = [
   {
     id: 'sentinel.host-names',
     area: 'sentinel',
     what: 'Sentinels monitor the master by IP address',
     why: 'The host name of a stopped container no longer resolves, and Sentinel can then neither fail over nor restart.',
-    mend: 'Give the nodes static addresses, and monitor those: sentinel monitor NAME ADDRESS PORT QUORUM.',
+    fix: 'Give the nodes static addresses, and monitor those: sentinel monitor NAME ADDRESS PORT QUORUM.',
     source: 'https://github.com/redis/redis/issues/12753; https://github.com/bitnami/containers/issues/53232',
     find: ({ sentinel }) => sentinel.flatMap(findHostnameUse),
   },
@@ -30,7 +30,7 @@ export const sentinelChecks: readonly Check[] = [
     area: 'sentinel',
     what: "a Sentinel's configuration outlives its container",
     why: 'The file records the current master. Without it, a recreated Sentinel monitors the originally configured master again.',
-    mend: 'Mount a volume on the directory of the file, and copy the initial configuration there only if the file does not exist.',
+    fix: 'Mount a volume on the directory of the file, and copy the initial configuration there only if the file does not exist.',
     source: `${docs} (Sentinel and Docker; configuration file is mandatory); verified by experiment`,
     find: ({ sentinel }) => sentinel.flatMap(findEphemeralConfig),
   },
@@ -39,7 +39,7 @@ export const sentinelChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'a Sentinel can rewrite its configuration',
     why: 'Sentinel saves its state by renaming a new file over the old one. That fails if the file itself is mounted, so the state is lost.',
-    mend: 'Mount the directory instead of the file.',
+    fix: 'Mount the directory instead of the file.',
     source: 'https://github.com/redis/docker-library-redis/issues/287',
     find: ({ sentinel }) => sentinel.flatMap(findSingleFileMount),
   },
@@ -48,7 +48,7 @@ export const sentinelChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'Sentinels have the password of the master',
     why: 'Without the password, the nodes reject every Sentinel command: the master is marked down, and no replica can be promoted.',
-    mend: 'Run SENTINEL SET NAME auth-pass … on every Sentinel, passing the password from a file or stdin.',
+    fix: 'Run SENTINEL SET NAME auth-pass … on every Sentinel, passing the password from a file or stdin.',
     source: `${docs} (configuring Sentinel instances with authentication)`,
     find: findMissingAuthPass,
   },
@@ -57,7 +57,7 @@ export const sentinelChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'the Sentinel timeouts are reasonable',
     why: 'A short down-after-milliseconds turns brief stalls into failovers, a long one prolongs downtime, and a short failover-timeout aborts failovers.',
-    mend: 'On every Sentinel, set values such as: SENTINEL SET NAME down-after-milliseconds 5000 failover-timeout 60000.',
+    fix: 'On every Sentinel, set values such as: SENTINEL SET NAME down-after-milliseconds 5000 failover-timeout 60000.',
     source: `${docs} (other Sentinel options); redis src/sentinel.c`,
     find: ({ sentinel }) => findBadTimings(sentinel),
   },
@@ -66,7 +66,7 @@ export const sentinelChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'no Sentinel is in TILT mode',
     why: 'After a clock jump or a stall, a Sentinel keeps monitoring but does not fail over for 30 s.',
-    mend: 'Wait 30 s. If TILT recurs, check whether the machine is suspended, overloaded or having its clock adjusted.',
+    fix: 'Wait 30 s. If TILT recurs, check whether the machine is suspended, overloaded or having its clock adjusted.',
     source: `${docs} (TILT mode)`,
     find: findTiltedSentinels,
   },
@@ -75,7 +75,7 @@ export const sentinelChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'all Sentinels report the same master',
     why: 'Applications that query different Sentinels write to different nodes (split brain), and the writes to one node are lost.',
-    mend: 'Run SENTINEL RESET NAME on the Sentinel that is wrong. If that does not help, run SENTINEL REMOVE and then SENTINEL MONITOR with the correct address.',
+    fix: 'Run SENTINEL RESET NAME on the Sentinel that is wrong. If that does not help, run SENTINEL REMOVE and then SENTINEL MONITOR with the correct address.',
     source: docs,
     find: findMasterDisagreement,
   },
@@ -84,7 +84,7 @@ export const sentinelChecks: readonly Check[] = [
     area: 'sentinel',
     what: 'every replica and Sentinel known to the Sentinels is reachable',
     why: 'Sentinels never forget a peer: a removed Sentinel still counts as a voter, and a removed replica can delay a failover.',
-    mend: 'Start the missing member again, or run SENTINEL RESET NAME on each Sentinel in turn while the master is up.',
+    fix: 'Start the missing member again, or run SENTINEL RESET NAME on each Sentinel in turn while the master is up.',
     source: `${docs} (removing the old master or unreachable replicas)`,
     find: ({ sentinel }) => findStalePeers(sentinel),
   },
@@ -108,21 +108,26 @@ function findHostnameUse(sentinel: SentinelFacts): readonly CheckProblem[] {
   return [{ level: 'warning', subject: member, text, how: `SENTINEL CONFIG GET ${setting} returns yes` }];
 }
 
-function findEphemeralConfig({ member, configFile, configKept, configMountedAlone }: SentinelFacts): CheckProblem[] {
-  if (configKept !== false || configMountedAlone) return [];
+function findEphemeralConfig({
+  member,
+  configFile,
+  isConfigPersistent,
+  isConfigSingleFileMount,
+}: SentinelFacts): CheckProblem[] {
+  if (isConfigPersistent !== false || isConfigSingleFileMount) return [];
   const text = `the configuration file ${configFile} is lost when the container is recreated`;
   return [{ level: 'bad', subject: member, text, how: 'INFO server: config_file, and the mounts of its container' }];
 }
 
-function findSingleFileMount({ member, configFile, configMountedAlone }: SentinelFacts): readonly CheckProblem[] {
-  if (!configMountedAlone) return [];
+function findSingleFileMount({ member, configFile, isConfigSingleFileMount }: SentinelFacts): readonly CheckProblem[] {
+  if (!isConfigSingleFileMount) return [];
   const text = `${configFile} is mounted as a single file, so the Sentinel cannot replace it`;
   return [{ level: 'bad', subject: member, text, how: 'INFO server: config_file, and the mounts of its container' }];
 }
 
-function findMissingAuthPass({ redis, sentinel, seen }: DoctorFacts): readonly CheckProblem[] {
+function findMissingAuthPass({ redis, sentinel, stackState }: DoctorFacts): readonly CheckProblem[] {
   const requiresPassword = (host: string): boolean => {
-    const master = memberAt(seen?.snapshot.redis ?? [], host)?.name;
+    const master = findMemberByAddress(stackState?.snapshot.redis ?? [], host)?.name;
     return redis.some(({ member, requirepassSet }) => member === master && requirepassSet);
   };
   return sentinel.flatMap(({ member, monitors, configFile }) =>
@@ -144,48 +149,48 @@ function findBadTimings(sentinel: readonly SentinelFacts[]): readonly CheckProbl
   return [...Map.groupBy(found, ({ text }) => text)].map(([text, group]) => ({
     level: 'warning',
     subject: null,
-    text: `${text} (${list(group.map(({ member }) => member))})`,
+    text: `${text} (${formatList(group.map(({ member }) => member))})`,
     how: 'SENTINEL MASTERS: down-after-milliseconds, failover-timeout',
   }));
 }
 
 function timingProblemsOf({ name, downAfterMs, failoverTimeoutMs }: SentinelFacts['monitors'][number]): string[] {
-  const after = `down-after-milliseconds of ${name} is ${duration(downAfterMs)}`;
-  const timeout = `failover-timeout of ${name} is ${duration(failoverTimeoutMs)}, less than ${minFailoverTimeoutFactor} times`;
+  const after = `down-after-milliseconds of ${name} is ${formatDuration(downAfterMs)}`;
+  const timeout = `failover-timeout of ${name} is ${formatDuration(failoverTimeoutMs)}, less than ${minFailoverTimeoutFactor} times`;
   const isTimeoutShort = failoverTimeoutMs < minFailoverTimeoutFactor * downAfterMs;
   return [
     ...(downAfterMs < shortDownAfterMs ? [`${after}: even a stall that short triggers a failover`] : []),
     ...(downAfterMs > longDownAfterMs ? [`${after}: a failed master goes undetected for that long`] : []),
-    ...(isTimeoutShort ? [`${timeout} the down-after-milliseconds of ${duration(downAfterMs)}`] : []),
+    ...(isTimeoutShort ? [`${timeout} the down-after-milliseconds of ${formatDuration(downAfterMs)}`] : []),
   ];
 }
 
 function findTiltedSentinels(facts: DoctorFacts): readonly CheckProblem[] {
   const text = 'the Sentinel is in TILT mode and does not take part in failovers';
   return probeResultsOf(facts, 'sentinel')
-    .filter(({ claim }) => claim.tilt)
+    .filter(({ status }) => status.tilt)
     .map(({ member }) => ({ level: 'warning', subject: member, text, how: 'INFO sentinel: sentinel_tilt' }));
 }
 
 function findMasterDisagreement(facts: DoctorFacts): readonly CheckProblem[] {
-  const redis = facts.seen?.snapshot.redis ?? [];
-  const memberNameAt = (address: string) => memberAt(redis, address)?.name ?? address;
-  const views = probeResultsOf(facts, 'sentinel').flatMap(({ member, claim }) =>
-    claim.masters.map(({ name, address }) => ({ member, name, master: memberNameAt(address) })),
+  const redis = facts.stackState?.snapshot.redis ?? [];
+  const memberNameAt = (address: string) => findMemberByAddress(redis, address)?.name ?? address;
+  const views = probeResultsOf(facts, 'sentinel').flatMap(({ member, status }) =>
+    status.masters.map(({ name, address }) => ({ member, name, master: memberNameAt(address) })),
   );
   return Object.entries(Object.groupBy(views, ({ name }) => name)).flatMap(([name, of = []]) => {
     const common = mostFrequent(of.map(({ master }) => master))?.value;
     const others = of.filter(({ master }) => master !== common);
     if (others.length === 0) return [];
     const each = others.map(({ member, master }) => `${member} reports ${master}`);
-    const text = `the Sentinels disagree about the master of ${name}: ${list(each)}, the others report ${common}`;
+    const text = `the Sentinels disagree about the master of ${name}: ${formatList(each)}, the others report ${common}`;
     return [{ level: 'bad' as const, subject: null, text, how: 'SENTINEL MASTERS on each Sentinel' }];
   });
 }
 
 function findStalePeers(sentinel: readonly SentinelFacts[]): readonly CheckProblem[] {
   const silent = sentinel.flatMap(({ member, monitors }) =>
-    monitors.flatMap(({ name, silent: peers }) => peers.map((peer) => ({ ...peer, name, member }))),
+    monitors.flatMap(({ name, downPeers: peers }) => peers.map((peer) => ({ ...peer, name, member }))),
   );
   const long = silent.filter(({ ms }) => ms >= stalePeerMs);
   const groups = Object.values(Object.groupBy(long, ({ kind, address, name }) => `${kind} ${address} ${name}`));
@@ -193,8 +198,8 @@ function findStalePeers(sentinel: readonly SentinelFacts[]): readonly CheckProbl
     const [first] = group;
     const kind = first?.kind === 'sentinel' ? 'Sentinel' : 'replica';
     const longest = Math.max(...group.map(({ ms }) => ms));
-    const known = list(group.map(({ member }) => member));
-    const text = `this ${kind} of ${first?.name} has been down for ${duration(longest)} but is still listed by ${known}`;
+    const known = formatList(group.map(({ member }) => member));
+    const text = `this ${kind} of ${first?.name} has been down for ${formatDuration(longest)} but is still listed by ${known}`;
     const how = 'SENTINEL REPLICAS, SENTINEL SENTINELS: s-down-time';
     return { level: 'warning', subject: first?.address ?? null, text, how };
   });

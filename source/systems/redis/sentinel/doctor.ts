@@ -1,11 +1,11 @@
-import type { Examination } from '../../system.ts';
+import type { SystemDoctor } from '../../system.ts';
 import { sentinelChecks } from './checks.ts';
 import { sentinelVoteChecks } from './checks-votes.ts';
 import { readSentinelFacts } from './examine.ts';
 import type { SentinelFacts } from './examined.ts';
 
-export const examination: Examination<SentinelFacts> = {
+export const sentinelDoctor: SystemDoctor<SentinelFacts> = {
   checks: [...sentinelChecks, ...sentinelVoteChecks],
-  read: (examined, { unread }) =>
-    unread.attempt(`Settings of ${examined.access.member.name}`, () => readSentinelFacts(examined, unread)),
+  read: (examined, { readFailures }) =>
+    readFailures.attempt(`Settings of ${examined.access.member.name}`, () => readSentinelFacts(examined, readFailures)),
 };

@@ -1,17 +1,17 @@
-import { byName } from '../../../base/topology.ts';
-import { type DrillSupport, holdFor, noDowntime, observationMs } from '../../kit/drills/breakable.ts';
-import { tiltBlocker } from './facts.ts';
+import { compareByName } from '../../../base/topology.ts';
+import { type DrillSupport, expectNoDowntime, faultObservationMs, holdFaultFor } from '../../kit/drills/breakable.ts';
+import { sentinelTiltMessage } from './facts.ts';
 
-export const drills: DrillSupport = {
+export const sentinelDrills: DrillSupport = {
   roles: {
     any: {
-      of: ({ sentinel }) =>
+      membersIn: ({ sentinel }) =>
         (sentinel?.members ?? [])
           .filter((row) => row.reading === 'ok')
-          .toSorted(byName)
+          .toSorted(compareByName)
           .slice(0, 1)
           .map(({ name }) => name),
-      missing: 'no Sentinel is responding: start one',
+      missingMessage: 'no Sentinel is responding: start one',
     },
   },
   drills: [
@@ -20,9 +20,9 @@ export const drills: DrillSupport = {
       label: 'kill Sentinel',
       does: 'Kills a Sentinel; the others keep their majority, and writes continue.',
       breaks: [{ fault: { kind: 'kill' }, target: 'sentinel.any' }],
-      expects: { redis: noDowntime },
-      ...holdFor(observationMs),
+      expects: { redis: expectNoDowntime },
+      ...holdFaultFor(faultObservationMs),
     },
   ],
-  obstacles: ({ report }) => (report.sentinel?.tilt === true ? [tiltBlocker] : []),
+  blockers: ({ report }) => (report.sentinel?.tilt === true ? [sentinelTiltMessage] : []),
 };

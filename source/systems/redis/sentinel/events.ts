@@ -1,15 +1,15 @@
-import { memberAt } from '../../../base/members.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
 import type { PushNotification } from '../../../base/push.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { SentinelMaster } from '../../../base/usage.ts';
 import { createDifference } from '../../kit/changes.ts';
 import {
-  disagreementOf,
-  downFlagEvent,
+  describeSentinelDisagreement,
   masterAgreementEvent,
+  masterDownFlagEvent,
   newMasterEvent,
   type SentinelDownFlag,
-  tiltEvent,
+  sentinelTiltEvent,
 } from './facts.ts';
 import { masterEventTexts, splitSentinelMessage } from './messages.ts';
 
@@ -43,7 +43,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
     return group;
   }
 
-  const memberNameAt = (address: string): string | null => memberAt(redis(), address)?.name ?? null;
+  const memberNameAt = (address: string): string | null => findMemberByAddress(redis(), address)?.name ?? null;
   const eventFrom = (by: string, ...parts: Parameters<typeof createDifference>) => ({
     ...createDifference(...parts),
     by,
@@ -51,7 +51,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
 
   /** Returns an event if the Sentinels started or stopped disagreeing, or now disagree differently. */
   function agreementEvents(group: MasterGroup, by: string): readonly SentinelEvent[] {
-    const now = disagreementOf([...group.views]);
+    const now = describeSentinelDisagreement([...group.views]);
     if (now === group.split) return [];
     group.split = now;
     return [{ ...masterAgreementEvent(now, group.agreed), by }];
@@ -84,7 +84,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
     if (set === reportedFlags.has(topic)) return [];
     if (set) reportedFlags.add(topic);
     else reportedFlags.delete(topic);
-    return [{ ...downFlagEvent(flag, set, master, [by]), ...(set ? { mark: 'detected' as const } : {}) }];
+    return [{ ...masterDownFlagEvent(flag, set, master, [by]), ...(set ? { mark: 'detected' as const } : {}) }];
   }
 
   function setFlag(by: string, flag: SentinelDownFlag, set: boolean, master: string): void {
@@ -106,13 +106,13 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
 
   return {
     read(by: string, channel: string, message: string): readonly SentinelEvent[] {
-      const { words, address, from } = splitSentinelMessage({ channel, message });
-      const [first = ''] = words;
+      const { tokens, address, from } = splitSentinelMessage({ channel, message });
+      const [first = ''] = tokens;
       const subject = memberNameAt(address);
       if (channel === '+switch-master') {
         return subject === null ? [] : switched(groupOf(first), by, memberNameAt(from) ?? from, subject);
       }
-      if (channel === '+tilt' || channel === '-tilt') return [{ ...tiltEvent(by, channel === '+tilt'), by }];
+      if (channel === '+tilt' || channel === '-tilt') return [{ ...sentinelTiltEvent(by, channel === '+tilt'), by }];
       if (subject === null) return [];
       if (first === 'slave' && channel === '+promoted-slave') {
         const text = `${subject} promoted to master`;

@@ -1,12 +1,12 @@
 import type { ContainerDetails } from '../../../engine/types.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
-import { type Fields, listOf, numberOf, textOf } from '../../kit/fields.ts';
+import { arrayOrEmpty, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
 import type { ExaminedMember } from '../../system.ts';
-import { parseInfo } from '../ask/client.ts';
+import { parseInfoReply } from '../ask/client.ts';
 import { openRedisSession, type RedisSession } from '../ask/session.ts';
 import type { SentinelFacts } from './examined.ts';
-import { fieldsOfReply } from './probe.ts';
+import { redisReplyToObject } from './probe.ts';
 
 type Monitored = SentinelFacts['monitors'][number];
 
@@ -16,14 +16,14 @@ export async function readSentinelFacts(examined: ExaminedMember, unread: ReadFa
   const { name } = access.member;
   const session = openRedisSession(access, doctorQueryTimeoutMs);
   try {
-    const [info, masters] = await session.ask(['info', 'server'], ['sentinel', 'masters']);
-    const configFile = parseInfo(textOf(info)).get('config_file') || null;
+    const [info, masters] = await session.send(['info', 'server'], ['sentinel', 'masters']);
+    const configFile = parseInfoReply(stringOrEmpty(info)).get('config_file') || null;
     const [hostnames, text, monitors] = await Promise.all([
       readHostnames(session),
       configFile === null || details === null
         ? null
         : unread.attempt(`Configuration file of ${name}`, () => engine.readFile(details.container.id, configFile)),
-      Promise.all(listOf(masters).map((reply) => readMonitored(session, fieldsOfReply(reply)))),
+      Promise.all(arrayOrEmpty(masters).map((reply) => readMonitored(session, redisReplyToObject(reply)))),
     ]);
     return {
       member: name,
@@ -40,34 +40,34 @@ export async function readSentinelFacts(examined: ExaminedMember, unread: ReadFa
 /** `SENTINEL CONFIG GET` needs Redis 6.2. The settings are queried by name, because `*` would also return passwords. */
 async function readHostnames(session: RedisSession) {
   const get = (name: string) => ['sentinel', 'config', 'get', name] as const;
-  const request = session.ask(get('announce-hostnames'), get('resolve-hostnames'));
+  const request = session.send(get('announce-hostnames'), get('resolve-hostnames'));
   const [announce, resolve] = (await nullOnFailure(request, doctorQueryTimeoutMs)) ?? [];
   const isOn = (value: unknown) => (typeof value === 'string' ? value === 'yes' : null);
   return {
-    announceHostnames: isOn(fieldsOfReply(announce)['announce-hostnames']),
-    resolveHostnames: isOn(fieldsOfReply(resolve)['resolve-hostnames']),
+    announceHostnames: isOn(redisReplyToObject(announce)['announce-hostnames']),
+    resolveHostnames: isOn(redisReplyToObject(resolve)['resolve-hostnames']),
   };
 }
 
-async function readMonitored(session: RedisSession, master: Fields): Promise<Omit<Monitored, 'authPassSet'>> {
-  const name = textOf(master.name);
-  const [replicas, sentinels] = await session.ask(['sentinel', 'replicas', name], ['sentinel', 'sentinels', name]);
+async function readMonitored(session: RedisSession, master: UnknownRecord): Promise<Omit<Monitored, 'authPassSet'>> {
+  const name = stringOrEmpty(master.name);
+  const [replicas, sentinels] = await session.send(['sentinel', 'replicas', name], ['sentinel', 'sentinels', name]);
   return {
     name,
-    host: textOf(master.ip),
-    quorum: numberOf(master.quorum),
-    voters: numberOf(master['num-other-sentinels']) + 1,
-    downAfterMs: numberOf(master['down-after-milliseconds']),
-    failoverTimeoutMs: numberOf(master['failover-timeout']),
-    silent: [...downPeersOf('replica', replicas), ...downPeersOf('sentinel', sentinels)],
+    host: stringOrEmpty(master.ip),
+    quorum: numberOrZero(master.quorum),
+    voters: numberOrZero(master['num-other-sentinels']) + 1,
+    downAfterMs: numberOrZero(master['down-after-milliseconds']),
+    failoverTimeoutMs: numberOrZero(master['failover-timeout']),
+    downPeers: [...downPeersOf('replica', replicas), ...downPeersOf('sentinel', sentinels)],
   };
 }
 
-function downPeersOf(kind: 'replica' | 'sentinel', reply: unknown): Monitored['silent'] {
-  return listOf(reply).flatMap((peer) => {
-    const { flags, ip, port, 's-down-time': since } = fieldsOfReply(peer);
-    if (!textOf(flags).split(',').includes('s_down')) return [];
-    return [{ kind, address: `${textOf(ip)}:${textOf(port)}`, ms: numberOf(since) }];
+function downPeersOf(kind: 'replica' | 'sentinel', reply: unknown): Monitored['downPeers'] {
+  return arrayOrEmpty(reply).flatMap((peer) => {
+    const { flags, ip, port, 's-down-time': since } = redisReplyToObject(peer);
+    if (!stringOrEmpty(flags).split(',').includes('s_down')) return [];
+    return [{ kind, address: `${stringOrEmpty(ip)}:${stringOrEmpty(port)}`, ms: numberOrZero(since) }];
   });
 }
 
@@ -80,11 +80,14 @@ function hasAuthPass(text: string | null, master: string): boolean | null {
 
 /** Determines how the config file is stored, from the mount whose destination is the longest prefix of its path. */
 function configStorageOf(file: string | null, mounts: ContainerDetails['mounts']) {
-  if (file === null || mounts === undefined) return { configKept: null, configMountedAlone: false };
+  if (file === null || mounts === undefined) return { isConfigPersistent: null, isConfigSingleFileMount: false };
   const mount = mounts
     .filter(({ destination }) => file === destination || file.startsWith(`${destination.replace(/\/$/, '')}/`))
     .toSorted((a, b) => b.destination.length - a.destination.length)[0];
   // An anonymous volume does not count: a recreated container gets a new one.
   const isNamed = mount?.type === 'volume' && !/^[0-9a-f]{64}$/.test(mount.name ?? '');
-  return { configKept: isNamed || mount?.type === 'bind', configMountedAlone: mount?.destination === file };
+  return {
+    isConfigPersistent: isNamed || mount?.type === 'bind',
+    isConfigSingleFileMount: mount?.destination === file,
+  };
 }

@@ -4,9 +4,9 @@ export type SentinelFacts = {
   /** Path of the config file according to INFO server; null if there is none. */
   readonly configFile: string | null;
   /** Whether the config file is on a named volume or a bind mount, and so outlives the container. */
-  readonly configKept: boolean | null;
+  readonly isConfigPersistent: boolean | null;
   /** Whether the config file is mounted as a single file rather than through its directory. */
-  readonly configMountedAlone: boolean;
+  readonly isConfigSingleFileMount: boolean;
   /** The monitored masters. `host` is the name or address in use, such as `redis1` or `172.28.3.1`. */
   readonly monitors: readonly {
     readonly name: string;
@@ -17,7 +17,7 @@ export type SentinelFacts = {
     readonly failoverTimeoutMs: number;
     readonly authPassSet: boolean | null;
     /** Known replicas and Sentinels that this Sentinel has flagged as s_down, with the duration. */
-    readonly silent: readonly {
+    readonly downPeers: readonly {
       readonly kind: 'replica' | 'sentinel';
       readonly address: string;
       readonly ms: number;

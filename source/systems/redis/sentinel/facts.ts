@@ -1,14 +1,17 @@
-import { list } from '../../../base/format.ts';
+import { formatList } from '../../../base/format.ts';
 import { mostFrequent } from '../../../base/members.ts';
-import type { Difference } from '../../../stack/differences.ts';
-import { createDifference, fact } from '../../kit/changes.ts';
+import type { ChangeEvent } from '../../../stack/differences.ts';
+import { createDifference, eventFactFields } from '../../kit/changes.ts';
 
 export type SentinelDownFlag = 'sdown' | 'odown';
 
-export const tiltBlocker = 'a Sentinel is in TILT mode and cannot fail over: wait 30 s, or until its clock is stable';
+export const sentinelTiltMessage =
+  'a Sentinel is in TILT mode and cannot fail over: wait 30 s, or until its clock is stable';
 
 /** Describes which Sentinels name a different master than the rest. Returns null if they agree or there are no views. */
-export function disagreementOf(views: readonly (readonly [sentinel: string, master: string])[]): string | null {
+export function describeSentinelDisagreement(
+  views: readonly (readonly [sentinel: string, master: string])[],
+): string | null {
   const groupsByMaster = Map.groupBy(views, ([, master]) => master);
   if (groupsByMaster.size < 2) return null;
   const majority = mostFrequent(views.map(([, master]) => master));
@@ -17,7 +20,7 @@ export function disagreementOf(views: readonly (readonly [sentinel: string, mast
   );
   const dissents = others.map(([master, group]) => {
     const names = group.map(([sentinel]) => sentinel);
-    return `${list(names)} ${names.length > 1 ? 'say' : 'says'} ${master}`;
+    return `${formatList(names)} ${names.length > 1 ? 'say' : 'says'} ${master}`;
   });
   const [agreed, group = []] = best ?? [];
   const rest = group.length > 1 ? 'the others' : (group[0]?.[0] ?? '');
@@ -25,7 +28,7 @@ export function disagreementOf(views: readonly (readonly [sentinel: string, mast
 }
 
 /** A promotion implies that the new master is no longer flagged as s_down or o_down. */
-export const newMasterEvent = (master: string, previous: string | null): Difference => ({
+export const newMasterEvent = (master: string, previous: string | null): ChangeEvent => ({
   source: 'redis',
   code: 'redis.leader-changed',
   level: 'info',
@@ -35,22 +38,27 @@ export const newMasterEvent = (master: string, previous: string | null): Differe
   implies: ['sdown', 'odown'].map((flag) => ({ topic: `sentinel.${flag}.${master}`, value: 'no' })),
 });
 
-export function downFlagEvent(flag: SentinelDownFlag, isSet: boolean, master: string, sentinels: readonly string[]) {
-  const text = `${master} ${isSet ? '' : 'no longer '}marked down (${flag[0]}_down) by ${list(sentinels)}`;
+export function masterDownFlagEvent(
+  flag: SentinelDownFlag,
+  isSet: boolean,
+  master: string,
+  sentinels: readonly string[],
+) {
+  const text = `${master} ${isSet ? '' : 'no longer '}marked down (${flag[0]}_down) by ${formatList(sentinels)}`;
   const event = createDifference(`sentinel.${flag}${isSet ? '' : '-cleared'}`, isSet ? 'bad' : 'good', text, master);
-  return { ...event, by: sentinels[0] ?? null, ...fact(`sentinel.${flag}.${master}`, isSet ? 'yes' : 'no') };
+  return { ...event, by: sentinels[0] ?? null, ...eventFactFields(`sentinel.${flag}.${master}`, isSet ? 'yes' : 'no') };
 }
 
-export const tiltEvent = (name: string, isTilted: boolean): Difference => ({
+export const sentinelTiltEvent = (name: string, isTilted: boolean): ChangeEvent => ({
   ...(isTilted
     ? createDifference('sentinel.tilt-entered', 'bad', `${name} entered TILT mode`, name)
     : createDifference('sentinel.tilt-exited', 'good', `${name} left TILT mode`, name)),
-  ...fact(`sentinel.tilt.${name}`, isTilted ? 'yes' : 'no'),
+  ...eventFactFields(`sentinel.tilt.${name}`, isTilted ? 'yes' : 'no'),
 });
 
-export const masterAgreementEvent = (disagreement: string | null, master: string | null): Difference => ({
+export const masterAgreementEvent = (disagreement: string | null, master: string | null): ChangeEvent => ({
   ...(disagreement === null
     ? createDifference('sentinel.leader-agreed', 'good', `Sentinels agree that ${master} is master`)
     : createDifference('sentinel.leader-disagreement', 'warning', `Sentinels disagree on the master: ${disagreement}`)),
-  ...fact('sentinel.agreement', disagreement),
+  ...eventFactFields('sentinel.agreement', disagreement),
 });

@@ -1,24 +1,24 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Access } from '../../../engine/types.ts';
-import { listOf, textOf } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { openRedisSession, type RedisSession } from '../ask/session.ts';
 
 const timeoutMs = 1_000;
 
 /** A null `masterName` selects the only master that the Sentinel monitors. */
-type FailoverOptions = { readonly access: readonly Access[]; readonly masterName: string | null };
+type FailoverOptions = { readonly access: readonly MemberAccess[]; readonly masterName: string | null };
 
 /**
  * Sends SENTINEL FAILOVER to the first Sentinel that answers; no quorum is needed. Resolves with a message once the
  * failover has begun. @throws StackError with the Sentinel's error, such as INPROG or NOGOODSLAVE
  */
-export async function failOverSentinel({ access, masterName }: FailoverOptions): Promise<string> {
+export async function requestSentinelFailover({ access, masterName }: FailoverOptions): Promise<string> {
   let last: unknown = new StackError('unreachable.no-sentinel', 'no Sentinel found');
   for (const sentinel of access.filter(({ member }) => member.system === 'sentinel')) {
     const session = openRedisSession(sentinel, timeoutMs);
     try {
       const name = masterName ?? (await readSoleMasterName(session)); // also shows that it is reachable
-      await session.ask(['sentinel', 'failover', name]);
+      await session.send(['sentinel', 'failover', name]);
       return `${sentinel.member.name} started a failover of ${name}`;
     } catch (error) {
       // Try the next Sentinel only after a connection or authentication failure, not after a rejection.
@@ -33,8 +33,8 @@ export async function failOverSentinel({ access, masterName }: FailoverOptions):
 
 /** Returns the name of the only master that a Sentinel monitors. @throws StackError if there are several or none */
 export async function readSoleMasterName(session: RedisSession): Promise<string> {
-  const [masters] = await session.ask(['sentinel', 'masters']);
-  const names = listOf(masters).map((fields) => textOf(listOf(fields)[1]));
+  const [masters] = await session.send(['sentinel', 'masters']);
+  const names = arrayOrEmpty(masters).map((fields) => stringOrEmpty(arrayOrEmpty(fields)[1]));
   const [name] = names;
   if (name === undefined || names.length > 1) {
     const found = names.length === 0 ? 'none' : names.join(', ');

@@ -1,9 +1,9 @@
-import { memberAt } from '../../../base/members.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
 import type { PushNotification } from '../../../base/push.ts';
 import type { Member } from '../../../base/topology.ts';
 
 export type SentinelMessage = { readonly channel: string; readonly message: string };
-export type SentinelMessageMeaning = Pick<PushNotification, 'kind' | 'text' | 'leader'>;
+export type InterpretedSentinelMessage = Pick<PushNotification, 'kind' | 'text' | 'leader'>;
 /** Resolves names: Redis members by address, and Sentinels by the ID that they use in votes. */
 export type SentinelNameLookup = { readonly redis: readonly Member[]; readonly sentinels: ReadonlyMap<string, string> };
 
@@ -12,12 +12,12 @@ export type SentinelNameLookup = { readonly redis: readonly Member[]; readonly s
  * `+switch-master` (`NAME OLD-IP OLD-PORT NEW-IP NEW-PORT`), `address` is the new master and `from` the old one.
  */
 export function splitSentinelMessage({ channel, message }: SentinelMessage) {
-  const words = message.split(' ');
+  const tokens = message.split(' ');
   const addressAt = (at: number): string => {
-    const [ip = '', port = ''] = words.slice(at);
+    const [ip = '', port = ''] = tokens.slice(at);
     return `${ip.includes(':') ? `[${ip}]` : ip}:${port}`;
   };
-  return { words, from: addressAt(1), address: addressAt(channel === '+switch-master' ? 3 : 2) };
+  return { tokens, from: addressAt(1), address: addressAt(channel === '+switch-master' ? 3 : 2) };
 }
 
 /**
@@ -27,16 +27,16 @@ export function splitSentinelMessage({ channel, message }: SentinelMessage) {
 export function interpretSentinelMessage(
   received: SentinelMessage,
   known: SentinelNameLookup,
-): SentinelMessageMeaning | null {
+): InterpretedSentinelMessage | null {
   const { channel } = received;
-  const { words, address, from } = splitSentinelMessage(received);
-  const [kind = '', first = ''] = words;
-  const nameAt = (location: string) => memberAt(known.redis, location)?.name ?? location;
+  const { tokens, address, from } = splitSentinelMessage(received);
+  const [kind = '', first = ''] = tokens;
+  const nameAt = (location: string) => findMemberByAddress(known.redis, location)?.name ?? location;
   const subject = nameAt(address);
-  const note = (text: string): SentinelMessageMeaning => ({ kind: 'note', text });
+  const note = (text: string): InterpretedSentinelMessage => ({ kind: 'note', text });
   /** The Sentinels may also monitor masters outside this stack; events about those are reduced to plain notes. */
-  const noteIfForeign = (meaning: SentinelMessageMeaning): SentinelMessageMeaning =>
-    memberAt(known.redis, address) === null ? note(meaning.text) : meaning;
+  const noteIfForeign = (meaning: InterpretedSentinelMessage): InterpretedSentinelMessage =>
+    findMemberByAddress(known.redis, address) === null ? note(meaning.text) : meaning;
 
   if (channel === '+switch-master') {
     return noteIfForeign({ kind: 'elected', text: `${subject} is now master (was ${nameAt(from)})`, leader: subject });
@@ -48,7 +48,7 @@ export function interpretSentinelMessage(
   if (channel === '-tilt') return note('left TILT mode');
 
   if (kind === 'master') {
-    const votes = `${words.at(-1) ?? ''} votes`; // +odown ends in `#quorum 2/2`
+    const votes = `${tokens.at(-1) ?? ''} votes`; // +odown ends in `#quorum 2/2`
     if (channel === '+sdown') return noteIfForeign({ kind: 'detected', text: `${subject} is not responding` });
     if (channel === '+odown')
       return noteIfForeign({ kind: 'detected', text: `Sentinels agree that ${subject} is down (${votes})` });

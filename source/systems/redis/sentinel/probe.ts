@@ -1,10 +1,16 @@
 import type { SentinelMaster, SentinelPeer, SentinelProbeResult } from '../../../base/usage.ts';
-import type { Access } from '../../../engine/types.ts';
-import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
-import { failure } from '../../kit/failures.ts';
-import { type Fields, isFields, listOf, numberOf, textOf } from '../../kit/fields.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
+import { createProbeError } from '../../kit/failures.ts';
+import { arrayOrEmpty, isUnknownRecord, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { explainRedis, openRedisClient, parseInfo, type RedisClient, type RedisCommand } from '../ask/client.ts';
+import {
+  openRedisClient,
+  parseInfoReply,
+  type RedisClient,
+  type RedisCommand,
+  translateRedisError,
+} from '../ask/client.ts';
 
 const quorumCheckIntervalMs = 5000;
 
@@ -17,8 +23,8 @@ type MasterPeers = Pick<SentinelMaster, 'replicas' | 'sentinels'>;
  * second one fetches the peers of any new master. CKQUORUM runs every 5 s, immediately for a new master, and on every
  * poll while it is failing.
  */
-export function openSentinelProbe(access: Access, deadlineMs: number): Probe<SentinelProbeResult> {
-  const subject = subjectOf(access.member.name, access.endpoint);
+export function openSentinelProbe(access: MemberAccess, timeoutMs: number): Probe<SentinelProbeResult> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
   const usable = new Map<string, QuorumCheck>();
   let known: readonly string[] = [];
   let quorumCheckedAt = 0;
@@ -35,20 +41,20 @@ export function openSentinelProbe(access: Access, deadlineMs: number): Probe<Sen
       names.forEach((name, index) => {
         const [replicas, sentinels, quorum] = replies.slice(index * each, (index + 1) * each);
         if (replicas instanceof Error || sentinels instanceof Error) return; // no longer monitored
-        into.set(name, { replicas: parsePeers(replicas), sentinels: parsePeers(sentinels) });
+        into.set(name, { replicas: parseSentinelPeers(replicas), sentinels: parseSentinelPeers(sentinels) });
         if (withQuorumCheck) usable.set(name, parseQuorumCheck(quorum));
       });
     return { commands, read };
   };
 
-  const ask = async (client: RedisClient): Promise<SentinelProbeResult> => {
+  const query = async (client: RedisClient): Promise<SentinelProbeResult> => {
     const refused = [...usable.values()].some((answer) => answer?.ok !== true);
     const due = refused || performance.now() - quorumCheckedAt > quorumCheckIntervalMs;
     const before = peerQueries(known, due);
     const [id, info, masters, ...rest] = await client.send([...sentinelStatusCommands, ...before.commands]);
     const found = new Map<string, MasterPeers>();
     before.read(rest, found);
-    const status = parseSentinel(id, info, masters, subject);
+    const status = parseSentinelStatus(id, info, masters, subject);
     const added = status.masters.map((master) => master.name).filter((name) => !found.has(name));
     if (added.length > 0) {
       const after = peerQueries(added, true);
@@ -69,10 +75,10 @@ export function openSentinelProbe(access: Access, deadlineMs: number): Probe<Sen
   return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
-    deadlineMs,
-    open: (endpoint) => openRedisClient(endpoint, access, deadlineMs),
-    ask,
-    explain: (error) => explainRedis(error, subject),
+    timeoutMs,
+    open: (endpoint) => openRedisClient(endpoint, access, timeoutMs),
+    query,
+    classifyError: (error) => translateRedisError(error, subject),
   });
 }
 
@@ -83,54 +89,63 @@ export const sentinelStatusCommands: readonly RedisCommand[] = [
 ];
 
 /** Parses MYID, INFO sentinel and SENTINEL MASTERS. Each master's replicas and Sentinels are left empty. */
-export function parseSentinel(id: unknown, info: unknown, masters: unknown, subject = 'sentinel'): SentinelProbeResult {
+export function parseSentinelStatus(
+  id: unknown,
+  info: unknown,
+  masters: unknown,
+  subject = 'sentinel',
+): SentinelProbeResult {
   if (masters instanceof Error) throw masters;
   if (info instanceof Error) throw info;
-  const tilt = parseInfo(String(info)).get('sentinel_tilt');
+  const tilt = parseInfoReply(String(info)).get('sentinel_tilt');
   if (tilt === undefined || !Array.isArray(masters)) {
-    throw failure('garbage', subject, undefined, 'this is a Redis server, not a Sentinel');
+    throw createProbeError('garbage', subject, undefined, 'this is a Redis server, not a Sentinel');
   }
-  return { myId: id instanceof Error ? '' : textOf(id), tilt: tilt === '1', masters: masters.map(parseMaster) };
+  return { myId: id instanceof Error ? '' : stringOrEmpty(id), tilt: tilt === '1', masters: masters.map(parseMaster) };
 }
 
 function parseMaster(reply: unknown): SentinelMaster {
-  const fields = fieldsOfReply(reply);
+  const fields = redisReplyToObject(reply);
   const { address, flags, sdown } = parsePeer(reply);
   return {
-    name: textOf(fields.name),
+    name: stringOrEmpty(fields.name),
     address,
     sdown,
     odown: flags.includes('o_down'),
     failoverInProgress: flags.includes('failover_in_progress'),
     flags,
-    quorum: numberOf(fields.quorum),
-    configEpoch: numberOf(fields['config-epoch']),
-    downAfterMs: numberOf(fields['down-after-milliseconds']),
-    failoverTimeoutMs: numberOf(fields['failover-timeout']),
+    quorum: numberOrZero(fields.quorum),
+    configEpoch: numberOrZero(fields['config-epoch']),
+    downAfterMs: numberOrZero(fields['down-after-milliseconds']),
+    failoverTimeoutMs: numberOrZero(fields['failover-timeout']),
     replicas: [],
     sentinels: [],
     usable: null,
   };
 }
 
-export const parsePeers = (reply: unknown): readonly SentinelPeer[] => listOf(reply).map(parsePeer);
+export const parseSentinelPeers = (reply: unknown): readonly SentinelPeer[] => arrayOrEmpty(reply).map(parsePeer);
 
 function parsePeer(reply: unknown): SentinelPeer {
-  const fields = fieldsOfReply(reply);
-  const flags = textOf(fields.flags).split(',');
-  return { address: `${textOf(fields.ip)}:${textOf(fields.port)}`, flags, sdown: flags.includes('s_down') };
+  const fields = redisReplyToObject(reply);
+  const flags = stringOrEmpty(fields.flags).split(',');
+  return {
+    address: `${stringOrEmpty(fields.ip)}:${stringOrEmpty(fields.port)}`,
+    flags,
+    sdown: flags.includes('s_down'),
+  };
 }
 
 /** CKQUORUM replies `OK 3 usable Sentinels. …`, or with the error `NOQUORUM 1 usable Sentinels. …`. */
 export function parseQuorumCheck(reply: unknown): QuorumCheck {
   if (reply === undefined) return null;
-  return reply instanceof Error ? { ok: false, text: reply.message } : { ok: true, text: textOf(reply) };
+  return reply instanceof Error ? { ok: false, text: reply.message } : { ok: true, text: stringOrEmpty(reply) };
 }
 
 /** Converts a reply to an object. RESP2 returns a flat list of names and values; RESP3 returns a map. */
-export function fieldsOfReply(reply: unknown): Fields {
+export function redisReplyToObject(reply: unknown): UnknownRecord {
   if (reply instanceof Map) return Object.fromEntries(reply);
-  if (isFields(reply)) return reply;
-  const flat = listOf(reply);
+  if (isUnknownRecord(reply)) return reply;
+  const flat = arrayOrEmpty(reply);
   return Object.fromEntries(flat.flatMap((key, index) => (index % 2 === 0 ? [[String(key), flat[index + 1]]] : [])));
 }

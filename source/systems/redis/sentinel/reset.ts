@@ -1,13 +1,18 @@
 import { StackError } from '../../../base/errors.ts';
-import { list } from '../../../base/format.ts';
+import { formatList } from '../../../base/format.ts';
 import { mostFrequent } from '../../../base/members.ts';
-import { numberOf } from '../../kit/fields.ts';
+import { numberOrZero } from '../../kit/fields.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 import { pollUntil } from '../../kit/until.ts';
-import { nodeAt, openRedisNodes, readSentinelMasterAddress, replicationOf } from '../actions/nodes.ts';
-import { mastersAmong } from '../actions/switchover-cleanup.ts';
+import {
+  findNodeByAddress,
+  openRedisNodes,
+  readReplicationStatus,
+  readSentinelMasterAddress,
+} from '../actions/nodes.ts';
+import { findRedisMasters } from '../actions/switchover-cleanup.ts';
 import { readSoleMasterName } from './failover.ts';
-import { fieldsOfReply } from './probe.ts';
+import { redisReplyToObject } from './probe.ts';
 
 /** After a reset, a Sentinel queries the master at once and rediscovers its peers from their hello messages every 2 s. */
 const rediscoveryTimeoutMs = 20_000;
@@ -19,7 +24,7 @@ const rediscoveryTimeoutMs = 20_000;
  */
 export async function resetSentinels(
   dependencies: Pick<ActionDependencies, 'access'>,
-  { say, signal }: { readonly say: (text: string) => void; readonly signal: AbortSignal },
+  { log, signal }: { readonly log: (text: string) => void; readonly signal: AbortSignal },
 ): Promise<readonly string[]> {
   const nodes = openRedisNodes(await dependencies.access());
   try {
@@ -30,29 +35,29 @@ export async function resetSentinels(
       }),
     );
     const sentinels = responses.flat();
-    const masters = await mastersAmong(nodes.redis);
-    const named = mostFrequent(sentinels.map(({ address }) => nodeAt(masters, address)))?.value;
+    const masters = await findRedisMasters(nodes.redis);
+    const named = mostFrequent(sentinels.map(({ address }) => findNodeByAddress(masters, address)))?.value;
     if (named === undefined) {
       const why = 'none of them reports a working master';
       throw new StackError('precondition.no-leader', `cannot reset the Sentinels: ${why}`);
     }
     const names = sentinels.map(({ node }) => node.member.name);
-    const replicaCount = (await replicationOf(named)).replicas.length;
+    const replicaCount = (await readReplicationStatus(named)).replicas.length;
     for (const [index, { node, name }] of sentinels.entries()) {
       if (signal.aborted)
-        throw new StackError('precondition.interrupted', `interrupted: ${list(names.slice(index))} not reset`);
-      await node.session.ask(['sentinel', 'reset', name]);
+        throw new StackError('precondition.interrupted', `interrupted: ${formatList(names.slice(index))} not reset`);
+      await node.session.send(['sentinel', 'reset', name]);
       const hasRediscovered = async (): Promise<true | null> => {
-        const [reply] = await node.session.ask(['sentinel', 'master', name]);
-        const fields = fieldsOfReply(reply);
-        const others = numberOf(fields['num-other-sentinels']);
-        const replicas = numberOf(fields['num-slaves']);
+        const [reply] = await node.session.send(['sentinel', 'master', name]);
+        const fields = redisReplyToObject(reply);
+        const others = numberOrZero(fields['num-other-sentinels']);
+        const replicas = numberOrZero(fields['num-slaves']);
         if (others < sentinels.length - 1 || replicas < replicaCount) return null;
-        return nodeAt(nodes.redis, await readSentinelMasterAddress(node, name)) === named ? true : null;
+        return findNodeByAddress(nodes.redis, await readSentinelMasterAddress(node, name)) === named ? true : null;
       };
       const what = `${node.member.name} has rediscovered ${named.member.name}`;
-      await pollUntil(hasRediscovered, { everyMs: 200, deadlineMs: rediscoveryTimeoutMs, what });
-      say(`${node.member.name} was reset and has rediscovered ${named.member.name}`);
+      await pollUntil(hasRediscovered, { intervalMs: 200, timeoutMs: rediscoveryTimeoutMs, what });
+      log(`${node.member.name} was reset and has rediscovered ${named.member.name}`);
     }
     return names;
   } finally {

@@ -1,7 +1,7 @@
-import { list, plural } from '../../../base/format.ts';
+import { formatList, plural } from '../../../base/format.ts';
 import { worstLevelOf } from '../../../base/levels.ts';
 import { createReason, memberReasons } from '../../../base/member-reasons.ts';
-import { memberAt, mostFrequent } from '../../../base/members.ts';
+import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import {
   isKnownDown,
   isStartingOrPending,
@@ -28,27 +28,27 @@ export type SentinelConsensus = {
   readonly canElect: boolean;
   readonly odown: boolean;
   /** If the master is o_down and no failover is running, the longest wait in ms until the next attempt; otherwise null. */
-  readonly againMs: number | null;
+  readonly nextAttemptMs: number | null;
 };
 
 /** Builds the Sentinel report, the consensus and the reasons for the verdict. Returns null if there are no Sentinels. */
 export function assessSentinel(
   snapshot: Snapshot,
-): { report: SentinelReport; view: SentinelConsensus; reasons: readonly Reason[] } | null {
+): { report: SentinelReport; consensus: SentinelConsensus; reasons: readonly Reason[] } | null {
   if (snapshot.sentinel === null || snapshot.sentinel.length === 0) return null;
   const redis = snapshot.redis ?? [];
   const nodes = withPresence(snapshot.sentinel, snapshot);
   const masterName = commonMaster(nodes, redis);
   const views = nodes.map((node) => viewOf(node, masterName, redis));
   const current = views.filter((view) => view.node.presence === 'current');
-  const usableViews = current.length > 0 ? current : views.filter((view) => view.node.claim !== null);
+  const usableViews = current.length > 0 ? current : views.filter((view) => view.node.status !== null);
   const master = mostFrequent(usableViews.map((view) => view.reportedMaster))?.value ?? null;
   const known = usableViews.map((view) => 1 + (view.master?.sentinels.length ?? 0));
   const size = Math.max(nodes.length, ...known);
   const majority = majorityOf(size);
   const needed = mostFrequent(usableViews.map((view) => view.master?.quorum ?? null))?.value ?? majority;
   const able = current.filter(
-    (view) => !view.node.claim?.tilt && view.master !== null && view.reportedMaster === master,
+    (view) => !view.node.status?.tilt && view.master !== null && view.reportedMaster === master,
   );
   const enough = Math.max(needed, majority);
   const canLose = spareVotes(able.length, enough);
@@ -64,9 +64,9 @@ export function assessSentinel(
     ...memberReasons(nodes, {
       system: 'sentinel',
       role: () => null,
-      unknown: current.length === 0,
+      isSystemUnknown: current.length === 0,
       canLose: lost || current.length === 0 ? null : canLose,
-      several: 'the Sentinels',
+      groupName: 'the Sentinels',
     }),
     ...disagreement(current),
     ...masterReasons(current, master, redis),
@@ -76,33 +76,33 @@ export function assessSentinel(
   const report: SentinelReport = {
     verdict: lost ? 'down' : worstLevelOf(reasons),
     quorum: { size, needed, majority, healthy: able.length, canLose },
-    tilt: current.some((view) => view.node.claim?.tilt === true),
+    tilt: current.some((view) => view.node.status?.tilt === true),
     members: views.map((view) => row(view, snapshot.at)),
   };
   const odown = current.some((view) => view.reportedMaster === master && view.master?.odown === true);
   const failing = current.some((view) => view.master?.failoverInProgress === true);
   const timeouts = current.flatMap((view) => view.master?.failoverTimeoutMs ?? []);
   // After a failed failover, Sentinels wait for twice the timeout (sentinel.c, sentinelStartFailoverIfNeeded).
-  const againMs = odown && !failing && timeouts.length > 0 ? 2 * Math.max(...timeouts) : null;
-  return { report, view: { masterName, master, canElect: able.length >= enough, odown, againMs }, reasons };
+  const nextAttemptMs = odown && !failing && timeouts.length > 0 ? 2 * Math.max(...timeouts) : null;
+  return { report, consensus: { masterName, master, canElect: able.length >= enough, odown, nextAttemptMs }, reasons };
 }
 
 /** The master name that most Sentinels monitor, preferring masters whose address belongs to a member of this stack. */
 function commonMaster(nodes: readonly SentinelNode[], redis: readonly RedisMember[]): string | null {
   const masters = nodes.flatMap((node) => node.reading.value?.masters ?? []);
-  const ours = masters.filter((master) => memberAt(redis, master.address) !== null);
+  const ours = masters.filter((master) => findMemberByAddress(redis, master.address) !== null);
   return mostFrequent((ours.length > 0 ? ours : masters).map((master) => master.name))?.value ?? null;
 }
 
 function viewOf(node: SentinelNode, masterName: string | null, redis: readonly RedisMember[]) {
   const master = node.reading.value?.masters.find((entry) => entry.name === masterName) ?? null;
-  const reportedMaster = master === null ? null : (memberAt(redis, master.address)?.name ?? master.address);
+  const reportedMaster = master === null ? null : (findMemberByAddress(redis, master.address)?.name ?? master.address);
   return { node, master, reportedMaster };
 }
 
 /** Whether the quorum is definitely lost: too many Sentinels are down, or too many responding ones cannot act. */
 function isQuorumLost(nodes: readonly SentinelNode[], able: number, size: number, enough: number): boolean {
-  const unable = nodes.filter((node) => isKnownDown(node) || node.claim?.tilt === true).length;
+  const unable = nodes.filter((node) => isKnownDown(node) || node.status?.tilt === true).length;
   if (size - unable < enough) return true;
   return able < enough && nodes.every((node) => node.presence === 'current' || isKnownDown(node));
 }
@@ -112,7 +112,7 @@ const degraded = (code: ReasonCode, text: string, member: string | null = null):
 
 /** Joins names and a verb that agrees with them: `a reports`, `a and b report`. */
 const withVerb = (names: readonly string[], verb: string): string =>
-  `${list(names)} ${verb}${names.length > 1 ? '' : 's'}`;
+  `${formatList(names)} ${verb}${names.length > 1 ? '' : 's'}`;
 
 const nameOf = ({ node }: MasterView): string => node.name;
 
@@ -127,7 +127,7 @@ function disagreement(current: readonly MasterView[]): readonly Reason[] {
 /** Reports problems with the master or with the Sentinels themselves, according to the responding Sentinels. */
 function masterReasons(current: readonly MasterView[], master: string | null, redis: readonly RedisMember[]): Reason[] {
   const names = (test: (view: MasterView) => boolean) => current.filter(test).map(nameOf);
-  const tilted = names((view) => view.node.claim?.tilt === true);
+  const tilted = names((view) => view.node.status?.tilt === true);
   const idle = names((view) => view.master === null);
   const sdown = names((view) => view.reportedMaster === master && view.master?.sdown === true);
   const odown = current.some((view) => view.reportedMaster === master && view.master?.odown === true);
@@ -137,7 +137,8 @@ function masterReasons(current: readonly MasterView[], master: string | null, re
   const unusable = current.find((view) => view.master?.usable?.ok === false);
   const reasons: Reason[] = [];
   const add = (code: ReasonCode, text: string) => reasons.push(degraded(code, text));
-  if (tilted.length > 0) add('sentinel.tilt', `${list(tilted)} entered TILT mode (clock jump): no failover for 30 s`);
+  if (tilted.length > 0)
+    add('sentinel.tilt', `${formatList(tilted)} entered TILT mode (clock jump): no failover for 30 s`);
   if (idle.length > 0) add('sentinel.not-monitoring', `${withVerb(idle, 'monitor')} no master`);
   if (odown) add('sentinel.odown', `Sentinels agree that ${master} is down (o_down)${note}`);
   else if (sdown.length > 0) add('sentinel.sdown', `${withVerb(sdown, 'report')} ${master} as down (s_down)${note}`);
@@ -159,11 +160,11 @@ function peerReasons(current: readonly MasterView[], size: number, redis: readon
     if (member.reading.status !== 'ok') return [];
     const by = current
       .filter(({ master }) =>
-        master?.replicas.some((peer) => peer.sdown && memberAt(redis, peer.address)?.name === member.name),
+        master?.replicas.some((peer) => peer.sdown && findMemberByAddress(redis, peer.address)?.name === member.name),
       )
       .map(({ node }) => node.name);
     if (by.length === 0) return [];
-    const text = `${list(by)} cannot reach ${member.name} (s_down), although paws-top can`;
+    const text = `${formatList(by)} cannot reach ${member.name} (s_down), although paws-top can`;
     return [degraded('sentinel.replica-unreachable', text, member.name)];
   });
   return [...undiscovered, ...unreachable];
@@ -179,12 +180,12 @@ function unknownReplicas(current: readonly MasterView[], redis: readonly RedisMe
   );
   return current.flatMap(({ node, master, reportedMaster }) => {
     if (master === null) return [];
-    const known = [...master.replicas.map(({ address }) => memberAt(redis, address)?.name), reportedMaster];
+    const known = [...master.replicas.map(({ address }) => findMemberByAddress(redis, address)?.name), reportedMaster];
     const follows = ({ reading: { value } }: RedisMember) =>
-      memberAt(redis, value?.masterAddress ?? null)?.name === reportedMaster;
+      findMemberByAddress(redis, value?.masterAddress ?? null)?.name === reportedMaster;
     const unknown = streaming.filter((node) => follows(node) && !known.includes(node.name)).map(({ name }) => name);
     if (unknown.length === 0) return [];
-    const text = `${node.name} has not discovered ${list(unknown)} yet and cannot promote ${unknown.length > 1 ? 'them' : 'it'}`;
+    const text = `${node.name} has not discovered ${formatList(unknown)} yet and cannot promote ${unknown.length > 1 ? 'them' : 'it'}`;
     return [degraded('sentinel.undiscovered-replica', text, node.name)];
   });
 }

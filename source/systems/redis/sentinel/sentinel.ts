@@ -1,55 +1,59 @@
 import type { SentinelProbeResult } from '../../../base/usage.ts';
 import type { SentinelReport } from '../../../stack/report.ts';
 import type { System } from '../../system.ts';
-import { redisClusters } from '../clusters.ts';
+import { splitRedisClusters } from '../clusters.ts';
 import { sentinelDiscovery } from '../find.ts';
 import { sentinelPeerReports } from '../pane.ts';
-import { sentinelChanges, sentinelMeaning } from './changes.ts';
+import { diffSentinelReports, interpretSentinelFact } from './changes.ts';
 import type { SentinelFacts } from './examined.ts';
 import { sentinelMetrics } from './metrics.ts';
 import { assessSentinel, type SentinelConsensus } from './rules.ts';
 
 type Sentinel = {
-  claims: { sentinel: SentinelProbeResult };
+  probeResults: { sentinel: SentinelProbeResult };
   report: SentinelReport;
-  tells: SentinelConsensus;
-  examined: SentinelFacts;
+  shared: SentinelConsensus;
+  doctorFacts: SentinelFacts;
 };
 
 export const sentinel: System<Sentinel> = {
   title: 'Sentinel',
-  find: sentinelDiscovery,
-  clusters: redisClusters,
-  judge: (snapshot) => {
+  discovery: sentinelDiscovery,
+  clusters: splitRedisClusters,
+  assess: (snapshot) => {
     const judged = assessSentinel(snapshot);
-    return judged && { ...judged, tells: judged.view };
+    return judged && { ...judged, shared: judged.consensus };
   },
   canLose: ({ quorum }) => quorum.canLose,
-  changes: sentinelChanges,
-  means: sentinelMeaning,
-  status: async () => (await import('./status.ts')).status,
-  figures: sentinelMetrics,
-  hearsay: sentinelPeerReports,
+  changes: diffSentinelReports,
+  interpretFact: interpretSentinelFact,
+  status: async () => (await import('./status.ts')).sentinelStatusTable,
+  metrics: sentinelMetrics,
+  peerReports: sentinelPeerReports,
   probes: { sentinel: async () => (await import('./probe.ts')).openSentinelProbe },
-  keep: async (emit) => (await import('./subscriptions.ts')).subscribeToSentinels(emit),
-  operations: async () => (await import('./operations.ts')).operations,
+  subscribe: async (emit) => (await import('./subscriptions.ts')).subscribeToSentinels(emit),
+  operations: async () => (await import('./operations.ts')).sentinelOperations,
   // Sentinels learn of a new master from their peers' messages, sent every 2 s (sentinel.c, SENTINEL_PUBLISH_PERIOD).
-  belated: { ms: 3_000 },
-  doctor: async () => (await import('./doctor.ts')).examination,
+  reportingDelay: { ms: 3_000 },
+  doctor: async () => (await import('./doctor.ts')).sentinelDoctor,
   requests: {
     'sentinel-failover': {
-      does: (memberNames) => `Asks a Sentinel to fail over from ${memberNames}, without protection against data loss.`,
-      handsOver: true,
+      describe: (memberNames) =>
+        `Asks a Sentinel to fail over from ${memberNames}, without protection against data loss.`,
+      movesLeader: true,
       leavesOldPrimary: true,
-      run: async (_, { access, seen: { report } }) =>
-        (await import('./failover.ts')).failOverSentinel({ access, masterName: report.redis?.masterName ?? null }),
+      run: async (_, { access, stackState: { report } }) =>
+        (await import('./failover.ts')).requestSentinelFailover({
+          access,
+          masterName: report.redis?.masterName ?? null,
+        }),
     },
     'redis-switchover': {
-      does: (memberNames) => `Switches the master role away from ${memberNames}: writes pause, with no data loss.`,
-      handsOver: true,
-      dated: 'ours',
+      describe: (memberNames) => `Switches the master role away from ${memberNames}: writes pause, with no data loss.`,
+      movesLeader: true,
+      timestampClock: 'ours',
       undo: async (_, { access }) => [
-        await (await import('../actions/switchover-cleanup.ts')).redisSwitchoverUndo(access),
+        await (await import('../actions/switchover-cleanup.ts')).createRedisSwitchoverUndo(access),
       ],
       async run(_, { access, note }) {
         const onStep = ({ at, text }: { readonly at: number; readonly text: string }) => note('paws-top', text, at);
@@ -57,5 +61,5 @@ export const sentinel: System<Sentinel> = {
       },
     },
   },
-  drills: async () => (await import('./drills.ts')).drills,
+  drills: async () => (await import('./drills.ts')).sentinelDrills,
 };

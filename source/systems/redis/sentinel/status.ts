@@ -3,7 +3,7 @@ import type { SentinelReport } from '../../../stack/report.ts';
 import { cell, rightCell } from '../../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../../kit/status.ts';
 
-export const status: StatusTableSpec<SentinelReport> = {
+export const sentinelStatusTable: StatusTableSpec<SentinelReport> = {
   facts(report) {
     const { healthy, size, needed, majority } = report.quorum;
     return [`${healthy}/${size} agree`, `quorum ${needed}`, `majority ${majority}`, ...(report.tilt ? ['TILT'] : [])];
@@ -11,12 +11,12 @@ export const status: StatusTableSpec<SentinelReport> = {
   columns: ['MEMBER', 'MASTER', 'STATUS', rightCell('EPOCH'), rightCell('RTT'), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
-    cell(valueIfCurrent(row, row.masterSeen) ?? format.none),
+    cell(valueIfCurrent(row, row.masterSeen) ?? format.missingValue),
     cell(
       valueIfCurrent(row, row.odown ? 'o_down' : row.sdown ? 's_down' : row.sdown === null ? null : 'up') ??
-        format.none,
+        format.missingValue,
     ),
-    rightCell(format.count(valueIfCurrent(row, row.epoch))),
+    rightCell(format.formatCount(valueIfCurrent(row, row.epoch))),
     rightCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
     noteCell(row, row.tilt ? 'TILT' : ''),
   ],

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/push.ts';
 import type { SentinelMaster } from '../../../base/usage.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
 import { openRedisClient } from '../ask/client.ts';
 import { createSentinelEventReader, type SentinelEvent } from './events.ts';
-import { parseSentinel, sentinelStatusCommands } from './probe.ts';
+import { parseSentinelStatus, sentinelStatusCommands } from './probe.ts';
 import { maintainSubscription } from './watch.ts';
 
 const timeoutMs = 1_000;
@@ -17,7 +17,7 @@ type Subscription = { readonly key: string; readonly closing: AbortController; s
 
 /** Stays subscribed to every Sentinel passed to `follow` until closed. Duplicate events are emitted only once. */
 export function subscribeToSentinels(emit: (push: PushNotification) => void) {
-  let access: readonly Access[] = [];
+  let access: readonly MemberAccess[] = [];
   const open = new Map<string, Subscription>();
   /** Sentinels that were subscribed to before, so that their next subscription is a reconnection. */
   const previouslySubscribed = new Set<string>();
@@ -31,19 +31,19 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
   }
 
   /** Reads the current state over a separate connection. Called after subscribing, so that no change is missed. */
-  async function mastersOf(sentinel: Access): Promise<readonly SentinelMaster[]> {
+  async function mastersOf(sentinel: MemberAccess): Promise<readonly SentinelMaster[]> {
     if (sentinel.endpoint === null) return [];
     const client = openRedisClient(sentinel.endpoint, sentinel, timeoutMs);
     try {
       const replies = client.send(sentinelStatusCommands);
       const [id, info, masters] = await withMemberTimeout(replies, timeoutMs, sentinel.member.name);
-      return parseSentinel(id, info, masters).masters;
+      return parseSentinelStatus(id, info, masters).masters;
     } finally {
       client.close();
     }
   }
 
-  async function onSubscribed(sentinel: Access, entry: Subscription): Promise<void> {
+  async function onSubscribed(sentinel: MemberAccess, entry: Subscription): Promise<void> {
     const { name } = sentinel.member;
     const since = performance.now();
     entry.since = since;
@@ -65,7 +65,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
     emitEvents(name, reader.compare(name, masters, covered));
   }
 
-  function subscribe(sentinel: Access): void {
+  function subscribe(sentinel: MemberAccess): void {
     const { endpoint, member } = sentinel;
     const { name } = member;
     if (endpoint === null) return;
@@ -73,13 +73,13 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
     open.set(name, entry);
     void maintainSubscription({
       name,
-      client: () => openRedisClient(endpoint, sentinel, timeoutMs),
+      openClient: () => openRedisClient(endpoint, sentinel, timeoutMs),
       sentinels: new Map(),
       signal: entry.closing.signal,
       pingEveryMs,
-      hear: (channel, message) => emitEvents(name, reader.read(name, channel, message)),
+      onMessage: (channel, message) => emitEvents(name, reader.read(name, channel, message)),
       onLost: () => markLost(name, entry),
-      onListen: () => void onSubscribed(sentinel, entry),
+      onSubscribed: () => void onSubscribed(sentinel, entry),
     });
   }
 
@@ -90,7 +90,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
   }
 
   return {
-    follow(found: readonly Access[]): void {
+    follow(found: readonly MemberAccess[]): void {
       access = found;
       const sentinelConnections = found.filter(({ member }) => member.system === 'sentinel');
       for (const [name, entry] of [...open]) {

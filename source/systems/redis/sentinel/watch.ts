@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/push.ts';
-import type { Access } from '../../../engine/types.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
 import { messageOf } from '../../kit/failures.ts';
 import type { LeaderKeyWatch } from '../../patroni/ask/watch-leader-key.ts';
@@ -18,7 +18,7 @@ const retryMs = 1_000;
  * established or has failed once.
  */
 export async function watchSentinels(
-  access: readonly Access[],
+  access: readonly MemberAccess[],
   emit: (push: PushNotification) => void,
 ): Promise<LeaderKeyWatch> {
   const redis = access.filter(({ member }) => member.system === 'redis').map(({ member }) => member);
@@ -32,7 +32,7 @@ export async function watchSentinels(
       const { name } = sentinel.member;
       const note = (text: string) =>
         emit({ kind: 'note', system: 'redis', at: performance.now(), source: name, text, event: null });
-      const hear = (channel: string, message: string) => {
+      const onMessage = (channel: string, message: string) => {
         const at = performance.now();
         const meaning = interpretSentinelMessage({ channel, message }, { redis, sentinels });
         if (meaning === null || !isNew(name, `${channel} ${message}`, at)) return;
@@ -44,13 +44,13 @@ export async function watchSentinels(
       }
       return maintainSubscription({
         name,
-        client: () => openRedisClient(endpoint, sentinel, requestTimeoutMs),
-        hear,
+        openClient: () => openRedisClient(endpoint, sentinel, requestTimeoutMs),
+        onMessage,
         sentinels,
         signal: closing.signal,
         pingEveryMs,
         onLost: (why) => note(`event subscription lost: ${why}`),
-        onListen(lostAt) {
+        onSubscribed(lostAt) {
           if (lostAt !== null)
             note(`reconnected; events from the last ${seconds(performance.now() - lostAt)} may be missing`);
         },
@@ -62,12 +62,12 @@ export async function watchSentinels(
 
 export type SentinelSubscriptionOptions = {
   readonly name: string;
-  readonly client: () => RedisClient;
-  readonly hear: (channel: string, message: string) => void;
+  readonly openClient: () => RedisClient;
+  readonly onMessage: (channel: string, message: string) => void;
   /** Called once each time the subscription is lost. */
   readonly onLost: (why: string) => void;
   /** Called when subscribed. `lostAt` is when the subscription was lost, in monotonic ms; null if it never was. */
-  readonly onListen: (lostAt: number | null) => void;
+  readonly onSubscribed: (lostAt: number | null) => void;
   /** Pings detect a connection that died silently, for example after a network partition. */
   readonly pingEveryMs: number;
   /** Maps Sentinel IDs to names. `maintainSubscription` adds the entry for this Sentinel. */
@@ -77,12 +77,12 @@ export type SentinelSubscriptionOptions = {
 
 /** Keeps a subscription open until aborted, reconnecting as needed. Resolves after the first success or failure. */
 export function maintainSubscription(options: SentinelSubscriptionOptions): Promise<void> {
-  const { name, client, hear, sentinels, signal, onLost, onListen } = options;
+  const { name, openClient, onMessage, sentinels, signal, onLost, onSubscribed } = options;
   return new Promise((settled) => {
     let lostAt: number | null = null;
     const run = async (): Promise<void> => {
       while (!signal.aborted) {
-        const connection = client();
+        const connection = openClient();
         const ended = new AbortController();
         const over = AbortSignal.any([signal, ended.signal]);
         const stop = () => connection.close();
@@ -90,9 +90,9 @@ export function maintainSubscription(options: SentinelSubscriptionOptions): Prom
         try {
           const [id] = await withMemberTimeout(connection.send([['sentinel', 'myid']]), requestTimeoutMs, name, signal);
           if (typeof id === 'string') sentinels.set(id, name);
-          const listening = connection.subscribe('*', hear, () => ended.abort());
+          const listening = connection.subscribe('*', onMessage, () => ended.abort());
           await withMemberTimeout(listening, requestTimeoutMs, name, signal);
-          onListen(lostAt);
+          onSubscribed(lostAt);
           lostAt = null;
           settled();
           for (;;) {

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Access } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { etcdActions } from '../../../../source/systems/etcd/actions/actions.ts';
 import type { Action } from '../../../../source/systems/kit/types.ts';
 import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-means.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
-import { etcdId, having, healthySnapshot, withMemberStatus } from '../../../helpers/snapshots.ts';
+import { etcdId, healthySnapshot, withChanges, withMemberStatus } from '../../../helpers/snapshots.ts';
 import { accessTo } from '../../fake-server.ts';
 
 const named = (id: string): Action => {
@@ -17,7 +17,7 @@ const named = (id: string): Action => {
 /** Starts three fake member gateways that record their requests. */
 async function gateways(answer: (path: string) => object | undefined) {
   const requests: string[] = [];
-  const access: Access[] = [];
+  const access: MemberAccess[] = [];
   for (const member of threeMembersOf('etcd')) {
     const { port } = await startHttp((path, body) => {
       requests.push(`${member.name} ${path} ${JSON.stringify(body)}`);
@@ -30,7 +30,7 @@ async function gateways(answer: (path: string) => object | undefined) {
 
 test('defragment runs on one member at a time, the leader last, and reports the space freed', async () => {
   const smaller = () =>
-    having(
+    withChanges(
       healthySnapshot(),
       withMemberStatus('etcd', 'etcd1', ({ dbBytes }) => ({ dbBytes: dbBytes / 2 })),
     );
@@ -39,12 +39,12 @@ test('defragment runs on one member at a time, the leader last, and reports the 
     return undefined;
   });
   const fake = fakeActionDependencies(healthySnapshot(), { access });
-  const given = fake.running([clusterTarget('etcd')]);
-  const { literal } = await named('etcd.defragment').preview(given);
-  const before = given.seen.report.etcd?.members[0]?.dbBytes ?? 0;
+  const given = fake.runContext([clusterTarget('etcd')]);
+  const { commands } = await named('etcd.defragment').preview(given);
+  const before = given.stackState.report.etcd?.members[0]?.dbBytes ?? 0;
   const result = await named('etcd.defragment').run(given);
   expect(requests).toEqual(['etcd1', 'etcd3', 'etcd2'].map((name) => `${name} /v3/maintenance/defragment {}`));
-  expect(literal).toEqual(
+  expect(commands).toEqual(
     ['etcd1', 'etcd3', 'etcd2'].map((name) => `POST /v3/maintenance/defragment {}   # on ${name}`),
   );
   expect(result).toMatch(/^etcd1, etcd3 and etcd2 .* [\d.]+M freed$/);
@@ -52,7 +52,7 @@ test('defragment runs on one member at a time, the leader last, and reports the 
 });
 
 test('free-space compacts to the current revision and defragments each member while the NOSPACE alarm is still active', async () => {
-  const full = having(
+  const full = withChanges(
     healthySnapshot(),
     ...['etcd1', 'etcd2', 'etcd3'].map((name) =>
       withMemberStatus('etcd', name, () => ({ alarms: [{ memberId: etcdId('etcd2'), alarm: 'NOSPACE' }] })),
@@ -63,7 +63,7 @@ test('free-space compacts to the current revision and defragments each member wh
     return path === '/v3/maintenance/status' ? { header: { revision: '4711' } } : {};
   });
   const fake = fakeActionDependencies(full, { access });
-  expect(await named('etcd.free-space').run(fake.running([clusterTarget('etcd')]))).toMatch(/freed$/);
+  expect(await named('etcd.free-space').run(fake.runContext([clusterTarget('etcd')]))).toMatch(/freed$/);
   expect(requests.map((line) => line.split(' ').slice(0, 2).join(' '))).toEqual([
     'etcd1 /v3/maintenance/status',
     'etcd1 /v3/kv/compaction',
@@ -74,7 +74,7 @@ test('free-space compacts to the current revision and defragments each member wh
 });
 
 test('an alarm is disarmed through one member, using the full-precision member id', async () => {
-  const alarmed = having(
+  const alarmed = withChanges(
     healthySnapshot(),
     ...['etcd1', 'etcd2', 'etcd3'].map((name) =>
       withMemberStatus('etcd', name, () => ({ alarms: [{ memberId: etcdId('etcd2'), alarm: 'NOSPACE' }] })),
@@ -85,7 +85,7 @@ test('an alarm is disarmed through one member, using the full-precision member i
     return undefined;
   });
   const fake = fakeActionDependencies(alarmed, { access });
-  const given = fake.running([clusterTarget('etcd')]);
+  const given = fake.runContext([clusterTarget('etcd')]);
   expect((await named('etcd.disarm').preview(given)).effects[1]).toMatch(/^NOSPACE /);
   expect(await named('etcd.disarm').run(given)).toContain('cleared');
   const memberID = BigInt(`0x${etcdId('etcd2')}`).toString();

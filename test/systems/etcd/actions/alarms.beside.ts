@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { disarm } from '../../../../source/systems/etcd/actions/space.ts';
+import { etcdDisarmAlarmAction } from '../../../../source/systems/etcd/actions/space.ts';
 import { clusterTarget } from '../../../actions/fake-means.ts';
 import { etcdService, foreignStackForFile } from '../../../helpers/foreign-stack.ts';
 import { withActionDependencies } from '../../../helpers/stack-means.ts';
@@ -10,22 +10,22 @@ const stack = foreignStackForFile(project, {
 });
 
 test('a CORRUPT alarm without a member is reported, and can be disarmed', async () => {
-  await stack.told(({ etcd }) => etcd?.verdict === 'ok');
+  await stack.waitForReport(({ etcd }) => etcd?.verdict === 'ok');
   const address = (await stack.compose('port', 'etcd', '2379')).trim();
   const body = JSON.stringify({ action: 'ACTIVATE', memberID: '0', alarm: 'CORRUPT' });
   expect((await fetch(`http://${address}/v3/maintenance/alarm`, { method: 'POST', body })).status).toBe(200);
 
-  const { etcd, verdict } = await stack.told(({ etcd }) => etcd?.members[0]?.reading === 'ok');
+  const { etcd, verdict } = await stack.waitForReport(({ etcd }) => etcd?.members[0]?.reading === 'ok');
   expect(etcd).toMatchObject({ verdict: 'down', members: [{ alarms: ['CORRUPT'] }] });
   expect(verdict.reasons).toMatchObject([{ level: 'down', code: 'etcd.corrupt' }]);
 
-  await withActionDependencies(async (means) => {
-    const seen = await means.until(({ report }) => report.etcd?.verdict === 'down', {
-      deadlineMs: 20_000,
+  await withActionDependencies(async (dependencies) => {
+    const stackState = await dependencies.waitUntil(({ report }) => report.etcd?.verdict === 'down', {
+      timeoutMs: 20_000,
       what: 'etcd is down',
     });
-    const given = { targets: [clusterTarget('etcd')], input: '', seen, means };
-    await disarm.run({ ...given, choice: 'go', say: () => {}, signal: new AbortController().signal });
+    const given = { targets: [clusterTarget('etcd')], input: '', stackState, dependencies };
+    await etcdDisarmAlarmAction.run({ ...given, choice: 'go', log: () => {}, signal: new AbortController().signal });
   }, project);
-  await stack.told(({ etcd }) => etcd?.verdict === 'ok');
+  await stack.waitForReport(({ etcd }) => etcd?.verdict === 'ok');
 });

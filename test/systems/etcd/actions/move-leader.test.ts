@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { Access } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { moveEtcdLeader } from '../../../../source/systems/etcd/actions/move-leader.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { accessTo } from '../../fake-server.ts';
-import { codedError } from '../../redis/coded.ts';
+import { errorWithCode } from '../../redis/coded.ts';
 
 // These ids are too large for a double to represent exactly.
 const ids = ['5507989300309919293', '13527276051533736772', '3905924939070749999'];
@@ -12,7 +12,7 @@ const ids = ['5507989300309919293', '13527276051533736772', '3905924939070749999
 /** Starts three members with the second as leader. The third can be a learner. */
 async function cluster({ learner = false, refuses = false } = {}) {
   const moves: { member: string; body: unknown }[] = [];
-  const access: Access[] = [];
+  const access: MemberAccess[] = [];
   for (const [index, member] of threeMembersOf('etcd').entries()) {
     const { port } = await startHttp((path, body) => {
       const header = { member_id: ids[index] };
@@ -41,7 +41,7 @@ test.each(['etcd2', 'etcd3', 'etcd9'])(
   '%s is rejected without a request, because it is the leader, a learner or unknown',
   async (to) => {
     const { access, moves } = await cluster({ learner: true });
-    await expect(moveEtcdLeader({ access, to })).rejects.toMatchObject(codedError('rejected.no-candidate', to));
+    await expect(moveEtcdLeader({ access, to })).rejects.toMatchObject(errorWithCode('rejected.no-candidate', to));
     expect(moves).toEqual([]);
   },
 );
@@ -49,6 +49,6 @@ test.each(['etcd2', 'etcd3', 'etcd9'])(
 test("a rejected transfer includes etcd's own error message", async () => {
   const { access } = await cluster({ refuses: true });
   await expect(moveEtcdLeader({ access, to: null })).rejects.toMatchObject(
-    codedError('rejected', 'etcdserver: request timed out'),
+    errorWithCode('rejected', 'etcdserver: request timed out'),
   );
 });

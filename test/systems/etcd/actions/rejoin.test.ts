@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import type { ComposeFile } from '../../../../source/engine/compose/compose-file.ts';
-import type { Access } from '../../../../source/engine/types.ts';
-import { rejoin } from '../../../../source/systems/etcd/actions/rejoin.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
+import { etcdRejoinAction } from '../../../../source/systems/etcd/actions/rejoin.ts';
 import type { ComposeDependencies } from '../../../../source/systems/kit/types.ts';
 import { fakeActionDependencies, serviceTarget } from '../../../actions/fake-means.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { containerWith } from '../../../engine/containers.ts';
-import { having, healthySnapshot, stopped } from '../../../helpers/snapshots.ts';
+import { healthySnapshot, stopped, withChanges } from '../../../helpers/snapshots.ts';
 import { accessTo } from '../../fake-server.ts';
 
 const flags = ['--name', 'etcd3', '--data-dir=/data/', '--initial-advertise-peer-urls', 'http://etcd3:2380'];
@@ -19,7 +19,7 @@ async function cluster({ listed }: { readonly listed: boolean }) {
   const named = (id: number, name: string) => ({ ID: String(id), name, peerURLs: url(name) });
   let members = [named(1, 'etcd1'), named(2, 'etcd2'), ...(listed ? [named(3, 'etcd3')] : [])];
   const ran: string[] = [];
-  const access: Access[] = [];
+  const access: MemberAccess[] = [];
   for (const member of threeMembersOf('etcd')) {
     const { port } = await startHttp((path, body) => {
       if (path.endsWith('/list')) return { body: { members } };
@@ -46,7 +46,7 @@ async function cluster({ listed }: { readonly listed: boolean }) {
     mounts: [{ type: 'volume', name: 'paws_etcd3', destination: '/data' }],
     container: { name: 'paws-etcd3-1', service: 'etcd3', image: 'quay.io/coreos/etcd' },
   });
-  const fake = fakeActionDependencies(having(healthySnapshot(), stopped('etcd3')), {
+  const fake = fakeActionDependencies(withChanges(healthySnapshot(), stopped('etcd3')), {
     access,
     compose,
     containers: [container],
@@ -69,7 +69,7 @@ test.each([
   ['a member that an interrupted run already removed is only added and started', false, []],
 ])('%s', async (_, listed, removed) => {
   const { fake, ran } = await cluster({ listed });
-  const result = await rejoin.run(fake.running([serviceTarget('etcd3')]));
+  const result = await etcdRejoinAction.run(fake.runContext([serviceTarget('etcd3')]));
   expect(result).toContain('etcd3');
   expect(ran).toEqual(['run --rm --no-deps --entrypoint rm etcd3 -rf /data/member', ...removed, added, joins]);
   expect(fake.calls).toEqual([
@@ -82,8 +82,8 @@ test.each([
 
 test('rejoin is unavailable for a healthy member, for the leader and without a quorum', () => {
   const why = (name: string, ...gone: string[]) => {
-    const { running } = fakeActionDependencies(having(healthySnapshot(), ...gone.map((one) => stopped(one))));
-    return rejoin.unavailable(serviceTarget(name), running([]).seen);
+    const { runContext } = fakeActionDependencies(withChanges(healthySnapshot(), ...gone.map((one) => stopped(one))));
+    return etcdRejoinAction.unavailable(serviceTarget(name), runContext([]).stackState);
   };
   expect(why('etcd3')).toContain('healthy');
   expect(why('etcd2')).toContain('Move leader');

@@ -2,9 +2,9 @@ import { createHash, randomBytes } from 'node:crypto';
 import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { saveSnapshot } from '../../../../source/systems/etcd/actions/snapshot.ts';
+import { saveEtcdSnapshot } from '../../../../source/systems/etcd/actions/snapshot.ts';
 import type { EtcdGateway } from '../../../../source/systems/etcd/ask/gateway.ts';
-import { codedError } from '../../redis/coded.ts';
+import { errorWithCode } from '../../redis/coded.ts';
 
 const database = randomBytes(100_000);
 const snapshot = Buffer.concat([database, createHash('sha256').update(database).digest()]);
@@ -24,7 +24,7 @@ const sending = (bytes: Buffer, size: number): EtcdGateway => ({
 async function saved(bytes: Buffer, size: number): Promise<{ written: Buffer; size: number }> {
   const file = new PassThrough();
   const written = buffer(file);
-  const reportedSize = await saveSnapshot(sending(bytes, size), file, never);
+  const reportedSize = await saveEtcdSnapshot(sending(bytes, size), file, never);
   file.end();
   return { written: await written, size: reportedSize };
 }
@@ -46,9 +46,11 @@ test('a truncated or corrupted snapshot is rejected', async () => {
 
 test('a lost connection and an interruption each fail with their own code', async () => {
   const lost = { ...sending(snapshot, 10), snapshot: () => Promise.reject(new Error('ECONNRESET')) };
-  await expect(saveSnapshot(lost, new PassThrough(), never)).rejects.toMatchObject(
-    codedError('closed.snapshot-incomplete', 'etcd1'),
+  await expect(saveEtcdSnapshot(lost, new PassThrough(), never)).rejects.toMatchObject(
+    errorWithCode('closed.snapshot-incomplete', 'etcd1'),
   );
   const gone = AbortSignal.abort();
-  await expect(saveSnapshot(lost, new PassThrough(), gone)).rejects.toMatchObject({ code: 'precondition.interrupted' });
+  await expect(saveEtcdSnapshot(lost, new PassThrough(), gone)).rejects.toMatchObject({
+    code: 'precondition.interrupted',
+  });
 });

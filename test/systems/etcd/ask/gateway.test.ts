@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { base64, etcdPrefixRange, openEtcdGateway } from '../../../../source/systems/etcd/ask/gateway.ts';
+import { etcdPrefixRange, openEtcdGateway, toBase64 } from '../../../../source/systems/etcd/ask/gateway.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { accessTo } from '../../fake-server.ts';
-import { codedError } from '../../redis/coded.ts';
+import { errorWithCode } from '../../redis/coded.ts';
 
 const credentials = { username: 'root', password: 'a secret' };
 
@@ -15,7 +15,7 @@ function open(port: number, more: object = {}) {
 test('with credentials, each request carries a token, and a rejected token is renewed', async () => {
   let valid = 'one';
   const sentTokens: (string | undefined)[] = [];
-  const { port, asked } = await startHttp((path, _body, _response, { headers }) => {
+  const { port, requests } = await startHttp((path, _body, _response, { headers }) => {
     if (path === '/v3/auth/authenticate') return { body: { token: valid } };
     sentTokens.push(headers.authorization);
     if (headers.authorization === valid) return { body: { fine: true } };
@@ -27,7 +27,7 @@ test('with credentials, each request carries a token, and a rejected token is re
   await expect(call('/v3/kv/range', {}, 1_000)).rejects.toMatchObject({ kind: 'unauthorized' });
   expect(await call('/v3/kv/range', {}, 1_000)).toEqual({ fine: true });
   expect(sentTokens).toEqual(['one', 'one', 'two']);
-  expect(asked[0]).toMatchObject({ body: { name: 'root', password: 'a secret' } });
+  expect(requests[0]).toMatchObject({ body: { name: 'root', password: 'a secret' } });
 });
 
 test('credentials cause no error when authentication is disabled', async () => {
@@ -40,17 +40,20 @@ test('credentials cause no error when authentication is disabled', async () => {
 });
 
 test.each([
-  [{ status: 500, body: { error: 'etcdserver: no leader' } }, codedError('rejected', 'etcd1', 'etcdserver: no leader')],
-  [{ status: 404, body: 'not here' }, codedError('rejected.no-gateway', 'etcd1')],
-  [{ status: 200, body: '<html>' }, codedError('garbage.not-json', 'etcd1')],
-  [null, codedError('timeout', 'etcd1', '200 ms')],
+  [
+    { status: 500, body: { error: 'etcdserver: no leader' } },
+    errorWithCode('rejected', 'etcd1', 'etcdserver: no leader'),
+  ],
+  [{ status: 404, body: 'not here' }, errorWithCode('rejected.no-gateway', 'etcd1')],
+  [{ status: 200, body: '<html>' }, errorWithCode('garbage.not-json', 'etcd1')],
+  [null, errorWithCode('timeout', 'etcd1', '200 ms')],
 ])('the response %j gives the matching error code', async (answer, error) => {
   const { port } = await startHttp(() => answer);
   await expect(open(port).call('/v3/kv/range', {}, 200)).rejects.toMatchObject(error);
 });
 
 test('a watch delivers whole messages regardless of chunk boundaries, and ends when etcd ends it', async () => {
-  const { port, asked } = await startHttp((_path, _body, response) => {
+  const { port, requests } = await startHttp((_path, _body, response) => {
     response.writeHead(200);
     response.write('{"result":{"created":true}}\n{"result":{"ev');
     setTimeout(() => response.end('ents":[1]}}\n'), 20);
@@ -61,14 +64,14 @@ test('a watch delivers whole messages regardless of chunk boundaries, and ends w
     received.push(result),
   );
   expect(received).toEqual([{ created: true }, { events: [1] }]);
-  const range = { key: base64('/service/paws/'), range_end: base64('/service/paws0') };
-  expect(asked).toMatchObject([{ path: '/v3/watch', body: { create_request: { ...range, start_revision: '7' } } }]);
+  const range = { key: toBase64('/service/paws/'), range_end: toBase64('/service/paws0') };
+  expect(requests).toMatchObject([{ path: '/v3/watch', body: { create_request: { ...range, start_revision: '7' } } }]);
 });
 
 test.each([
-  [{ status: 503, body: 'no leader' }, codedError('rejected.http-status', '503', 'no leader')],
-  [{ status: 200, body: 'hello\n' }, codedError('garbage.not-json')],
+  [{ status: 503, body: 'no leader' }, errorWithCode('rejected.http-status', '503', 'no leader')],
+  [{ status: 200, body: 'hello\n' }, errorWithCode('garbage.not-json')],
 ])('a watch rejects on the response %j', async (answer, error) => {
   const { port } = await startHttp(() => answer);
-  await expect(open(port).watch({ key: base64('x') }, () => undefined)).rejects.toMatchObject(error);
+  await expect(open(port).watch({ key: toBase64('x') }, () => undefined)).rejects.toMatchObject(error);
 });

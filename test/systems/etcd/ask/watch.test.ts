@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { createStatusReader } from '../../../../source/systems/etcd/ask/watch.ts';
+import { createEtcdElectionTracker } from '../../../../source/systems/etcd/ask/watch.ts';
 import { collectSignals } from '../../../drills/signals.ts';
-import { coded, eventOfSignal } from '../../redis/coded.ts';
+import { eventOfSignal, matchingCode } from '../../redis/coded.ts';
 
 const names = ['etcd1', 'etcd2', 'etcd3'];
 const id = (name: string) => `${name.at(-1)}abc`;
 
 /** Three members that follow etcd1 in term 4. */
 function settled() {
-  const { lines, signals, tell } = collectSignals();
-  const read = createStatusReader(names, tell);
+  const { lines, signals, emit } = collectSignals();
+  const read = createEtcdElectionTracker(names, emit);
   let at = 0;
   const respond = (name: string, leader: string | null, term: number) =>
     read(name, { memberId: id(name), leaderId: leader === null ? null : id(leader), term }, at++);
@@ -71,7 +71,7 @@ test('a follower that loses the leader and finds it again produces a signal for 
   respond('etcd3', null, 4);
   respond('etcd3', 'etcd1', 4);
   expect(signals).toMatchObject([
-    { kind: 'detected', source: 'etcd3', event: coded('etcd.member-no-leader', 'etcd3') },
-    { kind: 'note', source: 'etcd3', event: coded('etcd.member-leader-restored', 'etcd3', 'etcd1') },
+    { kind: 'detected', source: 'etcd3', event: matchingCode('etcd.member-no-leader', 'etcd3') },
+    { kind: 'note', source: 'etcd3', event: matchingCode('etcd.member-leader-restored', 'etcd3', 'etcd1') },
   ]);
 });

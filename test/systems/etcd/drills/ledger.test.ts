@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { openLedger } from '../../../../source/drills/ledgers.ts';
-import type { Access } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
 import type { Ledger } from '../../../../source/systems/kit/drills/types.ts';
 import { accessTo } from '../../fake-server.ts';
 
@@ -47,9 +47,15 @@ async function startEtcd(put: (id: string) => Reply | null = () => null, gateway
   return { stored, port: typeof address === 'object' && address !== null ? address.port : 0 };
 }
 
-async function ledgerOf(port: number, maxAttempts: number, more: Partial<Access> = {}): Promise<Ledger> {
+async function ledgerOf(port: number, maxAttempts: number, more: Partial<MemberAccess> = {}): Promise<Ledger> {
   const access = [accessTo(port, 'etcd', more)];
-  const ledger = await openLedger('etcd', { access, run: 'r1', perSecond: 50, deadlineMs: 300, most: maxAttempts });
+  const ledger = await openLedger('etcd', {
+    access,
+    run: 'r1',
+    perSecond: 50,
+    timeoutMs: 300,
+    maxAttempts: maxAttempts,
+  });
   onTestFinished(() => ledger.close());
   return ledger;
 }

@@ -8,7 +8,7 @@ import type { Action } from '../../../../source/systems/kit/types.ts';
 import { backupAction } from '../../../../source/systems/patroni/actions/backup.ts';
 import { restoreAction } from '../../../../source/systems/patroni/actions/restore.ts';
 import { sampleDump } from '../../../actions/a-dump.ts';
-import { databaseOf, type FakeProcess, fakeExec } from '../../../actions/fake-exec.ts';
+import { type FakeProcess, fakeExec, fakePatroniMember } from '../../../actions/fake-exec.ts';
 import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-means.ts';
 import { healthySnapshot } from '../../../helpers/snapshots.ts';
 
@@ -21,21 +21,26 @@ beforeEach(() => {
 /** Sets up the healthy stack with patroni2 as leader. `act` simulates each process that is run in its container. */
 function setUp(act: (process: FakeProcess) => void) {
   const fake = fakeActionDependencies(healthySnapshot());
-  const { access, details } = databaseOf('patroni2');
-  const means = {
-    ...fake.means,
-    engine: { ...fake.means.engine, exec: fakeExec(act) },
+  const { access, details } = fakePatroniMember('patroni2');
+  const dependencies = {
+    ...fake.dependencies,
+    engine: { ...fake.dependencies.engine, exec: fakeExec(act) },
     access: async () => [access],
     containers: async () => [details],
   };
   const running = (file: string, choice = 'go', signal = new AbortController().signal) =>
-    fake.running([clusterTarget('patroni')], { means, input: join(folder, file), choice, signal });
-  return { means, running, change: fake.change, run: (action: Action, file: string) => action.run(running(file)) };
+    fake.runContext([clusterTarget('patroni')], { dependencies, input: join(folder, file), choice, signal });
+  return {
+    dependencies,
+    running,
+    change: fake.change,
+    run: (action: Action, file: string) => action.run(running(file)),
+  };
 }
 const patroni3Leads = healthySnapshot({}, { patroniLeader: 'patroni3' });
 
 const dumping = (process: FakeProcess) => {
-  process.say(sampleDump());
+  process.writeStdout(sampleDump());
   process.exit(0);
 };
 
@@ -61,8 +66,8 @@ test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
   [
     'pg_dumpall fails',
     (process) => {
-      process.say(sampleDump());
-      process.complain('pg_dump: error: connection to server failed: FATAL: the database system is shutting down\n');
+      process.writeStdout(sampleDump());
+      process.writeStderr('pg_dump: error: connection to server failed: FATAL: the database system is shutting down\n');
       process.exit(1);
     },
     /patroni2 .*pg_dump: error: .*shutting down/,
@@ -70,7 +75,7 @@ test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
   [
     'the last line is missing, although pg_dumpall exited with 0',
     (process) => {
-      process.say(sampleDump().slice(0, -60));
+      process.writeStdout(sampleDump().slice(0, -60));
       process.exit(0);
     },
     /patroni2 exited before/,
@@ -78,8 +83,8 @@ test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
   [
     'the connection is lost',
     (process) => {
-      process.say(sampleDump().slice(0, 100));
-      process.lose();
+      process.writeStdout(sampleDump().slice(0, 100));
+      process.dropConnection();
     },
     /patroni2 .*disconnected/,
   ],
@@ -109,7 +114,7 @@ test('discards the dump if the leader changed while it was taken', async () => {
 test('an interrupted backup leaves no partial file', async () => {
   const stop = new AbortController();
   const { running } = setUp((process) => {
-    process.say(sampleDump().slice(0, 100));
+    process.writeStdout(sampleDump().slice(0, 100));
     stop.abort();
   });
   await expect(backupAction.run(running('x.sql', 'go', stop.signal))).rejects.toMatchObject({
@@ -120,10 +125,10 @@ test('an interrupted backup leaves no partial file', async () => {
 
 test('backup and restore are unavailable without Patroni', () => {
   const target = clusterTarget('patroni');
-  const { seen } = setUp(dumping).running('x.sql');
+  const { stackState } = setUp(dumping).running('x.sql');
   for (const action of [backupAction, restoreAction]) {
-    expect(action.unavailable(target, seen)).toBeNull();
-    const withoutPatroni = { ...seen, report: { ...seen.report, patroni: null } };
+    expect(action.unavailable(target, stackState)).toBeNull();
+    const withoutPatroni = { ...stackState, report: { ...stackState.report, patroni: null } };
     expect(action.unavailable(target, withoutPatroni)).toContain('no Patroni');
   }
 });
@@ -153,10 +158,10 @@ const facts = {
 /** Simulates a server with `free` kilobytes of disk space. Fails the test if it receives any SQL other than a SELECT. */
 const server = (free: number) => async (process: FakeProcess) => {
   const sql = await process.stdin;
-  if (sql === '') process.say(`/dev/vda 9000000 1 ${free} 1% /data\n`);
+  if (sql === '') process.writeStdout(`/dev/vda 9000000 1 ${free} 1% /data\n`);
   else {
     expect(sql).toMatch(/^select/);
-    process.say(`${JSON.stringify(facts)}\n${/\\echo (.*)/.exec(sql)?.[1]}\n`);
+    process.writeStdout(`${JSON.stringify(facts)}\n${/\\echo (.*)/.exec(sql)?.[1]}\n`);
   }
   process.exit(0);
 };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Access } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
 import {
   createPatroniConfigUndo,
   undoPatroniConfigChange,
@@ -13,7 +13,8 @@ async function cluster(config: Record<string, unknown>) {
   const requests: unknown[] = [];
   let reportedConfig = config;
   const [first, ...others] = threeMembersOf('patroni');
-  const access: Access[] = first === undefined ? [] : [{ ...accessTo(await closedPort(), 'patroni'), member: first }];
+  const access: MemberAccess[] =
+    first === undefined ? [] : [{ ...accessTo(await closedPort(), 'patroni'), member: first }];
   for (const member of others) {
     const { port } = await startHttp((path, body, _response, { method }) => {
       if (method === 'GET' && path === '/config') return { body: reportedConfig };

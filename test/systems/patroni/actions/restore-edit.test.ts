@@ -1,9 +1,13 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createDumpScanner } from '../../../../source/systems/patroni/actions/dump-summary.ts';
-import { createDumpEditor } from '../../../../source/systems/patroni/actions/restore-edit.ts';
+import { createDumpRewriter } from '../../../../source/systems/patroni/actions/restore-edit.ts';
 import { restoreVersionProblem } from '../../../../source/systems/patroni/actions/restore-file.ts';
-import { prepareScript, type RestorePlan, swapScript } from '../../../../source/systems/patroni/actions/restore-sql.ts';
+import {
+  prepareRestoreSql,
+  type RestorePlan,
+  swapDatabasesSql,
+} from '../../../../source/systems/patroni/actions/restore-sql.ts';
 import { sampleDump } from '../../../actions/a-dump.ts';
 
 function splitIntoChunks(text: string, sizes: readonly number[]): Buffer[] {
@@ -20,13 +24,13 @@ function splitIntoChunks(text: string, sizes: readonly number[]): Buffer[] {
 const targets = new Map(['template1', 'paws', 'postgres'].map((name) => [name, `new_${name}`]));
 
 function edited(text: string, sizes: readonly number[] = [1e9]): string {
-  const editor = createDumpEditor(targets);
+  const editor = createDumpRewriter(targets);
   return Buffer.concat(splitIntoChunks(text, sizes).flatMap((piece) => [...editor.push(piece)])).toString();
 }
 const facts = (text: string, sizes: readonly number[] = [1e9]) => {
   const dump = createDumpScanner();
   for (const piece of splitIntoChunks(text, sizes)) dump.push(piece);
-  return dump.facts();
+  return dump.summary();
 };
 const planFor = (text: string): RestorePlan => ({
   runId: '0123abcd',
@@ -46,8 +50,8 @@ test('summarises a dump correctly for any chunk size', () => {
     problem: null,
     complete: true,
     databases: [
-      { name: 'template1', create: null },
-      { name: 'paws', opening: [' CONNECTION LIMIT = 7;'] },
+      { name: 'template1', createOptions: null },
+      { name: 'paws', openStatements: [' CONNECTION LIMIT = 7;'] },
       { name: 'postgres', create: null },
     ],
     roles: ['Odd one', 'paws', 'postgres', 'replicator'],
@@ -80,7 +84,7 @@ test.each([
 test('rejects a UTF-16 dump and a dump from a newer server', () => {
   const utf16 = createDumpScanner();
   utf16.push(Buffer.from(`\uFEFF${sampleDump()}`, 'utf16le'));
-  expect(utf16.facts().problem).toMatch(/UTF-16/);
+  expect(utf16.summary().problem).toMatch(/UTF-16/);
   expect(restoreVersionProblem('x.sql', facts(sampleDump()), 150_001)).toBeNull();
   expect(restoreVersionProblem('x.sql', facts(sampleDump()), 140_005)).toMatch(/15\.18.*\b14\b/);
 });
@@ -91,13 +95,13 @@ test('creates new roles first, and alters existing ones in the swap without chan
       .toString()
       .replace(/BEGIN;.*ROLLBACK;/s, '')
       .match(/^.*(ROLE|GRANT paws|TABLESPACE).*$/gm);
-  expect(linesOf(prepareScript(planFor(sampleDump())))).toEqual([
+  expect(linesOf(prepareRestoreSql(planFor(sampleDump())))).toEqual([
     'CREATE ROLE "Odd one" IN ROLE paws_top_restore_0123abcd;',
     `ALTER ROLE "Odd one" WITH NOSUPERUSER LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-Odd one';`,
     `CREATE TABLESPACE fast OWNER postgres LOCATION '/fast';`,
     'GRANT paws TO "Odd one" GRANTED BY postgres;',
   ]);
-  expect(linesOf(swapScript(planFor(sampleDump())))).toEqual([
+  expect(linesOf(swapDatabasesSql(planFor(sampleDump())))).toEqual([
     'DROP ROLE paws_top_restore_0123abcd;',
     'ALTER ROLE paws WITH NOSUPERUSER LOGIN;',
   ]);
@@ -145,7 +149,7 @@ test('a backup taken during a restore does not bring back the temporary objects 
       `CREATE DATABASE ${run}_new1 WITH TEMPLATE = template0;\n\\connect ${run}_new1\nCREATE TABLE partial ();\n$&`,
     );
   const plan = planFor(dump);
-  expect(`${prepareScript(plan)}${swapScript(plan)}${edited(dump)}`).not.toMatch(/ffffffff|partial/);
+  expect(`${prepareRestoreSql(plan)}${swapDatabasesSql(plan)}${edited(dump)}`).not.toMatch(/ffffffff|partial/);
 });
 
 test('passes COPY rows through unchanged for any content and chunk size', () => {

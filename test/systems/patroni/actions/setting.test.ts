@@ -82,7 +82,7 @@ test('distinguishes PostgreSQL parameters from Patroni settings', () => {
   expect(parameterNameOf(parseSetting('ttl = 20'))).toBeNull();
 });
 
-const parameter = { name: 'x', shown: '', context: 'sighup', type: 'integer', allowed: [], min: 1, max: 100 };
+const parameter = { name: 'x', displayValue: '', context: 'sighup', type: 'integer', allowed: [], min: 1, max: 100 };
 test.each([
   [{}, 50, null],
   [{}, '4MB', null],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Access } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
 import {
   failOverPatroni,
   switchOverPatroni,
@@ -16,7 +16,7 @@ const one = (): string => 'pg-one';
 
 /** Fakes three Patroni members with the first as leader. Every POST gets `answer` as its response. */
 async function cluster(answer: PatroniReply, { sync = true, leader = one, requests = [] as unknown[] } = {}) {
-  const access: Access[] = [];
+  const access: MemberAccess[] = [];
   const names = ['pg-one', 'pg-two', 'pg-three'];
   for (const [index, member] of threeMembersOf('patroni').entries()) {
     const { port } = await startHttp((path, body, _response, { headers, method }) => {

@@ -1,16 +1,16 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { PushNotification } from '../../../../source/base/push.ts';
-import type { Access } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { maintainPatroniKeyWatches } from '../../../../source/systems/patroni/ask/keep-patroni-keys.ts';
 import { createEtcdStore, startEtcd, startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
-const patroni = async (): Promise<readonly Access[]> => {
+const patroni = async (): Promise<readonly MemberAccess[]> => {
   const { port } = await startHttp(() => ({ body: { patroni: { scope: 'paws' } } }));
   return threeMembersOf('patroni').map((member) => ({ ...accessTo(port, 'patroni'), member }));
 };
-const etcd = (port: number, n: number): Access => {
+const etcd = (port: number, n: number): MemberAccess => {
   const access = accessTo(port, 'etcd');
   return { ...access, member: { ...access.member, name: `etcd${n}` } };
 };
@@ -22,7 +22,7 @@ async function twoMembers() {
 }
 
 /** Watches Patroni's keys on these etcd members and collects the emitted events. */
-async function startWatching(...access: readonly Access[]) {
+async function startWatching(...access: readonly MemberAccess[]) {
   const pushes: PushNotification[] = [];
   let endedWatches = 0;
   const members = await patroni();
@@ -34,7 +34,7 @@ async function startWatching(...access: readonly Access[]) {
     endedWatches += 1;
   });
   onTestFinished(keeper.close);
-  const follow = (...found: readonly Access[]) => keeper.follow([...members, ...found]);
+  const follow = (...found: readonly MemberAccess[]) => keeper.follow([...members, ...found]);
   follow(...access);
   return { events, next, pushes, follow, endedWatches: () => endedWatches };
 }
@@ -43,7 +43,7 @@ test('watches all keys except those that change with every write', async () => {
   const one = await startEtcd();
   await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
-  const ranges = one.asked.filter(({ path }) => path === '/v3/watch').map(({ body }) => rangeOf(body));
+  const ranges = one.requests.filter(({ path }) => path === '/v3/watch').map(({ body }) => rangeOf(body));
   expect(ranges).toEqual([
     ['/service/paws/config', '/service/paws/members/'],
     ['/service/paws/sync', ''],
@@ -54,12 +54,12 @@ test('turns key changes into events, attributed to the etcd member that reported
   const one = await startEtcd();
   const { pushes, next } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
-  one.say('failover', '{"leader":"patroni1","member":"patroni3"}', 101);
-  one.say('leader', null, 102);
-  one.say('leader', 'patroni3', 103);
-  one.say('config', '{"pause":true,"ttl":20}', 104);
-  one.say('config', '{"ttl":30}', 105);
-  one.say('history', '[[1,42,"no recovery target specified","2026-11-24T04:25:34.160000+00:00","patroni3"]]', 106);
+  one.emit('failover', '{"leader":"patroni1","member":"patroni3"}', 101);
+  one.emit('leader', null, 102);
+  one.emit('leader', 'patroni3', 103);
+  one.emit('config', '{"pause":true,"ttl":20}', 104);
+  one.emit('config', '{"ttl":30}', 105);
+  one.emit('history', '[[1,42,"no recovery target specified","2026-11-24T04:25:34.160000+00:00","patroni3"]]', 106);
   await next('patroni.timeline-changed patroni3');
   expect(pushes.map(({ event }) => event)).toMatchObject([
     {
@@ -93,8 +93,8 @@ test('reports once that nothing was missed when one of two watches breaks and re
   const { pushes, events, next, endedWatches } = await startWatching(etcd(one.port, 1), etcd(two.port, 2));
   await expect.poll(() => one.streams() + two.streams()).toBe(4);
   one.drop();
-  two.say('leader', null, 101);
-  two.say('leader', 'patroni2', 102);
+  two.emit('leader', null, 101);
+  two.emit('leader', 'patroni2', 102);
   await next('patroni.watch-restored etcd1');
   expect(events()).toEqual([
     'patroni.leader-lost patroni1',
@@ -142,7 +142,7 @@ test('reports compacted revisions and reads the current values instead', async (
   const { pushes, events, next } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   one.onWatch({ revision: 300, compacted: 201 });
-  one.stands({ leader: 'patroni3', revision: 150 });
+  one.setLeader({ leader: 'patroni3', revision: 150 });
   one.drop();
   await next('patroni.watch-restored');
   expect(events()).toEqual(['patroni.leader-changed patroni3', 'patroni.watch-restored']);
@@ -153,13 +153,13 @@ test("resumes from the last revision when a member's address changes", async () 
   const [one, two] = await twoMembers();
   const { events, next, follow } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
-  one.say('leader', null, 105);
+  one.emit('leader', null, 105);
   await next('patroni.leader-lost patroni1');
   follow(etcd(two.port, 1));
   await expect.poll(one.streams).toBe(0);
   await expect.poll(two.streams).toBe(2);
   expect(two.watches.toSorted()).toEqual(['101', '106']);
-  two.say('leader', 'patroni2', 106);
+  two.emit('leader', 'patroni2', 106);
   await next('patroni.leader-changed patroni2');
   follow();
   await expect.poll(two.streams).toBe(0);
@@ -171,7 +171,7 @@ test('starts watching an initially unreachable etcd once it is reachable', async
   const { next, follow } = await startWatching(etcd(await closedPort(), 1));
   follow(etcd(one.port, 1));
   await expect.poll(one.streams, { timeout: 8_000 }).toBe(2);
-  one.say('leader', 'patroni2', 101);
+  one.emit('leader', 'patroni2', 101);
   await next('patroni.leader-changed patroni2');
 }, 15_000);
 
@@ -179,13 +179,13 @@ test('watches a recreated etcd cluster with the same members from its own revisi
   const one = await startEtcd();
   const { events, next } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
-  one.say('leader', 'patroni2', 5_000);
+  one.emit('leader', 'patroni2', 5_000);
   await next('patroni.leader-changed patroni2');
   Object.assign(one.store, createEtcdStore('/service/paws/', { revision: 40 }));
   one.drop();
   await next('patroni.etcd-replaced');
   await expect.poll(() => one.watches.slice(-2)).toEqual(['41', '41']);
-  one.say('leader', 'patroni3', 41);
+  one.emit('leader', 'patroni3', 41);
   await next('patroni.leader-changed patroni3');
   expect(events()).toHaveLength(3);
 });
@@ -197,7 +197,7 @@ test('stops watching an unrelated etcd cluster that does not hold the keys', asy
   ];
   const { events, next } = await startWatching(etcd(other.port, 1), etcd(one.port, 2));
   await expect.poll(() => [one.streams(), other.watches.length > 0 && other.streams()]).toEqual([2, 0]);
-  one.say('leader', 'patroni2', 101);
+  one.emit('leader', 'patroni2', 101);
   await next('patroni.leader-changed patroni2');
   expect(events()).toHaveLength(1);
 });

@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
 import { openPostgresProbe } from '../../../../source/systems/patroni/ask/postgres.ts';
 import {
-  initialRateState,
-  type PostgresRow,
-  parsePostgres,
+  initialTransactionRate,
+  type PostgresStatusRow,
+  parsePostgresStatus,
   updateTransactionRate,
 } from '../../../../source/systems/patroni/ask/postgres-query.ts';
 import { accessTo, startServer } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
 
-const read = (situation: string) => fixture<PostgresRow>('postgres', situation);
+const read = (situation: string) => fixture<PostgresStatusRow>('postgres', situation);
 
 test('parses the replication streams of a primary and their lag', () => {
-  const { value } = parsePostgres(read('primary'));
+  const { value } = parsePostgresStatus(read('primary'));
   expect(value).toMatchObject({ inRecovery: false, readOnly: false, version: '15.18', maxConnections: 50, tps: null });
   expect(value.synchronousStandbyNames).toMatch(/patroni\d/);
   expect(value.synchronousCommit).toBe('on');
@@ -28,7 +28,7 @@ test('parses the replication streams of a primary and their lag', () => {
 });
 
 test('a standby is in recovery and read-only', () => {
-  const { value } = parsePostgres(read('standby'));
+  const { value } = parsePostgresStatus(read('standby'));
   expect(value).toMatchObject({ inRecovery: true, readOnly: true, replication: [] });
 });
 
@@ -37,14 +37,14 @@ test('lag is null if the role may not see it, and is never negative', () => {
     { name: 'a', address: null, state: null, syncState: null, sentLagBytes: null, replayLagBytes: null },
     { name: 'b', address: '10.0.0.2', state: 'streaming', syncState: 'async', sentLagBytes: -8, replayLagBytes: 4096 },
   ];
-  expect(parsePostgres({ ...read('primary'), replication }).value.replication).toEqual([
+  expect(parsePostgresStatus({ ...read('primary'), replication }).value.replication).toEqual([
     { name: 'a', address: null, state: '', syncState: '', sentLagBytes: null, replayLagBytes: null },
     { name: 'b', address: '10.0.0.2', state: 'streaming', syncState: 'async', sentLagBytes: 0, replayLagBytes: 4096 },
   ]);
 });
 
 test.each([undefined, {}, { in_recovery: 'f' }])('rejects %j as a status row', (row) => {
-  expect(() => parsePostgres(row, 'patroni1')).toThrow(
+  expect(() => parsePostgresStatus(row, 'patroni1')).toThrow(
     expect.objectContaining({ code: 'garbage', message: expect.stringMatching(/^patroni1 /) }),
   );
 });
@@ -56,11 +56,11 @@ const counters = (transactions: number, sessionMs: number | null = null, connect
 });
 
 test('the first sample gives no rate', () => {
-  expect(updateTransactionRate(initialRateState, counters(5000), 0).perSecond).toBeNull();
+  expect(updateTransactionRate(initialTransactionRate, counters(5000), 0).perSecond).toBeNull();
 });
 
 test('an idle database shows 0, although Postgres counts the polling queries late and in batches', () => {
-  let state = updateTransactionRate(initialRateState, counters(5000), 0);
+  let state = updateTransactionRate(initialTransactionRate, counters(5000), 0);
   const rates = [5000, 5002, 5002, 5002, 5005, 5006].map((transactions, index) => {
     state = updateTransactionRate(state, counters(transactions), (index + 1) * 1000);
     return state.perSecond;
@@ -69,13 +69,13 @@ test('an idle database shows 0, although Postgres counts the polling queries lat
 });
 
 test('computes the rate per second over the elapsed time, to two decimals', () => {
-  const state = updateTransactionRate(initialRateState, counters(1000), 0);
+  const state = updateTransactionRate(initialTransactionRate, counters(1000), 0);
   expect(updateTransactionRate(state, counters(1302), 1500).perSecond).toBe(200);
   expect(updateTransactionRate(state, counters(1102), 3000).perSecond).toBe(33.33);
 });
 
 test('keeps the previous rate (initially null) if polled again before the statistics can have changed', () => {
-  const first = updateTransactionRate(initialRateState, counters(1000), 0);
+  const first = updateTransactionRate(initialTransactionRate, counters(1000), 0);
   const soon = updateTransactionRate(first, counters(1000), 250);
   expect(soon.perSecond).toBeNull();
   // Three of the 103 transactions in this second are paws-top's own queries.
@@ -85,7 +85,7 @@ test('keeps the previous rate (initially null) if polled again before the statis
 });
 
 test('after a statistics reset, the rate is null for one sample', () => {
-  const state = updateTransactionRate(initialRateState, counters(1000), 0);
+  const state = updateTransactionRate(initialTransactionRate, counters(1000), 0);
   const reset = updateTransactionRate(state, counters(3), 1000);
   expect(reset.perSecond).toBeNull();
   expect(updateTransactionRate(reset, counters(15), 2000).perSecond).toBe(10);
@@ -99,7 +99,7 @@ test('ignores a delayed statistics flush when computing the rate', () => {
     [2_000, 409, 23_467],
     [3_000, 420, 24_474],
   ] as const;
-  let state = initialRateState;
+  let state = initialTransactionRate;
   const rates = samples.map(([at, transactions, sessionMs]) => {
     state = updateTransactionRate(state, counters(transactions, sessionMs), at);
     return state.perSecond;
@@ -108,7 +108,7 @@ test('ignores a delayed statistics flush when computing the rate', () => {
 });
 
 test('does not mistake a busy database with many sessions for a delayed flush', () => {
-  const state = updateTransactionRate(initialRateState, counters(0, 0, 20), 0);
+  const state = updateTransactionRate(initialTransactionRate, counters(0, 0, 20), 0);
   expect(updateTransactionRate(state, counters(3_002, 24_000, 20), 1_000).perSecond).toBe(3_000);
   // Half of the sessions have ended and flushed their last second.
   expect(updateTransactionRate(state, counters(3_002, 24_000, 10), 1_000).perSecond).toBe(3_000);
@@ -137,6 +137,6 @@ test.each([
 ] as const)('classifies SQLSTATE %s (%s) as %s', async (code, text, kind) => {
   const server = await refuse(code, text);
   const probe = openPostgresProbe(accessTo(server.port, 'patroni'), 1000);
-  await expect(probe.ask()).rejects.toMatchObject({ kind, message: expect.stringContaining(text) });
+  await expect(probe.query()).rejects.toMatchObject({ kind, message: expect.stringContaining(text) });
   probe.close();
 });

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import {
   findNameInCluster,
   openPatroniProbe,
-  parseCluster,
-  parseHistory,
-  parsePatroni,
+  parsePatroniCluster,
+  parsePatroniHistory,
+  parsePatroniStatus,
 } from '../../../../source/systems/patroni/ask/probe.ts';
-import { parseSettings } from '../../../../source/systems/patroni/ask/settings.ts';
+import { parsePatroniSettings } from '../../../../source/systems/patroni/ask/settings.ts';
 import { accessTo, startServer } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
 
@@ -19,7 +19,7 @@ type RecordedResponses = {
 const read = (situation: string) => fixture<RecordedResponses>('patroni', situation);
 
 test("parses a leader as a primary with replication streams, including the sync standby's", () => {
-  const status = parsePatroni(read('healthy-leader').own.body);
+  const status = parsePatroniStatus(read('healthy-leader').own.body);
   expect(status).toMatchObject({ scope: 'paws', version: '4.0.7', role: 'primary', state: 'running', timeline: 1 });
   expect(status.streams.map((stream) => stream.syncState).sort()).toEqual(['async', 'sync']);
   expect(status.receivedLsn).toBeGreaterThan(1e6);
@@ -35,13 +35,13 @@ test("parses a leader as a primary with replication streams, including the sync 
 });
 
 test('parses a replica as streaming, and flags only the sync standby as synchronous', () => {
-  const replica = parsePatroni(read('healthy-replica').own.body);
+  const replica = parsePatroniStatus(read('healthy-replica').own.body);
   expect(replica).toMatchObject({ role: 'replica', replicationState: 'streaming', syncStandby: false, streams: [] });
-  expect(parsePatroni(read('sync-standby').own.body)).toMatchObject({ role: 'replica', syncStandby: true });
+  expect(parsePatroniStatus(read('sync-standby').own.body)).toMatchObject({ role: 'replica', syncStandby: true });
 });
 
 test('the cluster view has one leader and reports lag only for replicas', () => {
-  const cluster = parseCluster(read('healthy-leader').cluster.body);
+  const cluster = parsePatroniCluster(read('healthy-leader').cluster.body);
   const roles = cluster?.members.map((member) => member.role).sort();
   expect(roles).toEqual(['leader', 'replica', 'sync_standby']);
   expect(cluster?.members.find((member) => member.role === 'leader')?.lagBytes).toBeNull();
@@ -52,19 +52,19 @@ test('the cluster view has one leader and reports lag only for replicas', () => 
 test("parses the body of a starting member's 503 response", () => {
   const { own } = read('starting');
   expect(own.status).toBe(503);
-  expect(parsePatroni(own.body).state).toBe('starting');
+  expect(parsePatroniStatus(own.body).state).toBe('starting');
 });
 
 test('accepts the role master from Patroni 3', () => {
   const { own, cluster, history } = read('after-source-3x-master');
-  expect(parsePatroni(own.body)).toMatchObject({
+  expect(parsePatroniStatus(own.body)).toMatchObject({
     role: 'master',
     version: '3.2.0',
     pendingRestart: true,
     tags: { clonefrom: true },
   });
-  expect(parseCluster(cluster.body)?.members.map((member) => member.role)).toEqual(['leader', 'replica']);
-  expect(parseHistory(history.body)).toEqual([
+  expect(parsePatroniCluster(cluster.body)?.members.map((member) => member.role)).toEqual(['leader', 'replica']);
+  expect(parsePatroniHistory(history.body)).toEqual([
     {
       timeline: 1,
       reason: 'no recovery target specified',
@@ -83,8 +83,8 @@ test('accepts the role master from Patroni 3', () => {
 
 test('parses maintenance mode and a scheduled switchover', () => {
   const { own, cluster } = read('after-docs-paused');
-  expect(parsePatroni(own.body).paused).toBe(true);
-  expect(parseCluster(cluster.body)).toMatchObject({
+  expect(parsePatroniStatus(own.body).paused).toBe(true);
+  expect(parsePatroniCluster(cluster.body)).toMatchObject({
     paused: true,
     scheduledSwitchover: { at: '2026-11-24T03:00:00+00:00', from: 'patroni3', to: 'patroni1' },
   });
@@ -92,19 +92,19 @@ test('parses maintenance mode and a scheduled switchover', () => {
 
 test('without a leader, the cluster is unlocked and unknown lag is null', () => {
   const { own, cluster } = read('after-docs-no-leader');
-  expect(parsePatroni(own.body)).toMatchObject({
+  expect(parsePatroniStatus(own.body)).toMatchObject({
     clusterUnlocked: true,
     failsafe: true,
     timeline: null,
     dcsLastSeen: null,
   });
-  const members = parseCluster(cluster.body)?.members ?? [];
+  const members = parsePatroniCluster(cluster.body)?.members ?? [];
   expect(members.map((member) => member.lagBytes)).toEqual([null, null]);
   expect(members.some((member) => member.role === 'leader')).toBe(false);
 });
 
 test.each([null, [], 'ok', { state: 'running' }, { members: [] }])('rejects %j as a Patroni status', (body) => {
-  expect(() => parsePatroni(body, 'patroni1')).toThrow(
+  expect(() => parsePatroniStatus(body, 'patroni1')).toThrow(
     expect.objectContaining({ code: 'garbage', message: expect.stringMatching(/^patroni1 /) }),
   );
 });
@@ -137,10 +137,10 @@ test('fetches the history on the first poll and when the timeline changes', asyn
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
   const histories = () => requests.filter((path) => path === '/history').length;
 
-  const first = await probe.ask();
+  const first = await probe.query();
   expect(first.cluster?.members).toHaveLength(3);
   expect(first.history).toEqual([]);
-  await probe.ask();
+  await probe.query();
   expect(histories()).toBe(1);
   current = {
     ...before,
@@ -150,7 +150,7 @@ test('fetches the history on the first poll and when the timeline changes', asyn
       body: [[1, 25, 'why', '2026-11-23T15:20:58+00:00', 'patroni2']],
     } as unknown as RecordedResponse,
   };
-  expect((await probe.ask()).history).toMatchObject([{ timeline: 1, newLeader: 'patroni2' }]);
+  expect((await probe.query()).history).toMatchObject([{ timeline: 1, newLeader: 'patroni2' }]);
   expect(histories()).toBe(2);
   probe.close();
 });
@@ -161,9 +161,9 @@ test('requests missing settings on every poll until the cluster has them, then s
   let config: RecordedResponse = { status: 502, body: null } as unknown as RecordedResponse;
   const { server, requests } = await serve((path) => (path === '/config' ? config : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
-  for (let poll = 0; poll < 2; poll++) expect((await probe.ask()).settings).toBeNull();
+  for (let poll = 0; poll < 2; poll++) expect((await probe.query()).settings).toBeNull();
   config = set;
-  for (let poll = 0; poll < 3; poll++) expect((await probe.ask()).settings).toMatchObject({ synchronousMode: 'on' });
+  for (let poll = 0; poll < 3; poll++) expect((await probe.query()).settings).toMatchObject({ synchronousMode: 'on' });
   expect(requests.filter((path) => path === '/config')).toHaveLength(3);
   expect(requests.filter((path) => path === '/history')).toHaveLength(1);
   probe.close();
@@ -173,7 +173,7 @@ test("returns the member's own status when /cluster hangs, as it does without a 
   const answers = read('after-docs-no-leader');
   const { server } = await serve((path) => (path === '/cluster' ? null : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 400);
-  const status = await probe.ask(); // would reject if the probe timed out
+  const status = await probe.query(); // would reject if the probe timed out
   expect(status).toMatchObject({ name: 'patroni2', clusterUnlocked: true, cluster: null });
   probe.close();
   await expect.poll(server.open).toBe(0);
@@ -184,12 +184,12 @@ test('when all optional requests hang, answers in time, backs off and leaves no 
   let hangs = true;
   const { server, requests } = await serve((path) => (hangs && path !== '/health' ? null : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 400);
-  expect(await probe.ask()).toMatchObject({ role: 'replica', cluster: null, history: null });
+  expect(await probe.query()).toMatchObject({ role: 'replica', cluster: null, history: null });
   await expect.poll(server.open).toBe(0);
 
   hangs = false;
   const before = requests.length;
-  for (let poll = 0; poll < 3; poll++) expect((await probe.ask()).cluster).toBeNull();
+  for (let poll = 0; poll < 3; poll++) expect((await probe.query()).cluster).toBeNull();
   expect(requests.slice(before)).toEqual(['/health', '/health', '/health']);
   probe.close();
 });
@@ -198,9 +198,9 @@ test('a hanging /history delays only one poll and does not time it out', async (
   const answers = read('healthy-leader');
   const { server, requests } = await serve((path) => (path === '/history' ? null : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1_500);
-  expect((await probe.ask()).cluster?.members).toHaveLength(3);
-  await probe.ask();
-  await probe.ask();
+  expect((await probe.query()).cluster?.members).toHaveLength(3);
+  await probe.query();
+  await probe.query();
   expect(requests.filter((path) => path === '/history')).toHaveLength(1);
   await expect.poll(server.open).toBe(0);
   probe.close();
@@ -212,10 +212,10 @@ test("fetches /cluster on every third poll and when the member's status changes"
   const { server, requests } = await serve((path) => routeTo({ ...answers, own })(path));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
   const clusters = () => requests.filter((path) => path === '/cluster').length;
-  for (let poll = 0; poll < 5; poll++) expect((await probe.ask()).cluster?.members).toHaveLength(3);
+  for (let poll = 0; poll < 5; poll++) expect((await probe.query()).cluster?.members).toHaveLength(3);
   expect(clusters()).toBe(2);
   own = { ...own, body: { ...own.body, role: 'primary' } };
-  await probe.ask();
+  await probe.query();
   expect(clusters()).toBe(3);
   probe.close();
 });
@@ -224,26 +224,26 @@ test('rejects an oversized response', async () => {
   const own = { status: 200, body: { junk: 'x'.repeat(2 ** 21) } };
   const { server } = await serve(() => own);
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
-  await expect(probe.ask()).rejects.toMatchObject({ kind: 'garbage', message: expect.stringContaining('1 MiB') });
+  await expect(probe.query()).rejects.toMatchObject({ kind: 'garbage', message: expect.stringContaining('1 MiB') });
   probe.close();
 });
 
 test('reports HTTP 401 as unauthorized and an HTML page as garbage', async () => {
   const { server } = await serve(() => ({ status: 401, body: {} }));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
-  await expect(probe.ask()).rejects.toMatchObject({ kind: 'unauthorized' });
+  await expect(probe.query()).rejects.toMatchObject({ kind: 'unauthorized' });
   probe.close();
 
   const proxy = await startServer((socket) => {
     socket.once('data', () => socket.end('HTTP/1.1 200 OK\r\nContent-Length: 13\r\n\r\n<html></html>'));
   });
   const other = openPatroniProbe(accessTo(proxy.port, 'patroni'), 1000);
-  await expect(other.ask()).rejects.toMatchObject({ kind: 'garbage', message: expect.stringContaining('not JSON') });
+  await expect(other.query()).rejects.toMatchObject({ kind: 'garbage', message: expect.stringContaining('not JSON') });
   other.close();
 });
 
 test("fills in Patroni's defaults for missing settings, and returns null for a non-object body", () => {
-  expect(parseSettings({ ttl: 20, synchronous_mode: true })).toEqual({
+  expect(parsePatroniSettings({ ttl: 20, synchronous_mode: true })).toEqual({
     synchronousMode: 'on',
     maximumLagBytes: 1_048_576,
     ttlMs: 20_000,
@@ -253,7 +253,7 @@ test("fills in Patroni's defaults for missing settings, and returns null for a n
     failsafe: false,
   });
   const own = { ttl: 30, loop_wait: 2, retry_timeout: 5, primary_start_timeout: 60, failsafe_mode: true };
-  expect(parseSettings({ ...own, synchronous_mode: 'quorum', maximum_lag_on_failover: 5 })).toEqual({
+  expect(parsePatroniSettings({ ...own, synchronous_mode: 'quorum', maximum_lag_on_failover: 5 })).toEqual({
     synchronousMode: 'quorum',
     maximumLagBytes: 5,
     ttlMs: 30_000,
@@ -262,22 +262,22 @@ test("fills in Patroni's defaults for missing settings, and returns null for a n
     primaryStartTimeoutMs: 60_000,
     failsafe: true,
   });
-  expect(parseSettings({ ttl: 30 })?.synchronousMode).toBe('off');
-  expect(parseSettings({})).toMatchObject({ ttlMs: 30_000, loopWaitMs: 10_000, retryTimeoutMs: 10_000 });
-  expect(parseSettings(null)).toBeNull();
+  expect(parsePatroniSettings({ ttl: 30 })?.synchronousMode).toBe('off');
+  expect(parsePatroniSettings({})).toMatchObject({ ttlMs: 30_000, loopWaitMs: 10_000, retryTimeoutMs: 10_000 });
+  expect(parsePatroniSettings(null)).toBeNull();
 });
 
 test.each([
   ['3.0.2', [10_000, 10_000, 10_000]],
   ['4.0.7', [20_000, 1_000, 9_000]],
 ] as const)('computes the timings that Patroni %s uses for a ttl of 10 s', (version, timings) => {
-  const settings = parseSettings({ ttl: 10, master_start_timeout: 60, synchronous_mode_strict: 'on' }, version);
+  const settings = parsePatroniSettings({ ttl: 10, master_start_timeout: 60, synchronous_mode_strict: 'on' }, version);
   expect([settings?.ttlMs, settings?.loopWaitMs, settings?.retryTimeoutMs]).toEqual(timings);
   expect(settings).toMatchObject({ primaryStartTimeoutMs: 60_000, strict: true });
 });
 
 test("takes a member's name from the cluster view if it does not report one, as before 3.2.0", () => {
-  const cluster = parseCluster({
+  const cluster = parsePatroniCluster({
     members: [
       { name: 'pg-0', role: 'leader', state: 'running', host: 'db1', port: 5432 },
       { name: 'pg-1', role: 'replica', state: 'running', host: 'db2', port: 5432 },

@@ -1,24 +1,24 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { openWatches } from '../../../../source/drills/watches.ts';
-import type { Access } from '../../../../source/engine/types.ts';
+import { openFailoverWatches } from '../../../../source/drills/watches.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { readLeaderLeaseMs } from '../../../../source/systems/patroni/ask/leader-key.ts';
 import { createEtcdStore, startEtcd, startHttp } from '../../../drills/fake-etcd.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { expectWithinMs } from '../../../helpers/within.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
-const patroni = async (): Promise<readonly Access[]> => {
+const patroni = async (): Promise<readonly MemberAccess[]> => {
   const { port } = await startHttp(() => ({ body: { patroni: { scope: 'paws' } } }));
   return threeMembersOf('patroni').map((member) => ({ ...accessTo(port, 'patroni'), member }));
 };
-const etcd = (port: number, n: number): Access => {
+const etcd = (port: number, n: number): MemberAccess => {
   const access = accessTo(port, 'etcd');
   return { ...access, member: { ...access.member, name: `etcd${n}` } };
 };
 
-async function startWatching(access: readonly Access[]) {
+async function startWatching(access: readonly MemberAccess[]) {
   const collector = collectSignals();
-  const { close } = await openWatches({ access, systems: ['patroni'], onSignal: collector.tell });
+  const { close } = await openFailoverWatches({ access, systems: ['patroni'], onSignal: collector.emit });
   onTestFinished(close);
   return { ...collector, close };
 }
@@ -27,13 +27,13 @@ test('emits each change once, from the etcd member that reports it first', async
   const [one, two] = [await startEtcd(), await startEtcd()];
   const { signals, next } = await startWatching([...(await patroni()), etcd(one.port, 1), etcd(two.port, 2)]);
   await expect.poll(() => one.streams() + two.streams()).toBe(2);
-  one.say('leader', null, 101);
+  one.emit('leader', null, 101);
   await next(/detected/);
-  two.say('leader', null, 101);
-  two.say('leader', 'patroni2', 102);
+  two.emit('leader', null, 101);
+  two.emit('leader', 'patroni2', 102);
   await next(/elected/);
-  one.say('leader', 'patroni2', 102);
-  one.say('sync', '{"leader":"patroni2","sync_standby":"patroni3"}', 103);
+  one.emit('leader', 'patroni2', 102);
+  one.emit('sync', '{"leader":"patroni2","sync_standby":"patroni3"}', 103);
   await next(/sync standby/);
   expect(signals).toMatchObject([
     { kind: 'detected', source: 'etcd', text: expect.stringContaining('patroni1') },
@@ -45,13 +45,13 @@ test('emits each change once, from the etcd member that reports it first', async
 test('tolerates an etcd member that is down, and resumes a broken watch where it stopped', async () => {
   const one = await startEtcd();
   const { next, lines } = await startWatching([...(await patroni()), etcd(await closedPort(), 1), etcd(one.port, 2)]);
-  one.say('status', '{}', 104);
-  one.say('failover', '{"leader":"patroni1","member":"patroni3"}', 105);
+  one.emit('status', '{}', 104);
+  one.emit('failover', '{"leader":"patroni1","member":"patroni3"}', 105);
   await next(/^note .*patroni1 to patroni3/);
   one.drop();
   await expect.poll(() => one.watches, { timeout: 3_000 }).toEqual(['101', '106']);
   await expect.poll(one.streams).toBe(1);
-  one.say('leader', 'patroni3', 106);
+  one.emit('leader', 'patroni3', 106);
   await next(/^elected etcd patroni3/);
   expect(lines()).toHaveLength(2);
 });
@@ -59,9 +59,9 @@ test('tolerates an etcd member that is down, and resumes a broken watch where it
 test('reacquiring the key counts as an election, but rewriting the same value does not', async () => {
   const one = await startEtcd();
   const { next, lines } = await startWatching([...(await patroni()), etcd(one.port, 1)]);
-  one.say('leader', 'patroni1', 101);
-  one.say('leader', null, 102);
-  one.say('leader', 'patroni1', 103);
+  one.emit('leader', 'patroni1', 101);
+  one.emit('leader', null, 102);
+  one.emit('leader', 'patroni1', 103);
   await next(/^elected .* again/);
   expect(lines().map((line) => line.split(' ', 1)[0])).toEqual(['detected', 'elected']);
 });
@@ -69,7 +69,7 @@ test('reacquiring the key counts as an election, but rewriting the same value do
 test('finds the key in a non-default namespace among thousands of other keys', async () => {
   const one = await startEtcd({ at: '/ours/paws/', store: createEtcdStore('/ours/paws/', { others: 3_000 }) });
   const { next } = await startWatching([...(await patroni()), etcd(one.port, 1)]);
-  one.say('leader', 'patroni2', 101);
+  one.emit('leader', 'patroni2', 101);
   expect(await next(/elected/)).toMatchObject({ leader: 'patroni2', system: 'patroni' });
 });
 
@@ -83,7 +83,7 @@ test('emits nothing and leaves no stream open after close', async () => {
   const { close, signals } = await startWatching([...(await patroni()), etcd(one.port, 1)]);
   expect(one.streams()).toBe(1);
   close();
-  one.say('leader', null, 101);
+  one.emit('leader', null, 101);
   await expect.poll(one.streams).toBe(0);
   expect(signals).toEqual([]);
 });

@@ -4,9 +4,9 @@ import type { Ledger } from '../../../../source/systems/kit/drills/types.ts';
 import { type FakePostgresReply, startPostgres } from '../../../drills/fake-postgres.ts';
 import { accessTo, type FakeServer, startServer } from '../../fake-server.ts';
 
-async function ledgerOf({ port }: FakeServer, most = 1): Promise<Ledger> {
+async function ledgerOf({ port }: FakeServer, maxAttempts = 1): Promise<Ledger> {
   const access = [accessTo(port, 'patroni')];
-  const ledger = await openLedger('patroni', { access, run: 'r1', perSecond: 50, deadlineMs: 300, most });
+  const ledger = await openLedger('patroni', { access, run: 'r1', perSecond: 50, timeoutMs: 300, maxAttempts });
   onTestFinished(() => ledger.close());
   ledger.start();
   return ledger;
@@ -90,10 +90,10 @@ test.each([
 test('a write fails as not sent if the primary accepts the connection and hangs, as a paused one does', async () => {
   const frozen = await startServer(() => undefined);
   const ledger = await ledgerOf(frozen, 10);
-  ledger.insist('patroni1');
+  ledger.forceWrites('patroni1');
   await expect
     .poll(() => first(ledger))
-    .toMatchObject({ outcome: 'failed', viaOld: true, why: expect.stringMatching(/^not sent/) });
+    .toMatchObject({ outcome: 'failed', isToOldPrimary: true, why: expect.stringMatching(/^not sent/) });
 });
 
 test('polls a standby over one connection and writes to it once it is promoted', async () => {

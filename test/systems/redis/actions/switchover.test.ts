@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { switchOverRedis } from '../../../../source/systems/redis/actions/switchover.ts';
 import {
   cleanUpRedisSwitchover,
-  redisSwitchoverUndo,
+  createRedisSwitchoverUndo,
 } from '../../../../source/systems/redis/actions/switchover-cleanup.ts';
-import { startSentinels } from '../../../actions/fake-sentinels.ts';
-import { codedError } from '../coded.ts';
+import { startFakeSentinelCluster } from '../../../actions/fake-sentinels.ts';
+import { errorWithCode } from '../coded.ts';
 
 test('pauses writes from before the failover until the old master is a replica, then restores the priorities', async () => {
-  const { access, log, node } = await startSentinels();
+  const { access, log, node } = await startFakeSentinelCluster();
   const steps: string[] = [];
   const before = Date.now();
   const { at, text } = await switchOverRedis({ access, candidate: 'redis3', onStep: (step) => steps.push(step.text) });
@@ -27,12 +27,12 @@ test('pauses writes from before the failover until the old master is a replica, 
     'redis3 config set replica-priority 100',
     'redis3 config rewrite',
   ]);
-  expect(node('redis1')).toMatchObject({ role: 'slave', follows: '10.0.0.3', paused: false });
+  expect(node('redis1')).toMatchObject({ role: 'slave', masterHost: '10.0.0.3', paused: false });
   expect(steps).toMatchSnapshot();
 });
 
 test('does not change priorities if the candidate is already preferred', async () => {
-  const { access, log, node } = await startSentinels();
+  const { access, log, node } = await startFakeSentinelCluster();
   node('redis2').priority = 10;
   await switchOverRedis({ access, candidate: 'redis2' });
   expect(log[0]).toBe('redis1 client pause 8000 write');
@@ -40,7 +40,7 @@ test('does not change priorities if the candidate is already preferred', async (
 });
 
 test('does not rely on an outdated priority that a Sentinel reports', async () => {
-  const { access, log, node } = await startSentinels();
+  const { access, log, node } = await startFakeSentinelCluster();
   Object.assign(node('redis2'), { priority: 100, seenPriority: 1 });
   await switchOverRedis({ access, candidate: 'redis2' });
   expect(log[0]).toBe('redis2 config set replica-priority 1');
@@ -48,18 +48,18 @@ test('does not rely on an outdated priority that a Sentinel reports', async () =
 });
 
 test('awaits the before hook before pausing writes, and only restores the priorities if it throws', async () => {
-  const { access, log, node } = await startSentinels();
-  const before = async () => {
+  const { access, log, node } = await startFakeSentinelCluster();
+  const beforePause = async () => {
     expect(log.some((line) => line.includes('pause'))).toBe(false);
     throw new Error('not now');
   };
-  await expect(switchOverRedis({ access, candidate: 'redis3', before })).rejects.toThrow('not now');
+  await expect(switchOverRedis({ access, candidate: 'redis3', beforePause })).rejects.toThrow('not now');
   expect(log.filter((line) => !line.includes('config'))).toEqual([]);
   expect(node('redis3')).toMatchObject({ role: 'slave', priority: 100 });
 });
 
 test('restores the priorities if aborted while waiting for a Sentinel', async () => {
-  const { access, log, node } = await startSentinels();
+  const { access, log, node } = await startFakeSentinelCluster();
   Object.assign(node('redis3'), { seenPriority: 100 }); // the Sentinel never sees the new priority
   const stop = new AbortController();
   const onStep = () => stop.abort(new Error('enough'));
@@ -69,15 +69,17 @@ test('restores the priorities if aborted while waiting for a Sentinel', async ()
 });
 
 test('without a candidate, promotes the replica with the highest offset', async () => {
-  const { access, node } = await startSentinels();
+  const { access, node } = await startFakeSentinelCluster();
   node('redis3').offset = 600;
   expect((await switchOverRedis({ access, candidate: null })).text).toMatch(/^redis3 .*redis1/);
 });
 
 test('if the Sentinel refuses, writes resume on the old master and the priorities are restored', async () => {
-  const { access, log, node } = await startSentinels({ failover: new Error('INPROG Failover already in progress') });
+  const { access, log, node } = await startFakeSentinelCluster({
+    failover: new Error('INPROG Failover already in progress'),
+  });
   await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject(
-    codedError('rejected', 'INPROG'),
+    errorWithCode('rejected', 'INPROG'),
   );
   expect(node('redis1')).toMatchObject({ role: 'master', paused: false });
   expect(node('redis2')).toMatchObject({ role: 'slave', priority: 100 });
@@ -85,26 +87,26 @@ test('if the Sentinel refuses, writes resume on the old master and the prioritie
 });
 
 test('succeeds if the Sentinel performs the failover but its reply is lost', async () => {
-  const { access, node } = await startSentinels({ failover: 'lost' });
+  const { access, node } = await startFakeSentinelCluster({ failover: 'lost' });
   await switchOverRedis({ access, candidate: 'redis2' });
-  expect(node('redis1')).toMatchObject({ role: 'slave', follows: '10.0.0.2', paused: false });
+  expect(node('redis1')).toMatchObject({ role: 'slave', masterHost: '10.0.0.2', paused: false });
 });
 
 test('if the failover completes after the timeout, writes stay paused until the old master is a replica', async () => {
-  const { access, node } = await startSentinels({ failover: 'late' });
-  const undo = await redisSwitchoverUndo(access);
+  const { access, node } = await startFakeSentinelCluster({ failover: 'late' });
+  const undo = await createRedisSwitchoverUndo(access);
   await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject({ kind: 'timeout' });
   expect(node('redis1')).toMatchObject({ role: 'master', paused: true });
   await expect.poll(() => node('redis2').role).toBe('master');
   expect(await cleanUpRedisSwitchover(undo, access)).toMatch(/^redis1 [a-z ]+ redis2$/);
-  expect(node('redis1')).toMatchObject({ role: 'slave', follows: '10.0.0.2', paused: false });
+  expect(node('redis1')).toMatchObject({ role: 'slave', masterHost: '10.0.0.2', paused: false });
 });
 
 test('does not promote a replica that fails to catch up, and resumes writes', async () => {
-  const { access, log, node } = await startSentinels();
+  const { access, log, node } = await startFakeSentinelCluster();
   node('redis1').offset = 9_000;
   await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject(
-    codedError('timeout.condition', '1.5 s', 'redis2', 'caught up'),
+    errorWithCode('timeout.condition', '1.5 s', 'redis2', 'caught up'),
   );
   expect(node('redis1')).toMatchObject({ role: 'master', paused: false });
   expect(node('redis2').priority).toBe(100);
@@ -112,16 +114,16 @@ test('does not promote a replica that fails to catch up, and resumes writes', as
 });
 
 test('refuses to start if there are two masters', async () => {
-  const { access, log, node } = await startSentinels();
+  const { access, log, node } = await startFakeSentinelCluster();
   node('redis2').role = 'master';
   await expect(switchOverRedis({ access, candidate: 'redis3' })).rejects.toMatchObject(
-    codedError('rejected.split-brain', 'redis1 and redis2'),
+    errorWithCode('rejected.split-brain', 'redis1 and redis2'),
   );
   expect(log).toEqual([]);
 });
 
 test('ignores a master that the Sentinels do not monitor and sends it no commands', async () => {
-  const { access, log, node } = await startSentinels({ alone: true });
+  const { access, log, node } = await startFakeSentinelCluster({ alone: true });
   await switchOverRedis({ access, candidate: 'redis3' });
   expect([node('redis3').role, node('redis1').role, node('redis-queue4').role]).toEqual(['master', 'slave', 'master']);
   expect(log.filter((line) => line.startsWith('redis-queue4'))).toEqual([]);

@@ -3,7 +3,7 @@ import { openRedisProbe, parseRedisInfo } from '../../../../source/systems/redis
 import { startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
-import { codedError } from '../coded.ts';
+import { errorWithCode } from '../coded.ts';
 
 const read = (situation: string) => fixture<{ info: string[] }>('redis', situation).info.join('\r\n');
 
@@ -71,7 +71,7 @@ test('checks whether a master refuses writes if its last snapshot failed or it h
       return name === 'config' ? [args[1] ?? '', wanted] : 'OK';
     });
     const probe = openRedisProbe(accessTo(server.port), 1_000);
-    expect([(await probe.ask()).full, received.includes('ping')]).toEqual([full, isPinged]);
+    expect([(await probe.query()).full, received.includes('ping')]).toEqual([full, isPinged]);
     probe.close();
   }
 });
@@ -105,17 +105,17 @@ test('sums the keys of all databases', () => {
 
 test('rejects INFO output without a role as an invalid response', () => {
   expect(() => parseRedisInfo('redis_version:8.0.2\r\n', 'redis1')).toThrow(
-    expect.objectContaining(codedError('garbage', 'redis1')),
+    expect.objectContaining(errorWithCode('garbage', 'redis1')),
   );
 });
 
 test('each poll is a single socket write over a persistent connection', async () => {
   const server = await startRedis(([name]) => (name === 'info' ? read('master') : 'OK'));
   const probe = openRedisProbe(accessTo(server.port), 1000);
-  await probe.ask();
+  await probe.query();
   const before = server.writes();
-  await probe.ask();
-  await probe.ask();
+  await probe.query();
+  await probe.query();
   expect(server.writes() - before).toBe(2);
   expect(server.connects()).toBe(1);
   probe.close();
@@ -130,7 +130,7 @@ test.each([
 ] as const)('%s is %s', async (text, code, message: string = text) => {
   const server = await startRedis(() => new Error(text));
   const probe = openRedisProbe(accessTo(server.port), 1000);
-  await expect(probe.ask()).rejects.toMatchObject(codedError(code, message));
+  await expect(probe.query()).rejects.toMatchObject(errorWithCode(code, message));
   probe.close();
 });
 
@@ -142,7 +142,7 @@ test('sends the password first, and reports a wrong one as unauthorized', async 
   });
   const credentials = { username: null, password: 'wrong' };
   const probe = openRedisProbe(accessTo(server.port, 'redis', { credentials }), 1000);
-  await expect(probe.ask()).rejects.toMatchObject({ kind: 'unauthorized' });
+  await expect(probe.query()).rejects.toMatchObject({ kind: 'unauthorized' });
   expect(commands[0]).toEqual(['auth', 'wrong']);
   probe.close();
 });
@@ -157,7 +157,7 @@ test('ignores a password that Redis does not require, without writing to the con
   });
   const credentials = { username: null, password: 'needless' };
   const probe = openRedisProbe(accessTo(server.port, 'redis', { credentials }), 1000);
-  expect((await probe.ask()).role).toBe('master');
+  expect((await probe.query()).role).toBe('master');
   expect(warn).not.toHaveBeenCalled();
   warn.mockRestore();
   probe.close();
@@ -171,8 +171,8 @@ test('falls back to plain INFO for Redis 6, which accepts only one section', asy
     return command.length > 2 ? new Error('ERR syntax error') : read('replica');
   });
   const probe = openRedisProbe(accessTo(server.port), 1000);
-  expect((await probe.ask()).role).toBe('slave');
-  await probe.ask();
+  expect((await probe.query()).role).toBe('slave');
+  await probe.query();
   expect(sectionCounts).toEqual([7, 0, 0]);
   probe.close();
 });
@@ -180,10 +180,10 @@ test('falls back to plain INFO for Redis 6, which accepts only one section', asy
 test('reconnects if the server closed the connection between two polls', async () => {
   const server = await startRedis(([name]) => (name === 'info' ? read('master') : 'OK'));
   const probe = openRedisProbe(accessTo(server.port), 1000);
-  await probe.ask();
+  await probe.query();
   server.drop();
   await expect.poll(server.open).toBe(0);
-  await expect.poll(async () => (await probe.ask()).role).toBe('master');
+  await expect.poll(async () => (await probe.query()).role).toBe('master');
   expect(server.connects()).toBe(2);
   probe.close();
 });

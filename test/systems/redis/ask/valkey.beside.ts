@@ -22,7 +22,7 @@ test('a Valkey Cluster node without slots is reported as a cluster that refuses 
     server.kill('SIGKILL');
     rmSync(cwd, { recursive: true, maxRetries: 3 });
   });
-  expect(await eventually(() => probe.ask(), 30_000)).toMatchObject({
+  expect(await eventually(() => probe.query(), 30_000)).toMatchObject({
     version: expect.stringMatching(/^Valkey 9/),
     full: 'cluster',
     cluster: { ok: false, nodes: [{ self: true, slots: 0 }] },
@@ -47,9 +47,9 @@ test("finds the primary's password in a config file that Valkey rewrote, and red
   expect(readFileSync(path, 'utf8')).toContain('primaryauth');
 
   const config = { args: [path], env: {} };
-  const file = await redisDiscovery.file(config, async (name) => readFileSync(name, 'utf8'));
-  expect(redisDiscovery.knows?.({ ...config, file })).toEqual([
-    { system: 'redis', at: [`127.0.0.1:${primaryPort}`], credentials: { username: 'copier', password: 'hush' } },
+  const file = await redisDiscovery.readConfigFile(config, async (name) => readFileSync(name, 'utf8'));
+  expect(redisDiscovery.peerCredentials?.({ ...config, file })).toEqual([
+    { system: 'redis', addresses: [`127.0.0.1:${primaryPort}`], credentials: { username: 'copier', password: 'hush' } },
   ]);
 
   writeFileSync(path, 'primaryauth hush extra\n');

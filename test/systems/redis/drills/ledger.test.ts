@@ -28,13 +28,13 @@ function redisWith({ role = () => master, sadd }: { role?: () => Reply; sadd?: (
   return { stored, commands, start: () => startRedis(answer) };
 }
 
-async function ledgerOf(port: number, deadlineMs = 300, maxAttempts = 3): Promise<Ledger> {
+async function ledgerOf(port: number, timeoutMs = 300, maxAttempts = 3): Promise<Ledger> {
   const ledger = await openLedger('redis', {
     access: [accessTo(port)],
     run: 'r1',
     perSecond: 50,
-    deadlineMs,
-    most: maxAttempts,
+    timeoutMs,
+    maxAttempts: maxAttempts,
   });
   onTestFinished(() => ledger.close());
   return ledger;

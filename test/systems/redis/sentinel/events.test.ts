@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { SentinelMaster } from '../../../../source/base/usage.ts';
 import { createSentinelEventReader } from '../../../../source/systems/redis/sentinel/events.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
-import { coded } from '../coded.ts';
+import { matchingCode } from '../coded.ts';
 
 const address = (name: string) => `10.0.0.${name.at(-1)} 6379`;
 const master = (name: string, more: Partial<SentinelMaster> = {}): SentinelMaster => ({
@@ -57,17 +57,17 @@ describe('identical messages from several Sentinels', () => {
   test('a later failover and a failback are each reported', () => {
     const { switched } = agreeingSentinels();
     expect(switched(1, 'redis1', 'redis2')).toHaveLength(1);
-    expect(switched(1, 'redis2', 'redis1')).toEqual([coded('redis.leader-changed', 'redis1', 'redis2')]);
+    expect(switched(1, 'redis2', 'redis1')).toEqual([matchingCode('redis.leader-changed', 'redis1', 'redis2')]);
     expect(switched(2, 'redis1', 'redis2')).toHaveLength(1);
   });
 
   test('a down flag is reported when the first Sentinel sets it and when the last one clears it', () => {
     const { flag } = agreeingSentinels();
-    expect(flag(2, '+', 'sdown')).toEqual([coded('sentinel.sdown', 'redis1', 'sentinel2')]);
+    expect(flag(2, '+', 'sdown')).toEqual([matchingCode('sentinel.sdown', 'redis1', 'sentinel2')]);
     expect(flag(1, '+', 'sdown')).toEqual([]);
-    expect(flag(1, '+', 'odown')).toEqual([coded('sentinel.odown', 'redis1', 'sentinel1')]);
+    expect(flag(1, '+', 'odown')).toEqual([matchingCode('sentinel.odown', 'redis1', 'sentinel1')]);
     expect(flag(1, '-', 'sdown')).toEqual([]);
-    expect(flag(2, '-', 'sdown')).toEqual([coded('sentinel.sdown-cleared', 'redis1', 'sentinel2')]);
+    expect(flag(2, '-', 'sdown')).toEqual([matchingCode('sentinel.sdown-cleared', 'redis1', 'sentinel2')]);
   });
 
   test('a promotion clears the down flags of the new master', () => {
@@ -75,7 +75,7 @@ describe('identical messages from several Sentinels', () => {
     flag(1, '+', 'sdown');
     switched(1, 'redis1', 'redis2');
     switched(1, 'redis2', 'redis1');
-    expect(flag(2, '+', 'sdown')).toEqual([coded('sentinel.sdown', 'redis1', 'sentinel2')]);
+    expect(flag(2, '+', 'sdown')).toEqual([matchingCode('sentinel.sdown', 'redis1', 'sentinel2')]);
   });
 });
 
@@ -85,9 +85,9 @@ describe('a Sentinel that disagrees', () => {
     switched(1, 'redis1', 'redis2');
     switched(2, 'redis1', 'redis2');
     expect(switched(3, 'redis1', 'redis3')).toEqual([
-      coded('sentinel.leader-disagreement', 'sentinel3', 'redis3', 'redis2'),
+      matchingCode('sentinel.leader-disagreement', 'sentinel3', 'redis3', 'redis2'),
     ]);
-    expect(switched(3, 'redis3', 'redis2')).toEqual([coded('sentinel.leader-agreed', 'redis2')]);
+    expect(switched(3, 'redis3', 'redis2')).toEqual([matchingCode('sentinel.leader-agreed', 'redis2')]);
   });
 });
 
@@ -98,9 +98,11 @@ test('several masters monitored by the same Sentinels are tracked separately', (
     reader.seed(by, [master('redis3', { name: 'other' }), master('redis1')]);
   }
   const [switched] = reader.read('sentinel1', '+switch-master', `paws ${address('redis1')} ${address('redis2')}`);
-  expect(switched).toEqual(coded('redis.leader-changed', 'redis2', 'redis1'));
+  expect(switched).toEqual(matchingCode('redis.leader-changed', 'redis2', 'redis1'));
   const views = [master('redis3', { name: 'other' }), master('redis2', { configEpoch: 5 })];
-  expect(reader.compare('sentinel2', views, false)).toEqual([coded('sentinel.reconnected', 'sentinel2', '4 → 5')]);
+  expect(reader.compare('sentinel2', views, false)).toEqual([
+    matchingCode('sentinel.reconnected', 'sentinel2', '4 → 5'),
+  ]);
 });
 
 describe('filtering messages that are irrelevant to this stack', () => {
@@ -114,18 +116,22 @@ describe('filtering messages that are irrelevant to this stack', () => {
   });
 
   test.each([
-    ['+tilt', '#tilt mode entered', coded('sentinel.tilt-entered', 'sentinel1')],
-    ['-tilt', '#tilt mode exited', coded('sentinel.tilt-exited', 'sentinel1')],
-    ['+elected-leader', `master paws ${address('redis1')}`, coded('sentinel.failover-started', 'sentinel1', 'redis1')],
+    ['+tilt', '#tilt mode entered', matchingCode('sentinel.tilt-entered', 'sentinel1')],
+    ['-tilt', '#tilt mode exited', matchingCode('sentinel.tilt-exited', 'sentinel1')],
+    [
+      '+elected-leader',
+      `master paws ${address('redis1')}`,
+      matchingCode('sentinel.failover-started', 'sentinel1', 'redis1'),
+    ],
     [
       '+promoted-slave',
       `slave x ${address('redis2')} @ paws ${address('redis1')}`,
-      coded('sentinel.replica-promoted', 'redis2'),
+      matchingCode('sentinel.replica-promoted', 'redis2'),
     ],
     [
       '-failover-abort-no-good-slave',
       `master paws ${address('redis1')}`,
-      coded('sentinel.failover-aborted', 'redis1', 'replica'),
+      matchingCode('sentinel.failover-aborted', 'redis1', 'replica'),
     ],
   ])('%s produces an event', (channel, message, event) => {
     expect(agreeingSentinels().receive(1, channel, message)).toEqual([event]);
@@ -153,20 +159,20 @@ describe('resubscribing to a Sentinel after an interruption', () => {
     flag(3, '+', 'sdown');
     reader.lost('sentinel3');
     expect(reader.compare('sentinel3', [master('redis1')], true)).toEqual([
-      coded('sentinel.sdown-cleared', 'redis1', 'sentinel3'),
+      matchingCode('sentinel.sdown-cleared', 'redis1', 'sentinel3'),
       nothingMissed,
     ]);
-    expect(flag(2, '+', 'sdown')).toEqual([coded('sentinel.sdown', 'redis1', 'sentinel2')]);
+    expect(flag(2, '+', 'sdown')).toEqual([matchingCode('sentinel.sdown', 'redis1', 'sentinel2')]);
   });
 
   test('reports a missed master change or a possible failover and failback if no other Sentinel was subscribed', () => {
     const { reader, switched } = agreeingSentinels();
     expect(reader.compare('sentinel3', [master('redis1', { configEpoch: 6 })], false)).toEqual([
-      coded('sentinel.reconnected', 'sentinel3', '4 → 6'),
+      matchingCode('sentinel.reconnected', 'sentinel3', '4 → 6'),
     ]);
     expect(reader.compare('sentinel2', [master('redis2', { configEpoch: 7 })], false)).toEqual([
-      coded('redis.leader-changed', 'redis2', 'redis1'),
-      coded('sentinel.reconnected', 'sentinel2', 'redis2'),
+      matchingCode('redis.leader-changed', 'redis2', 'redis1'),
+      matchingCode('sentinel.reconnected', 'sentinel2', 'redis2'),
     ]);
     expect(switched(1, 'redis1', 'redis2')).toEqual([]);
   });

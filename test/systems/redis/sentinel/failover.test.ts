@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { failOverSentinel } from '../../../../source/systems/redis/sentinel/failover.ts';
+import { requestSentinelFailover } from '../../../../source/systems/redis/sentinel/failover.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
-import { codedError } from '../coded.ts';
+import { errorWithCode } from '../coded.ts';
 
 /** Starts a fake Sentinel that monitors these masters and records the failover requests it receives. */
 async function sentinel(masters: readonly string[], answer: Reply = 'OK') {
@@ -19,7 +19,7 @@ async function sentinel(masters: readonly string[], answer: Reply = 'OK') {
 test('the first reachable Sentinel is asked to fail over the master that it monitors', async () => {
   const [one, two] = [await sentinel(['paws']), await sentinel(['paws'])];
   const down = accessTo(await closedPort(), 'sentinel');
-  expect(await failOverSentinel({ access: [down, one.access, two.access], masterName: null })).toMatch(
+  expect(await requestSentinelFailover({ access: [down, one.access, two.access], masterName: null })).toMatch(
     /^sentinel1 .* paws$/,
   );
   expect([one.requests, two.requests]).toEqual([['paws'], []]);
@@ -28,23 +28,23 @@ test('the first reachable Sentinel is asked to fail over the master that it moni
 test("a refusal is reported with the Sentinel's message, and no other Sentinel is tried", async () => {
   const refusal = new Error('NOGOODSLAVE No suitable replica to promote');
   const [one, two] = [await sentinel(['paws'], refusal), await sentinel(['paws'])];
-  await expect(failOverSentinel({ access: [one.access, two.access], masterName: 'paws' })).rejects.toMatchObject(
-    codedError('rejected', 'NOGOODSLAVE No suitable replica'),
+  await expect(requestSentinelFailover({ access: [one.access, two.access], masterName: 'paws' })).rejects.toMatchObject(
+    errorWithCode('rejected', 'NOGOODSLAVE No suitable replica'),
   );
   expect(two.requests).toEqual([]);
 });
 
 test('the master name is required when a Sentinel monitors two masters', async () => {
   const { access, requests } = await sentinel(['paws', 'cats']);
-  await expect(failOverSentinel({ access: [access], masterName: null })).rejects.toMatchObject(
-    codedError('rejected.ambiguous-master', 'paws, cats'),
+  await expect(requestSentinelFailover({ access: [access], masterName: null })).rejects.toMatchObject(
+    errorWithCode('rejected.ambiguous-master', 'paws, cats'),
   );
   expect(requests).toEqual([]);
-  await failOverSentinel({ access: [access], masterName: 'cats' });
+  await requestSentinelFailover({ access: [access], masterName: 'cats' });
   expect(requests).toEqual(['cats']);
 });
 
 test('the connection error is reported when no Sentinel answers', async () => {
   const access = [accessTo(await closedPort(), 'sentinel')];
-  await expect(failOverSentinel({ access, masterName: null })).rejects.toMatchObject({ kind: 'refused' });
+  await expect(requestSentinelFailover({ access, masterName: null })).rejects.toMatchObject({ kind: 'refused' });
 });

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import {
   openSentinelProbe,
-  parsePeers,
   parseQuorumCheck,
-  parseSentinel,
+  parseSentinelPeers,
+  parseSentinelStatus,
 } from '../../../../source/systems/redis/sentinel/probe.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
-import { codedError } from '../coded.ts';
+import { errorWithCode } from '../coded.ts';
 
 type Recorded = {
   readonly myId: string;
@@ -19,7 +19,7 @@ type Recorded = {
   readonly ckquorum: string | { readonly error: string };
 };
 const read = (situation: string) => fixture<Recorded>('sentinel', situation);
-const parse = ({ myId, info, masters }: Recorded) => parseSentinel(myId, info, masters);
+const parse = ({ myId, info, masters }: Recorded) => parseSentinelStatus(myId, info, masters);
 
 test("parses a Sentinel's master, quorum and timeouts", () => {
   const status = parse(read('healthy'));
@@ -41,12 +41,12 @@ test("parses a Sentinel's master, quorum and timeouts", () => {
 });
 
 test('a replica is recognized as down from its flags', () => {
-  const replicas = parsePeers(read('replica-down').replicas);
+  const replicas = parseSentinelPeers(read('replica-down').replicas);
   expect(replicas).toHaveLength(2);
   expect(replicas.filter((peer) => peer.sdown)).toEqual([
     { address: '172.28.3.1:6379', flags: expect.arrayContaining(['s_down', 'slave']), sdown: true },
   ]);
-  expect(parsePeers(read('replica-down').sentinels)).toHaveLength(2);
+  expect(parseSentinelPeers(read('replica-down').sentinels)).toHaveLength(2);
 });
 
 test('RESP3 maps parse the same as flat lists', () => {
@@ -54,12 +54,12 @@ test('RESP3 maps parse the same as flat lists', () => {
   const maps = read('healthy-resp3');
   expect(parse(maps)).toEqual(parse(flat));
   const byAddress = (reply: unknown) =>
-    parsePeers(reply)
+    parseSentinelPeers(reply)
       .map((peer) => peer.address)
       .sort();
   expect(byAddress(maps.replicas)).toEqual(byAddress(flat.replicas));
   expect(
-    parsePeers([
+    parseSentinelPeers([
       new Map([
         ['ip', '10.0.0.1'],
         ['port', '1'],
@@ -85,8 +85,8 @@ test('both a success and an error from CKQUORUM are valid results', () => {
 });
 
 test('a Redis server that is not a Sentinel is rejected as an invalid response', () => {
-  expect(() => parseSentinel('', '# Sentinel\r\n', [], 'redis1')).toThrow(
-    expect.objectContaining(codedError('garbage', 'redis1', 'not a Sentinel')),
+  expect(() => parseSentinelStatus('', '# Sentinel\r\n', [], 'redis1')).toThrow(
+    expect.objectContaining(errorWithCode('garbage', 'redis1', 'not a Sentinel')),
   );
 });
 
@@ -114,13 +114,13 @@ async function serve(recorded: () => Recorded) {
 test('a poll takes one round trip once the master is known', async () => {
   const { redis, commands } = await serve(() => read('replica-down'));
   const probe = openSentinelProbe(accessTo(redis.port, 'sentinel'), 1000);
-  const first = await probe.ask();
+  const first = await probe.query();
   expect(first.masters[0]).toMatchObject({ usable: { ok: true } });
   expect(first.masters[0]?.replicas).toHaveLength(2);
   expect(first.masters[0]?.sentinels).toHaveLength(2);
 
   const before = redis.writes();
-  const second = await probe.ask();
+  const second = await probe.query();
   expect(redis.writes() - before).toBe(1);
   expect(second).toEqual(first);
   expect(commands.filter((text) => text === 'sentinel ckquorum')).toHaveLength(1);
@@ -132,13 +132,13 @@ test('the details of a new master are fetched in the same poll', async () => {
   let current: Recorded = { ...recorded, masters: [] };
   const { redis } = await serve(() => current);
   const probe = openSentinelProbe(accessTo(redis.port, 'sentinel'), 1000);
-  expect((await probe.ask()).masters).toEqual([]);
+  expect((await probe.query()).masters).toEqual([]);
   current = { ...recorded, ckquorum: { error: 'NOQUORUM 1 usable Sentinels.' } };
-  expect((await probe.ask()).masters).toMatchObject([
+  expect((await probe.query()).masters).toMatchObject([
     { replicas: [{}, {}], usable: { ok: false, text: 'NOQUORUM 1 usable Sentinels.' } },
   ]);
   current = { ...recorded, masters: [] };
-  expect((await probe.ask()).masters).toEqual([]);
+  expect((await probe.query()).masters).toEqual([]);
   probe.close();
 });
 
@@ -147,10 +147,10 @@ test('a failed quorum check is repeated on the next poll', async () => {
   let current: Recorded = { ...recorded, ckquorum: { error: 'NOQUORUM 1 usable Sentinels.' } };
   const { redis, commands } = await serve(() => current);
   const probe = openSentinelProbe(accessTo(redis.port, 'sentinel'), 1000);
-  expect((await probe.ask()).masters).toMatchObject([{ usable: { ok: false } }]);
+  expect((await probe.query()).masters).toMatchObject([{ usable: { ok: false } }]);
   current = recorded;
-  expect((await probe.ask()).masters).toMatchObject([{ usable: { ok: true } }]);
-  await probe.ask();
+  expect((await probe.query()).masters).toMatchObject([{ usable: { ok: true } }]);
+  await probe.query();
   expect(commands.filter((text) => text === 'sentinel ckquorum')).toHaveLength(2);
   probe.close();
 });
@@ -158,6 +158,6 @@ test('a failed quorum check is repeated on the next poll', async () => {
 test('a Sentinel that requires a password is reported as unauthorized', async () => {
   const redis = await startRedis(() => new Error('NOAUTH Authentication required.'));
   const probe = openSentinelProbe(accessTo(redis.port, 'sentinel'), 1000);
-  await expect(probe.ask()).rejects.toMatchObject({ kind: 'unauthorized' });
+  await expect(probe.query()).rejects.toMatchObject({ kind: 'unauthorized' });
   probe.close();
 });

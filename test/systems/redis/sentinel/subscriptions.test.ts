@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { Access } from '../../../../source/engine/types.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { subscribeToSentinels } from '../../../../source/systems/redis/sentinel/subscriptions.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';
-import { coded, eventOfSignal } from '../coded.ts';
+import { eventOfSignal, matchingCode } from '../coded.ts';
 
-const redis: readonly Access[] = threeMembersOf('redis').map((member) => ({ ...accessTo(1), member }));
-const sentinel = (port: number, n: number): Access => ({
+const redis: readonly MemberAccess[] = threeMembersOf('redis').map((member) => ({ ...accessTo(1), member }));
+const sentinel = (port: number, n: number): MemberAccess => ({
   ...accessTo(port, 'sentinel'),
   member: { name: `sentinel${n}`, system: 'sentinel', container: `sentinel${n}`, aliases: [] },
 });
@@ -54,11 +54,11 @@ const masterOf = ({ master, epoch }: { master: number; epoch: number }): Reply =
 
 const nothingMissed = { code: 'sentinel.reconnected', subject: 'sentinel1', level: 'info' };
 
-async function subscribeTo(...connections: readonly Access[]) {
+async function subscribeTo(...connections: readonly MemberAccess[]) {
   const collected = collectSignals();
-  const subscriptions = subscribeToSentinels(collected.tell);
+  const subscriptions = subscribeToSentinels(collected.emit);
   onTestFinished(subscriptions.close);
-  const follow = (...found: readonly Access[]) => subscriptions.follow([...redis, ...found]);
+  const follow = (...found: readonly MemberAccess[]) => subscriptions.follow([...redis, ...found]);
   follow(...connections);
   return { ...collected, follow };
 }
@@ -74,9 +74,9 @@ test('three Sentinels reporting the same failover produce one event per step', a
   for (const one of sentinels) one.publish('+sdown', 'master paws 10.0.0.2 6379');
   await next(/redis2.*s_down/);
   expect(signals.map(eventOfSignal)).toEqual([
-    coded('sentinel.sdown', 'redis1'),
-    coded('redis.leader-changed', 'redis2', 'redis1'),
-    coded('sentinel.sdown', 'redis2'),
+    matchingCode('sentinel.sdown', 'redis1'),
+    matchingCode('redis.leader-changed', 'redis2', 'redis1'),
+    matchingCode('sentinel.sdown', 'redis2'),
   ]);
 });
 
@@ -89,7 +89,7 @@ test('a closed subscription is reopened, and nothing is missed while another Sen
   two.publish('+switch-master', 'paws 10.0.0.1 6379 10.0.0.2 6379');
   await next(/reconnected/);
   expect(signals.map(eventOfSignal)).toEqual([
-    coded('redis.leader-changed', 'redis2', 'redis1'),
+    matchingCode('redis.leader-changed', 'redis2', 'redis1'),
     expect.objectContaining(nothingMissed),
   ]);
 });
@@ -102,8 +102,8 @@ test('a master change that happened while no Sentinel was subscribed is reported
   one.drop();
   await next(/reconnected/);
   expect(signals.map(eventOfSignal)).toEqual([
-    coded('redis.leader-changed', 'redis3', 'redis1'),
-    coded('sentinel.reconnected', 'sentinel1', 'redis3'),
+    matchingCode('redis.leader-changed', 'redis3', 'redis1'),
+    matchingCode('sentinel.reconnected', 'sentinel1', 'redis3'),
   ]);
 });
 
@@ -114,7 +114,7 @@ test('a Sentinel that moves is subscribed to at its new address, and a removed o
   follow(sentinel(two.port, 1));
   expect(eventOfSignal(await next(/reconnected/))).toMatchObject(nothingMissed);
   two.publish('+tilt', '#tilt mode entered');
-  expect(eventOfSignal(await next(/TILT/))).toEqual(coded('sentinel.tilt-entered', 'sentinel1'));
+  expect(eventOfSignal(await next(/TILT/))).toEqual(matchingCode('sentinel.tilt-entered', 'sentinel1'));
   follow();
   one.publish('+tilt', '#tilt mode entered');
   expect(two.queries()).toBe(1);

@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { countdown } from '../../../../source/base/countdown.ts';
-import { openWatches } from '../../../../source/drills/watches.ts';
-import type { Access } from '../../../../source/engine/types.ts';
+import { openFailoverWatches } from '../../../../source/drills/watches.ts';
+import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo, closedPort, startServer } from '../../fake-server.ts';
 
-const redis: readonly Access[] = threeMembersOf('redis').map((member) => ({ ...accessTo(1), member }));
-const sentinel = (port: number, n: number): Access => ({
+const redis: readonly MemberAccess[] = threeMembersOf('redis').map((member) => ({ ...accessTo(1), member }));
+const sentinel = (port: number, n: number): MemberAccess => ({
   ...accessTo(port, 'sentinel'),
   member: { name: `sentinel${n}`, system: 'sentinel', container: `sentinel${n}`, aliases: [] },
 });
@@ -34,12 +34,12 @@ async function startSentinel(id: string) {
   };
 }
 
-async function listening(...sentinels: readonly Access[]) {
+async function listening(...sentinels: readonly MemberAccess[]) {
   const collected = collectSignals();
-  const { close } = await openWatches({
+  const { close } = await openFailoverWatches({
     access: [...redis, ...sentinels],
     systems: ['redis'],
-    onSignal: collected.tell,
+    onSignal: collected.emit,
   });
   onTestFinished(close);
   return { ...collected, close };
