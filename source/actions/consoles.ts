@@ -2,12 +2,11 @@ import { StackError, toProblem } from '../base/errors.ts';
 import { withoutHostSuffix } from '../base/topology.ts';
 import type { RunInteractive, RunSubprocess } from '../engine/run.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
-import type { ConsoleCommand } from '../systems/kit/actions/console.ts';
+import { type ConsoleCommand, shellExitHint } from '../systems/kit/actions/console.ts';
 import type { MemberConnections } from '../systems/kit/connection-parts.ts';
 import type { ConsoleExit, ConsoleKind, Consoles, FoundConsole } from '../systems/kit/console-types.ts';
 import type { ActionTarget } from '../systems/kit/types.ts';
 import { pollUntil } from '../systems/kit/until.ts';
-import { consoleExecArgs, preferredShells, shellCommand } from './console-command.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
 /** Connected lazily, when the first console is opened. */
@@ -176,3 +175,32 @@ function consoleOf(
 /** Exit code of a killed process: 128 + SIGKILL. */
 const killedExitCode = 137;
 const immediateExitMs = 1_000;
+
+/** Shells to search for in a container, most preferred first. */
+export const preferredShells = ['bash', 'zsh', 'ash', 'sh'] as const;
+
+/**
+ * Builds the docker or podman arguments for a console. `-e NAME` reads the value from the CLI's environment, which
+ * keeps secrets out of `ps`. The detach keys are remapped because shells need the default Ctrl+P, Ctrl+Q.
+ */
+export const consoleExecArgs = (
+  container: string,
+  { argv, env }: Pick<ConsoleCommand, 'argv' | 'env'>,
+): readonly string[] => [
+  'exec',
+  '-it',
+  `--detach-keys=${detachKeys}`,
+  ...Object.keys(env).flatMap((name) => ['-e', name]),
+  container,
+  ...argv,
+];
+const detachKeys = 'ctrl-@,ctrl-@';
+
+/** Builds the command for a shell; `shell` is `['busybox', 'sh']` if the image has no other shell. */
+export const shellCommand = (shell: readonly string[]): ConsoleCommand => ({
+  argv: shell,
+  env: {},
+  name: shell.join(' '),
+  exitHint: shellExitHint,
+  hasOwnExitStatus: false,
+});

@@ -3,9 +3,8 @@ import { levelRanks, worstLevelOf } from '../base/levels.ts';
 import type { StackView } from '../monitor/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { Incident } from '../stack/incidents.ts';
-import { componentDependenciesOf, systemSupportedBy } from '../stack/parts.ts';
+import { componentDependenciesOf, isWritable, systemSupportedBy } from '../stack/parts.ts';
 import type { Level, Reason } from '../stack/report.ts';
-import { isWritable } from '../stack/writable.ts';
 import { systemNames } from '../systems/by-system.ts';
 
 /**

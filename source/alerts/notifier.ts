@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type FileLock, tryLock } from '../drills/journal/lock.ts';
 import { stackStateDir, stateDir, withStateDir } from '../engine/state-dir.ts';
-import { isFirstPollComplete } from '../monitor/settled.ts';
+import { isFirstPollComplete } from '../monitor/store.ts';
 import type { MonitorStore } from '../monitor/types.ts';
 import { type Alert, adjustAlertForMonitoringGap, updateAlerts } from './alert.ts';
 import { deliverAlert } from './deliver.ts';

@@ -55,3 +55,29 @@ export type EventInput = Omit<StackEvent, 'id' | 'seenAt' | 'by' | 'fact'> & {
   /** Set if the event was received late: it happened after this time (epoch ms) and may already have been reported. */
   readonly lateSince?: number;
 };
+
+/** An event that appears to be delayed by more than this is attributed to a clock change and is not reordered. */
+const maxDelayMs = 30_000;
+const sortedCache = new WeakMap<readonly StackEvent[], readonly StackEvent[]>();
+
+/** Sorts events by when they happened; the log is in arrival order and some sources report late. Cached per log. */
+export function sortEventsByTime(events: readonly StackEvent[]): readonly StackEvent[] {
+  const cached = sortedCache.get(events);
+  if (cached !== undefined) return cached;
+  const ordered: StackEvent[] = [];
+  for (const event of events) {
+    const after = ordered.findLastIndex(({ at }) => at <= event.at || at - event.at > maxDelayMs);
+    ordered.splice(after + 1, 0, event);
+  }
+  sortedCache.set(events, ordered);
+  return ordered;
+}
+
+/**
+ * Returns an event's initiator (` · drill patroni-leader-kill`) or reporter (` · via etcd2`) as a suffix for its text.
+ * Empty if that is unknown or already in the text. The result is not sanitised.
+ */
+export function eventAttribution({ by, text, subject }: Pick<StackEvent, 'by' | 'text' | 'subject'>): string {
+  if (by === null || by === subject || text.includes(by)) return '';
+  return ` · ${by.includes(' ') ? by : `via ${by}`}`;
+}

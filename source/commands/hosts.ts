@@ -4,12 +4,12 @@ import { StackError } from '../base/errors.ts';
 import {
   type EngineCandidate,
   engineCandidates,
+  engineSearchContext,
   joinEngineAddresses,
   projectFileNames,
   splitEngineAddresses,
   startupEnvVars,
 } from '../engine/address.ts';
-import { engineSearchContext } from '../engine/search-context.ts';
 import { selectedEngineEnvVar } from '../engine/state-dir.ts';
 import type { Flags } from './flags.ts';
 

@@ -1,7 +1,6 @@
 import { hasJournalEntries } from '../drills/journal/left-behind.ts';
 import { createMonitor } from '../monitor/monitor.ts';
-import type { MonitorOptions } from '../monitor/options.ts';
-import type { Monitor } from '../monitor/types.ts';
+import type { Monitor, MonitorOptions } from '../monitor/types.ts';
 import type { Flags } from './flags.ts';
 
 export type OpenMonitorOptions = {

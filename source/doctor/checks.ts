@@ -1,8 +1,18 @@
 import type { DoctorCheck } from '../systems/kit/check.ts';
+import type { System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
 import { containerChecks } from './checks-containers.ts';
+import { journalChecks } from './checks-journal.ts';
 import { machineChecks } from './checks-machine.ts';
-import { stackChecks } from './checks-stack.ts';
+import { restartChecks } from './checks-restarts.ts';
 import { unverifiedConnectionCheck } from './checks-tls.ts';
+
+const systemChecks = await Promise.all(
+  Object.values<System>(systems).map(async ({ doctor }) => (await doctor?.())?.checks ?? []),
+);
+
+/** The checks based on what the members report, the containers' last log lines, and the fault journal. */
+export const stackChecks: readonly DoctorCheck[] = [...systemChecks.flat(), ...restartChecks, ...journalChecks];
 
 export const doctorChecks: readonly DoctorCheck[] = [
   ...machineChecks,

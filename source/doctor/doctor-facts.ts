@@ -1,4 +1,8 @@
+import { totalmem } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
 import { StackError, toProblem } from '../base/errors.ts';
+import { readTextOrNull } from '../engine/address.ts';
 import type { ComposeProject } from '../engine/compose/compose.ts';
 import { createEngineCliRunners } from '../engine/setup/setup.ts';
 import { installInstructions } from '../engine/setup/setup-advice.ts';
@@ -6,12 +10,12 @@ import { readMachineInfo, withSystemPath } from '../engine/setup/setup-machine.t
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { runStackDiscovery } from '../systems/find/survey.ts';
 import { readBrokenReplicaLogs } from '../systems/kit/facts-logs.ts';
+import { numberOrNull } from '../systems/kit/fields.ts';
 import { createReadFailures } from '../systems/kit/read-failures.ts';
 import { findUnverifiedConnections } from './checks-tls.ts';
 import { readEngineFacts } from './facts-engine.ts';
-import { readMachineFacts } from './facts-machine.ts';
 import { emptyMemberFacts, readStackFacts } from './facts-stack.ts';
-import type { DoctorFacts } from './facts-types.ts';
+import type { DoctorFacts, MachineFacts } from './facts-types.ts';
 
 export type DoctorFactsDependencies = {
   /** The value of `--host`. Null means auto-detect the engine. */
@@ -106,5 +110,17 @@ function describeMissingEngine(error: unknown, env: NodeJS.ProcessEnv): NonNulla
   return {
     message,
     advice: installInstructions(readMachineInfo(withSystemPath(env)), { engine: true, compose: false }),
+  };
+}
+
+/** Reads this machine's memory and inotify limits. Tests can point `root` at a fake file system. Never throws. */
+export function readMachineFacts(root = '/'): MachineFacts {
+  const inotify = (name: string) => numberOrNull(readTextOrNull(join(root, 'proc/sys/fs/inotify', name)));
+  return {
+    platform: process.platform,
+    memoryBytes: totalmem(),
+    availableBytes: process.availableMemory() || null,
+    inotifyInstances: inotify('max_user_instances'),
+    inotifyWatches: inotify('max_user_watches'),
   };
 }

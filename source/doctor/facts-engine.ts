@@ -10,7 +10,6 @@ import { lastLines, type RunSubprocess } from '../engine/run.ts';
 import { readStaleNatRules } from '../engine/stale-rules.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { findDriftedContainers, readStaleImages } from './facts-engine-images.ts';
-import { subnetsOfContainers } from './facts-engine-networks.ts';
 import type { EngineFacts } from './facts-types.ts';
 
 export type EngineFactsDependencies = {
@@ -157,4 +156,13 @@ async function findHeldPorts(dependencies: EngineFactsDependencies): Promise<Eng
     return [{ port: hostPort, service, heldBy: findProcessListeningOn(hostPort) }];
   });
   return (await Promise.all(held)).flat();
+}
+
+/** Returns the subnets of the networks that these containers are attached to. */
+export function subnetsOfContainers(
+  networks: EngineFacts['networks'],
+  containers: readonly ContainerDetails[],
+): string[] {
+  const names = new Set(containers.flatMap((each) => each.networks.map(({ name }) => name)));
+  return networks.filter(({ name }) => names.has(name)).flatMap(({ subnets }) => subnets);
 }

@@ -4,6 +4,7 @@ import { type ErrorCode, StackError } from '../base/errors.ts';
 import { didYouMeanSuffix } from '../base/nearest.ts';
 import { parseUserDocument, quote, type YamlPath } from '../engine/files/document.ts';
 import { validate } from '../engine/files/validate.ts';
+import { readText } from '../engine/text-file.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type {
   Drill,
@@ -20,8 +21,8 @@ import { buildExpectation, drillCatalogue } from './catalogue.ts';
 import { findDrill } from './choose.ts';
 import { emptyDrillFacts } from './facts.ts';
 import { type DrillFileFault, type DrillFileStep, drillFileSchema, type WaitCondition } from './file/schema.ts';
-import { adaptDrillToStack } from './fit.ts';
 import { measuredSystemOf, measuredSystems, membersOf } from './measured.ts';
+import { adaptDrillToStack } from './plan.ts';
 import { findRequestFault } from './requests.ts';
 import { resolveRoleSelector, roleSelectors, systemOfMemberName } from './targets.ts';
 
@@ -240,3 +241,13 @@ const slug = (name: string): string =>
     .toLowerCase()
     .replace(/[^a-z0-9]+/g, '-')
     .replace(/^-+|-+$/g, '') || 'chain';
+
+/** Resolves a drill file against a stack. @throws StackError `usage` if a step does not fit the stack */
+export type DrillFile = (stack: DrillFileContext) => DrillSequence;
+
+/** Reads and validates a drill file, without needing a stack. @throws StackError `usage` */
+export async function openDrillFile(path: string): Promise<DrillFile> {
+  const text = await readText(path);
+  parseDrillFile(text, path);
+  return (stack) => parseDrillFile(text, path, stack);
+}

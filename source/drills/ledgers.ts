@@ -69,3 +69,15 @@ const reachableMembersOf = (system: MeasuredSystem, access: readonly MemberAcces
   access.filter(
     (connection) => connection.member.system === system && (connection.postgres ?? connection).endpoint !== null,
   );
+
+/** Returns the proxy's ledger, or the reason why the proxy cannot be measured. The drill runs in either case. */
+export async function openProxyLedger(
+  ...[system, options]: Parameters<typeof openLedgerThroughProxy>
+): Promise<Ledger | string> {
+  try {
+    return (await openLedgerThroughProxy(system, options)) ?? `no route to ${backendSystemOf(system)} was found`;
+  } catch (error) {
+    if (error instanceof StackError) return error.message;
+    throw error;
+  }
+}

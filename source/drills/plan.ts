@@ -1,10 +1,20 @@
-import type { Drill, DrillFacts, DrillPlan, DrillReason, StackState } from '../systems/kit/drills/types.ts';
+import type {
+  Drill,
+  DrillExpectation,
+  DrillFacts,
+  DrillPlan,
+  DrillReason,
+  MeasuredSystem,
+  StackState,
+} from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
-import { adaptDrillToStack } from './fit.ts';
+import { drillSupportBySystem } from './breakables.ts';
+import { hostPartitionDrills } from './host-partition.ts';
 import { reasonCodes, reasonIf, reasonTexts } from './judge.ts';
-import { systemReportOf } from './measured.ts';
+import { backendSystemOf, measuredSystems, membersOf, systemReportOf } from './measured.ts';
 import { faultToleranceOf, findUnmetPreconditions } from './precondition.ts';
 import { predictDowntime } from './prediction.ts';
+import { extendRecoveryTarget } from './report/expectations.ts';
 import { resolveDrillTargets } from './targets.ts';
 
 /** Resolves a drill against the stack's current state: targets, predictions, tolerance and blockers. Has no side effects. */
@@ -52,4 +62,22 @@ export function describePlanChanges(planned: DrillPlan, now: DrillPlan): readonl
     oldNames === names ? `the container of ${names} was replaced` : `the target changed from ${oldNames} to ${names}`;
   const isSame = oldNames === names && after.every((one) => before.some((old) => old.containerId === one.containerId));
   return reasonIf(!isSame, 'precondition.stack-changed', `${change} after the drill was planned; run the drill again`);
+}
+
+/** Adapts a drill to the live stack: the systems it can measure, their guarantees, and what the kernel supports. Idempotent. */
+export function adaptDrillToStack(drill: Drill, state: StackState, facts: DrillFacts): Drill {
+  // Recompute host partitions, because the leaders on a host change between runs.
+  let adapted = hostPartitionDrills(state).find(({ id }) => id === drill.id) ?? drill;
+  for (const { adapt } of drillSupportBySystem.values()) adapted = adapt?.(adapted, state, facts) ?? adapted;
+  const expects: Record<MeasuredSystem, DrillExpectation> = {};
+  for (const system of measuredSystems()) {
+    if (membersOf(state.snapshot, system).length === 0) continue;
+    const ownExpectation = adapted.expects[system];
+    const backendExpectation = expects[backendSystemOf(system)];
+    if (ownExpectation !== undefined) expects[system] = extendRecoveryTarget(ownExpectation, drill.limits?.[system]);
+    // A proxy inherits its backend's expectation, except for the leader change, which is checked on the backend.
+    else if (backendExpectation !== undefined)
+      expects[system] = extendRecoveryTarget({ ...backendExpectation, change: 'either' }, drill.limits?.[system]);
+  }
+  return { ...adapted, expects };
 }

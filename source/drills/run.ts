@@ -27,11 +27,10 @@ import { cleanLedgers, journalLedgerCleanup } from './journal/ledger-cleanup.ts'
 import { tryLock } from './journal/lock.ts';
 import { type DrillSafetyNet, startSafetyNet } from './journal/safety.ts';
 import { joinSentences, reasonIf, stoppedReason } from './judge.ts';
-import { openLedger } from './ledgers.ts';
+import { openLedger, openProxyLedger } from './ledgers.ts';
 import { backendSystemOf, measuredSystems } from './measured.ts';
 import { describePlanChanges } from './plan.ts';
 import { writesStopByMs } from './prediction.ts';
-import { openProxyLedger } from './proxy-ledger.ts';
 import { createDrillRecorder, type DrillRecorder } from './recorder.ts';
 import {
   followRedundancy,

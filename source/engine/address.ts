@@ -1,4 +1,6 @@
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../base/errors.ts';
 
@@ -126,6 +128,20 @@ function jsonStringAt(json: string | null, path: readonly string[]): string | nu
   try {
     const value: unknown = path.reduce((parent, key) => parent?.[key], JSON.parse(json ?? 'null'));
     return typeof value === 'string' ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns this process's environment, home folder and user ID for the engine search. */
+export function engineSearchContext(env: EngineSearchContext['env']): EngineSearchContext {
+  return { env, home: env.HOME || homedir(), uid: process.getuid?.() ?? null, read: readTextOrNull };
+}
+
+/** Reads a text file; null if it is missing or unreadable. */
+export function readTextOrNull(path: string): string | null {
+  try {
+    return readFileSync(path, 'utf8');
   } catch {
     return null;
   }

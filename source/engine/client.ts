@@ -6,8 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
-import { type EngineCandidate, engineHostOf } from './address.ts';
-import { readTextOrNull } from './search-context.ts';
+import { type EngineCandidate, engineHostOf, readTextOrNull } from './address.ts';
 import type { SshConnection } from './ssh/connection.ts';
 
 /** Creates a Docker client. Options that docker-modem would take from DOCKER_HOST are all set, even if to undefined. */

@@ -1,12 +1,17 @@
 import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
 import { recordRoundTrip } from '../base/timeout-multiplier.ts';
-import { type EngineCandidate, engineCandidates, membersFilePathOf, splitEngineAddresses } from './address.ts';
+import {
+  type EngineCandidate,
+  engineCandidates,
+  engineSearchContext,
+  membersFilePathOf,
+  splitEngineAddresses,
+} from './address.ts';
 import { createDockerClient, dockerCliEnvironment } from './client.ts';
 import { dockerEngine, formatEngineVersion } from './docker.ts';
 import { type EngineInfoResponse, locateEngine } from './machine.ts';
 import { getBytes, getJson } from './request.ts';
-import { engineSearchContext } from './search-context.ts';
 import type { Engine } from './types.ts';
 
 type Options = { readonly host: string | null; readonly env: Readonly<Record<string, string | undefined>> };

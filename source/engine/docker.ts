@@ -16,10 +16,9 @@ import {
   toProcesses,
 } from './processes.ts';
 import { getBytes, getJson, getStream, isNotFound, withEngineTimeout } from './request.ts';
-import { measureClockSkew } from './skew.ts';
 import { firstTarEntry, listArchivedFolder } from './tar.ts';
 import { closeTunnels } from './tunnel.ts';
-import type { ContainerDetails, Engine, EngineEvent, ExecOptions, LogRange, LogStream } from './types.ts';
+import type { ClockSkew, ContainerDetails, Engine, EngineEvent, ExecOptions, LogRange, LogStream } from './types.ts';
 import { hasCgroup2, unsupportedUsageSampler, usageSampler } from './usage.ts';
 
 const timeoutMs = 5000;
@@ -259,4 +258,19 @@ export function formatEngineVersion(response: unknown): string {
   if (typeof Version !== 'string') throw new StackError('garbage', 'the server is not a container engine');
   const podman = Components?.some(({ Name }) => Name?.startsWith('Podman')) ?? false;
   return `${podman ? 'Podman' : 'Docker'} ${Version.split('+', 1)[0]}`;
+}
+
+const sampleCount = 3;
+
+/** Measures clock skew at the midpoint of the fastest of three requests. `time` fetches the remote clock in epoch ms. */
+export async function measureClockSkew(time: () => Promise<number>): Promise<ClockSkew> {
+  let best: ClockSkew = { ms: 0, halfTripMs: Number.POSITIVE_INFINITY };
+  for (let attempt = 0; attempt < sampleCount; attempt++) {
+    const sentAt = Date.now();
+    const startedAt = performance.now();
+    const remoteTime = await time();
+    const halfTripMs = (performance.now() - startedAt) / 2;
+    if (halfTripMs < best.halfTripMs) best = { ms: remoteTime - (sentAt + halfTripMs), halfTripMs };
+  }
+  return best;
 }

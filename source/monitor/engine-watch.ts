@@ -1,7 +1,7 @@
 import { toProblem } from '../base/errors.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../engine/types.ts';
 import type { EngineView } from '../stack/snapshot.ts';
-import { applyContainerEvent, sigkillToDieEvent } from './container-events.ts';
+import { applyContainerEvent, sigkillToDieEvent } from './engine-times.ts';
 
 /** The engine's containers, kept up to date from its event stream. */
 export type EngineWatch = {

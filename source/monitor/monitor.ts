@@ -22,7 +22,6 @@ import { createHeartbeat } from './heartbeat.ts';
 import { createHistory } from './history.ts';
 import { createMemberPollers, isContainerUp } from './members/members.ts';
 import { createTunnelProblemCheck } from './members/tunnel-problem.ts';
-import type { MonitorOptions } from './options.ts';
 import { createPollScheduler } from './poll-scheduler.ts';
 import { createPushReceiver } from './pushes.ts';
 import { createSnapshotHistory } from './recording/past.ts';
@@ -30,7 +29,7 @@ import { requestTimesOf } from './request-times.ts';
 import { mergeDiscovery, withContainerStates } from './roster.ts';
 import { createStore } from './store.ts';
 import { createStrandedClientTracker } from './stranded.ts';
-import type { Monitor } from './types.ts';
+import type { Monitor, MonitorOptions } from './types.ts';
 import { createResourceUsageTracker } from './usage-log.ts';
 
 /** A poll round publishes the responses received within this time; a slow or hung member never delays it. */

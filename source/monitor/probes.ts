@@ -1,5 +1,5 @@
 import type { MemberAccess } from '../engine/types.ts';
-import type { Probe } from '../systems/kit/probe.ts';
+import type { Probe } from '../systems/kit/connection.ts';
 import type { OpenProbe } from '../systems/system.ts';
 import { type ProbeResults, systems } from '../systems/systems.ts';
 

@@ -1,7 +1,7 @@
 import type { StackComponent } from '../base/events.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { System } from '../systems/system.ts';
+import type { System, SystemTypes } from '../systems/system.ts';
 import { systemByName, systems } from '../systems/systems.ts';
 
 const declaredDependencies = (name: Name): readonly StackComponent[] => (systems[name] as System).dependsOn ?? [];
@@ -28,3 +28,12 @@ export const systemSupportedBy = (part: StackComponent): Name | null =>
 /** Whether a supporting system, such as Sentinel, elects this component's leader. */
 export const hasExternalElector = (part: StackComponent): boolean =>
   componentDependenciesOf(part).some((base) => systemSupportedBy(base) === part);
+
+/** Whether a cluster accepts writes; null if unknown, or if this kind of system never accepts writes. */
+export function isWritable(system: Name, report: SystemTypes['report']): boolean | null {
+  if ('unwrittenMs' in report) return false;
+  if (!isWriteTarget(system) || report.verdict === 'unknown') return null;
+  if (report.writable !== undefined) return report.writable;
+  // A sharded cluster has no single leader.
+  return report.verdict !== 'down' && ('masters' in report || (systems[system] as System).leader?.(report) !== null);
+}

@@ -1,4 +1,4 @@
-import type { ErrorCode, Problem } from '../base/errors.ts';
+import { type ErrorCode, errorCodeOf, type Problem, StackError } from '../base/errors.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Reading } from '../base/reading.ts';
 import type { ConnectionRoute, Container, DashboardServer, SystemName } from '../base/topology.ts';
@@ -73,3 +73,8 @@ export type Snapshot = {
   /** Results of the heartbeat writes; absent if none are sent. */
   readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
 } & BySystem<MembersBySystem>;
+
+/** Fails on an invalid project file, whose empty snapshot would look like a missing stack. @throws StackError `usage` */
+export function requireValidFiles({ engine: { problem } }: Snapshot): void {
+  if (problem?.kind === 'usage') throw new StackError(errorCodeOf(problem), problem.message);
+}

@@ -9,6 +9,7 @@ import type { DiscoveryRules } from './find/discovery-types.ts';
 import type { SystemOperations } from './kit/actions/operations.ts';
 import type { DoctorCheck } from './kit/check.ts';
 import type { Cluster } from './kit/clusters.ts';
+import type { Probe } from './kit/connection.ts';
 import type { DrillSupport } from './kit/drills/breakable.ts';
 import type { LedgerStore } from './kit/drills/ledger-store.ts';
 import type { PredictionInput } from './kit/drills/prediction-steps.ts';
@@ -16,7 +17,6 @@ import type { DowntimePrediction, DrillExpectation, DrillTarget, StackState, Und
 import type { OpenHeartbeatConnection, OpenWriteTest } from './kit/heartbeat.ts';
 import type { RowMetric } from './kit/metrics.ts';
 import type { PeerReports, SystemPane } from './kit/pane.ts';
-import type { Probe } from './kit/probe.ts';
 import type { ReadFailures } from './kit/read-failures.ts';
 import type { ClientQueries } from './kit/sessions.ts';
 import type { StatusTableSpec } from './kit/status.ts';

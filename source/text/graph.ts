@@ -1,7 +1,4 @@
 import type { MetricGraph } from '../monitor/types.ts';
-import { drawBlockGraph } from './graph-blocks.ts';
-import { drawBrailleGraph } from './graph-braille.ts';
-import { type AxisScale, chooseAxisScale, type ScaleOptions } from './graph-scale.ts';
 
 /** The minimum, maximum and mean of the samples in one column of dots; null if there are no samples. */
 export type GraphBucket = { readonly min: number; readonly max: number; readonly mean: number } | null;
@@ -79,4 +76,86 @@ function normalizeBucket(
 ): NonNullable<GraphBucket> {
   const share = (value: number): number => Math.min(1, Math.max(0, (value - bottom) / (top - bottom)));
   return { min: share(min), max: share(max), mean: share(mean) };
+}
+
+const bars = [...' ▁▂▃▄▅▆▇█'];
+
+/** Draws the means as bars in eighths of a line, for terminals without braille. Zero is drawn as the thinnest bar. */
+export function drawBlockGraph(dots: readonly GraphBucket[], lines: number): readonly string[] {
+  const eighths = dots.map((dot) => (dot === null ? 0 : Math.max(1, Math.round(dot.mean * lines * 8))));
+  return Array.from({ length: lines }, (_, line) => {
+    const below = 8 * (lines - 1 - line);
+    return eighths.map((height) => bars[Math.min(8, Math.max(0, height - below))] ?? ' ').join('');
+  });
+}
+
+/** Bits of the eight dots of a cell, the lowest row first (Unicode, Braille Patterns). */
+const bits = [
+  [0x40, 0x80],
+  [0x04, 0x20],
+  [0x02, 0x10],
+  [0x01, 0x08],
+] as const;
+
+/**
+ * Draws a line graph in braille, with 2 × 4 dots per cell. Each dot column spans the minimum to the maximum of its
+ * interval, so that short spikes and dips stay visible, and connects to the previous column. Values are fractions of
+ * the height.
+ */
+export function drawBrailleGraph(dots: readonly GraphBucket[], lines: number): readonly string[] {
+  const height = lines * 4;
+  const cells = Array.from({ length: lines }, () => new Uint8Array(Math.ceil(dots.length / 2)));
+  const rowOf = (share: number): number => Math.round(share * (height - 1));
+  let before: { readonly low: number; readonly high: number } | null = null;
+  for (const [column, dot] of dots.entries()) {
+    if (dot === null) {
+      before = null;
+      continue;
+    }
+    const [low, high] = [rowOf(dot.min), rowOf(dot.max)];
+    const from = before === null ? low : Math.min(low, before.high + 1);
+    const to = before === null ? high : Math.max(high, before.low - 1);
+    for (let row = from; row <= to; row += 1) {
+      const cell = cells[lines - 1 - (row >> 2)];
+      if (cell) cell[column >> 1] = (cell[column >> 1] ?? 0) | (bits[row & 3]?.[column & 1] ?? 0);
+    }
+    before = { low, high };
+  }
+  // Use a space instead of the empty braille pattern, which some fonts draw visibly.
+  return cells.map((row) => [...row].map((cell) => (cell === 0 ? ' ' : String.fromCharCode(0x2800 + cell))).join(''));
+}
+
+export type AxisScale = { readonly bottom: number; readonly top: number };
+
+export type ScaleOptions = {
+  /** The minimum top of the axis or, if `startsNearMin` is set, the minimum range of the axis. */
+  readonly minRange: number;
+  /** Whether the axis starts near the lowest value instead of at 0. */
+  readonly startsNearMin: boolean;
+  /** Whether to round to powers of two, as for byte sizes. */
+  readonly binary: boolean;
+};
+
+/** Returns round axis bounds that enclose the values and stay stable when the values change slightly. */
+export function chooseAxisScale(
+  lowest: number,
+  highest: number,
+  { minRange, startsNearMin, binary }: ScaleOptions,
+): AxisScale {
+  const roundUp = binary ? roundUpBinary : roundUpDecimal;
+  if (!startsNearMin) return { bottom: 0, top: roundUp(Math.max(minRange, highest)) };
+  const step = roundUp(Math.max(minRange, highest - lowest));
+  const bottom = Math.floor(lowest / step) * step;
+  return { bottom, top: Math.max(bottom + step, Math.ceil(highest / step) * step) };
+}
+
+/** Rounds up to a power of two or to 1.5 times a power of two. */
+function roundUpBinary(value: number): number {
+  const unit = 2 ** Math.floor(Math.log2(value));
+  return ([1, 1.5].find((factor) => value <= factor * unit) ?? 2) * unit;
+}
+
+function roundUpDecimal(value: number): number {
+  const unit = 10 ** Math.floor(Math.log10(value));
+  return ([1, 1.5, 2, 3, 4, 5, 6, 8].find((factor) => value <= factor * unit) ?? 10) * unit;
 }

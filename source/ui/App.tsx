@@ -2,6 +2,7 @@ import { useInput, usePaste } from 'ink';
 import { useEffect, useState } from 'react';
 import { toProblem } from '../base/errors.ts';
 import { chordsOf } from '../keys/chord.ts';
+import type { MouseEmitter } from '../keys/mouse.ts';
 import { resolveChord } from '../keys/resolve.ts';
 import type { KeyIntent } from '../keys/types.ts';
 import { sanitizeText } from '../text/text.ts';
@@ -10,7 +11,6 @@ import { Rows } from './frame/Rows.tsx';
 import { useMouse } from './frame/use-mouse.ts';
 import { type ScreenProps, useScreen } from './frame/use-screen.ts';
 import { createInputQueue } from './input-queue.ts';
-import type { MouseEmitter } from './mouse.ts';
 import { insertText, reduceUiState } from './state.ts';
 import { activeKeyScopes, isIntentEnabled } from './state-keys.ts';
 

@@ -1,10 +1,10 @@
+import { createMouseEmitter } from '../keys/mouse.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { createTheme } from '../text/theme.ts';
 import { actionExitMessage, runningActionReason } from './actions/state-actions.ts';
 import { noUiDependencies, type UiDependencies } from './dependencies.ts';
 import { isDrillRunning } from './drills/state-drills.ts';
 import { type Clock, systemClock } from './frame/use-view.ts';
-import { createMouseEmitter } from './mouse.ts';
 import { createFramePacer } from './terminal/frame-pacer.ts';
 import type { NotificationMethod } from './terminal/notices.ts';
 import { guardTerminal, hangupExit } from './terminal/terminal.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { consoleExecArgs, shellCommand } from '../../source/actions/console-command.ts';
+import { consoleExecArgs, shellCommand } from '../../source/actions/consoles.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { Endpoint, MemberAccess } from '../../source/engine/types.ts';

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { sortEventsByTime } from '../../source/base/event-order.ts';
-import type { StackEvent } from '../../source/base/events.ts';
+import { type StackEvent, sortEventsByTime } from '../../source/base/events.ts';
 import { eventOf } from '../helpers/events.ts';
 
 const eventsAt = (...times: readonly number[]) => times.map((at, id) => eventOf({ id, at }));

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { stackChecks } from '../../source/doctor/checks-stack.ts';
+import { stackChecks } from '../../source/doctor/checks.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
 import { stackCases as recorded, recoveredSlowReplica } from './ailments.ts';
 import { proxyCases } from './ailments-proxies.ts';

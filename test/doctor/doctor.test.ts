@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { displayWidth } from '../../source/base/format.ts';
-import { formatDoctorOutput } from '../../source/commands/doctor/doctor-text.ts';
+import { formatDoctorOutput } from '../../source/commands/doctor/doctor.ts';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { createDoctor, evaluateChecks } from '../../source/doctor/doctor.ts';
 import { suggestFixForReason } from '../../source/doctor/doctor-hints.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
 import { buildProjectFile } from '../../source/commands/stack/init.ts';
-import { composeDir } from '../../source/engine/compose/compose-dir.ts';
+import { composeDir } from '../../source/engine/compose/shipped.ts';
 import { readShippedSettings } from '../../source/engine/compose/shipped-settings.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { loadProjectConfig } from '../../source/systems/find/project-config.ts';

@@ -9,7 +9,7 @@ import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import { profileActions } from '../../source/actions/profile/actions.ts';
 import { planProfileChange } from '../../source/actions/profile/plan.ts';
-import { formatDoctorOutput } from '../../source/commands/doctor/doctor-text.ts';
+import { formatDoctorOutput } from '../../source/commands/doctor/doctor.ts';
 import { runDrills } from '../../source/commands/drill/drill.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { formatProfilePlan } from '../../source/commands/stack/profile-text.ts';

@@ -1,4 +1,4 @@
-import { composeDir } from '../../source/engine/compose/compose-dir.ts';
+import { composeDir } from '../../source/engine/compose/shipped.ts';
 import { createRun } from '../../source/engine/run.ts';
 import { withSystemPath } from '../../source/engine/setup/setup-machine.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { EngineEvent } from '../../source/engine/types.ts';
-import { applyContainerEvent } from '../../source/monitor/container-events.ts';
+import { applyContainerEvent } from '../../source/monitor/engine-times.ts';
 import { details } from '../helpers/fake-engine.ts';
 
 const event = (action: string, attributes: Record<string, string> = {}): EngineEvent => ({

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseRedisClientList } from '../../source/systems/redis/clients/sessions.ts';
-import { parseSlowLog } from '../../source/systems/redis/clients/slow.ts';
+import { parseRedisClientList, parseSlowLog } from '../../source/systems/redis/clients/sessions.ts';
 
 const line = (parts: string): string => `${parts} fd=8 sub=0 psub=0 multi=-1 tot-mem=22426 events=r`;
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { moveLeadership } from '../../source/actions/profile/leave-leadership.ts';
-import type { ProfilePlan } from '../../source/actions/profile/types.ts';
+import type { ProfilePlan } from '../../source/actions/profile/plan.ts';
 import type { ProfileStep } from '../../source/systems/kit/actions/scale-down.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import type { ActionDependencies, StackState } from '../../source/systems/kit/types.ts';

@@ -4,7 +4,7 @@ import { countdown } from '../../source/base/countdown.ts';
 import { StackError } from '../../source/base/errors.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import { openEtcdGrpcProbe } from '../../source/systems/etcd/ask/client.ts';
-import type { Probe } from '../../source/systems/kit/probe.ts';
+import type { Probe } from '../../source/systems/kit/connection.ts';
 import { accessTo, closedPort, startServer } from './fake-server.ts';
 
 const timeoutMs = 300;

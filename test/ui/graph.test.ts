@@ -1,8 +1,7 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import type { MetricGraph } from '../../source/monitor/types.ts';
-import { type PlotOptions, plot } from '../../source/text/graph.ts';
-import { chooseAxisScale } from '../../source/text/graph-scale.ts';
+import { chooseAxisScale, type PlotOptions, plot } from '../../source/text/graph.ts';
 import { widthOf } from '../../source/text/text.ts';
 import { createTheme } from '../../source/text/theme.ts';
 

@@ -3,9 +3,8 @@ import { formatBytes, plural } from '../../base/format.ts';
 import { type ComposeFile, profilesOf, servicesInProfile } from '../../engine/compose/compose-file.ts';
 import type { Action, ActionPreview } from '../../systems/kit/types.ts';
 import { readProfilePlanInput } from './facts.ts';
-import { planProfileChange } from './plan.ts';
+import { type ProfilePlan, planProfileChange } from './plan.ts';
 import { runProfileChange } from './run.ts';
-import type { ProfilePlan } from './types.ts';
 
 /** Returns one action for each profile of a compose file, in file order. */
 export const profileActions = (file: ComposeFile): readonly Action[] =>

@@ -1,8 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { takeoverTimeoutMs } from '../../systems/kit/actions/hand-over.ts';
+import { undoLeftoverChanges, withTemporaryChanges } from '../../systems/kit/actions/rollback.ts';
 import type { PlannedSwitchover, PreparedSwitchover } from '../../systems/kit/actions/scale-down.ts';
-import { undoLeftoverChanges } from '../../systems/kit/actions/settle-first.ts';
-import { withTemporaryChanges } from '../../systems/kit/actions/temporary-changes.ts';
 import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
 import { loadSystemOperations } from '../operable-systems.ts';
 import { type LeadershipMoves, planLeadershipMoves } from './leave-moves.ts';

@@ -1,4 +1,6 @@
+import type { ErrorCode } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
+import type { SystemName } from '../../base/topology.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
 import { inferActiveProfile } from '../../engine/compose/compose-roster.ts';
 import type { RowReading } from '../../stack/report.ts';
@@ -10,7 +12,6 @@ import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
 import { createBlocker, type ProfileBlocker, type ProfilePlanInput, servicesToStart } from './facts.ts';
 import { planLeadershipMoves } from './leave-moves.ts';
 import { type DepartingContainer, removeCommandText, sortInRemovalOrder } from './leave-remove.ts';
-import type { ProfilePlan } from './types.ts';
 
 /**
  * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
@@ -172,3 +173,29 @@ function unresponsiveBlockers(
     return [createBlocker('precondition.member-unresponsive', message)];
   });
 }
+
+export type ProfilePlan = {
+  /** The current profile, inferred from the containers; null if there are none or no profile matches. */
+  readonly from: string | null;
+  readonly to: string;
+  readonly steps: readonly ProfileStep[];
+  readonly memory: {
+    /** Memory for the new services: their last measured usage, or else their limits (see `measured`). */
+    readonly needsBytes: number;
+    /** Memory currently used by the services that will be removed. */
+    readonly freesBytes: number;
+    readonly measured: boolean;
+    /** Available memory of this machine; null if the engine is remote. */
+    readonly availableBytes: number | null;
+  };
+  /** The planned leader switchovers. */
+  readonly moves: readonly { readonly system: SystemName; readonly from: string; readonly to: string }[];
+  /** Messages that describe what stays available, the expected downtime and any loss of redundancy. */
+  readonly effects: readonly string[];
+  /** Messages about effects that cannot be predicted because services were not recognised. */
+  readonly unknown: readonly string[];
+  /** Messages that explain why the plan cannot run now; empty if it can. */
+  readonly missing: readonly string[];
+  /** The code of each message in `missing`. */
+  readonly missingCodes: readonly ErrorCode[];
+};

@@ -1,15 +1,15 @@
 import { StackError } from '../../base/errors.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
 import { startContainers } from '../../engine/compose/compose-start.ts';
+import { undoLeftoverChanges } from '../../systems/kit/actions/rollback.ts';
 import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
-import { undoLeftoverChanges } from '../../systems/kit/actions/settle-first.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../operable-systems.ts';
 import { moveLeadership } from './leave-leadership.ts';
 import { removeServices } from './leave-remove.ts';
 import { saveMemoryUsage } from './memory.ts';
-import type { ProfilePlan } from './types.ts';
+import type { ProfilePlan } from './plan.ts';
 
 export type ProfileChangeOptions = {
   readonly dependencies: ActionDependencies;

@@ -2,7 +2,7 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { limitYoungGenerationSize } from '../../base/young-generation.ts';
-import type { DrillFile } from '../../drills/file/open.ts';
+import type { DrillFile } from '../../drills/chain.ts';
 import { setCancellableTimeout } from '../after.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
@@ -10,8 +10,8 @@ import { untilAborted } from '../until-aborted.ts';
 import { formatDrillList, runDrills } from './drill.ts';
 import { createTerminalPrompt } from './drill-confirm.ts';
 import { openDrillContext } from './drill-context.ts';
-import { printDrillHistory } from './drill-history.ts';
 import { type DrillRunResults, drillExitCodes, printDrillResults } from './drill-results.ts';
+import { printDrillHistory } from './drill-runs-text.ts';
 
 /** `paws-top drill`: lists drills, prints past results, or runs drills, opening and closing their dependencies. */
 export async function drillCommand(options: CommandDependencies): Promise<number> {
@@ -31,7 +31,7 @@ export async function drillCommand(options: CommandDependencies): Promise<number
   let file: DrillFile | undefined;
   try {
     if (path !== undefined)
-      file = await untilAborted(signal, async () => (await import('../../drills/file/open.ts')).openDrillFile(path));
+      file = await untilAborted(signal, async () => (await import('../../drills/chain.ts')).openDrillFile(path));
   } catch (error) {
     if (signal.aborted) return 130;
     throw error;

@@ -1,8 +1,10 @@
 import * as format from '../../base/format.ts';
 import { formatAppRecovery, isAppFailing } from '../../drills/app/judge.ts';
+import { drillCatalogue } from '../../drills/catalogue.ts';
 import { formatDrillDuration, median } from '../../drills/format-durations.ts';
 import { drillMetricLabels, type RepeatedDrillResult } from '../../drills/repeat.ts';
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
+import { readDrillHistory, readReportsSince } from '../../drills/report/history.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { cell, formatHeading, formatTable, joinBlocks, rightCell, type TextOptions } from '../../text/plain-table.ts';
 import { formatDrillVerdictLine, labelledLines } from './drill-text.ts';
@@ -92,3 +94,27 @@ const metricCells = (result: DrillReport['systems'][number] | null) => [
   rightCell(formatDrillDuration(result?.outageMs ?? null)),
   rightCell(format.formatCount(result?.writes.lost ?? null)),
 ];
+
+/** `drill [ID] --history`: prints recent runs of one or all drills, and whether the latest run was faster. */
+export async function printDrillHistory(
+  options: TextOptions & {
+    readonly env: NodeJS.ProcessEnv;
+    readonly project: string;
+    readonly drill: string | null;
+    readonly write: (text: string) => Promise<void>;
+  },
+): Promise<number> {
+  const { env, project, drill, write } = options;
+  // Steps of drill files have ids that are not in the catalogue.
+  const stored = drill === null ? (await readReportsSince(env, project, 0)).map((report) => report.drill) : [];
+  const ids = drill === null ? new Set([...drillCatalogue.map(({ id }) => id), ...stored]) : [drill];
+  let printed = 0;
+  for (const id of ids) {
+    const history = await readDrillHistory(env, project, id);
+    if (drill === null && history.reports.length === 0) continue;
+    await write(`${printed === 0 ? '' : '\n'}${formatDrillHistory(id, history, options)}\n`);
+    printed += 1;
+  }
+  if (printed === 0) await write(`project "${project}" has no saved drill reports on this machine\n`);
+  return 0;
+}

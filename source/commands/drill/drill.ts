@@ -3,20 +3,26 @@ import { type App, parseApps } from '../../base/app.ts';
 import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
 import { redactedAppName } from '../../drills/app/app.ts';
 import { drillCatalogue } from '../../drills/catalogue.ts';
-import type { DrillSequenceStep, WaitCondition } from '../../drills/chain.ts';
+import type { DrillFile, DrillSequenceStep, WaitCondition } from '../../drills/chain.ts';
 import { applicableDrills, findDrill } from '../../drills/choose.ts';
 import type { DrillRunner } from '../../drills/drilling.ts';
-import type { DrillFile } from '../../drills/file/open.ts';
+import { formatDrillDuration } from '../../drills/format-durations.ts';
 import { pickRandomDrills } from '../../drills/random.ts';
 import { isWritable } from '../../drills/recovery.ts';
-import { requireValidFiles } from '../../stack/valid-files.ts';
+import { requireValidFiles } from '../../stack/snapshot.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
-import type { Drill, DrillMonitor, DrillPlan, DrillReport, StackState } from '../../systems/kit/drills/types.ts';
+import type {
+  Drill,
+  DrillMonitor,
+  DrillPlan,
+  DrillProgress,
+  DrillReport,
+  StackState,
+} from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { confirmDrill, type TerminalPrompt } from './drill-confirm.ts';
-import { formatDrillPlan } from './drill-plan-text.ts';
-import { createProgressPrinter } from './drill-progress.ts';
 import type { DrillRunResults } from './drill-results.ts';
+import { formatDrillPlan } from './drill-text.ts';
 
 export type DrillCommandOptions = {
   readonly flags: Flags;
@@ -195,3 +201,26 @@ async function waitForCondition(watch: DrillMonitor, { condition, withinMs }: Un
 
 const isConditionMet = (condition: WaitCondition, state: StackState): boolean =>
   condition === 'ok' ? state.report.verdict.level === 'ok' : isWritable(state, condition.slice(0, -'.writable'.length));
+
+/** Returns a progress callback that prints each stage and each timeline entry once. */
+export function createProgressPrinter(stderr: { write(text: string): unknown }): (progress: DrillProgress) => void {
+  let stage = '';
+  // Track entries by text, not by index: the timeline is sorted by time, and late entries are inserted in the middle.
+  const printed = new Map<string, number>();
+  return (progress) => {
+    if (progress.stage !== stage && progress.waitsFor !== '') {
+      stage = progress.stage;
+      stderr.write(`${stage}: waiting for ${progress.waitsFor}\n`);
+    }
+    const occurrences = new Map<string, number>();
+    for (const { atMs, source, text } of progress.timeline) {
+      const entry = `${source}: ${text}`;
+      const times = (occurrences.get(entry) ?? 0) + 1;
+      occurrences.set(entry, times);
+      if (times <= (printed.get(entry) ?? 0)) continue;
+      printed.set(entry, times);
+      const at = progress.injectedAt === null ? '' : `${atMs >= 0 ? '+' : ''}${formatDrillDuration(atMs)} `;
+      stderr.write(`  ${at}${entry}\n`);
+    }
+  };
+}

@@ -1,9 +1,7 @@
-import { sortEventsByTime } from '../../base/event-order.ts';
-import type { StackEvent } from '../../base/events.ts';
+import { type StackEvent, sortEventsByTime } from '../../base/events.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import type { Incident } from '../../stack/incidents.ts';
-import type { Snapshot } from '../../stack/snapshot.ts';
-import { requireValidFiles } from '../../stack/valid-files.ts';
+import { requireValidFiles, type Snapshot } from '../../stack/snapshot.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import type { PipeOutput } from '../logs/logs-output.ts';
 import type { PastEvents } from './events-backlog.ts';

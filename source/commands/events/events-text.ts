@@ -1,5 +1,4 @@
-import { eventAttribution } from '../../base/event-text.ts';
-import type { StackEvent } from '../../base/events.ts';
+import { eventAttribution, type StackEvent } from '../../base/events.ts';
 import { pad, sanitizeLine } from '../../base/format.ts';
 import { formatIncident } from '../../stack/incident-text.ts';
 import type { Incident } from '../../stack/incidents.ts';

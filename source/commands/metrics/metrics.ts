@@ -4,7 +4,7 @@ import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import { createMetricCounters } from '../../metrics/counters.ts';
 import { stackGaugesOf } from '../../metrics/gauges.ts';
 import { serveMetrics } from '../../metrics/server.ts';
-import { isFirstPollComplete } from '../../monitor/settled.ts';
+import { isFirstPollComplete } from '../../monitor/store.ts';
 import type { Level } from '../../stack/report.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-choice.ts';

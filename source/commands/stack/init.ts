@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import type { Topology } from '../../base/topology.ts';
-import { composeDir } from '../../engine/compose/compose-dir.ts';
+import { composeDir } from '../../engine/compose/shipped.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import {

@@ -1,6 +1,5 @@
 import { isChangeStillSettling, readProfilePlanInput } from '../../actions/profile/facts.ts';
-import { planProfileChange } from '../../actions/profile/plan.ts';
-import type { ProfilePlan } from '../../actions/profile/types.ts';
+import { type ProfilePlan, planProfileChange } from '../../actions/profile/plan.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 
 /** Returns the profile plan as soon as nothing blocks it, or the latest plan once `timeoutMs` has elapsed. */

@@ -1,4 +1,4 @@
-import type { ProfilePlan } from '../../actions/profile/types.ts';
+import type { ProfilePlan } from '../../actions/profile/plan.ts';
 import { formatBytes } from '../../base/format.ts';
 import { hangingIndent, joinBlocks, type TextOptions } from '../../text/plain-table.ts';
 

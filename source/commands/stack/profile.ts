@@ -1,6 +1,6 @@
 import process from 'node:process';
+import type { ProfilePlan } from '../../actions/profile/plan.ts';
 import { runProfileChange } from '../../actions/profile/run.ts';
-import type { ProfilePlan } from '../../actions/profile/types.ts';
 import { type ErrorCode, StackError } from '../../base/errors.ts';
 import { profilesOf } from '../../engine/compose/compose-file.ts';
 import { requireProfile } from '../../engine/compose/compose-roster.ts';

@@ -9,7 +9,7 @@ import { isOneOff, withReplicaNames } from '../../engine/replicas.ts';
 import { lastLines, type RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { requireValidFiles } from '../../stack/valid-files.ts';
+import { requireValidFiles } from '../../stack/snapshot.ts';
 import { formatElapsed, type Progress, type ProgressOutput, type ProgressRow } from './progress.ts';
 
 /** A readiness check that goes beyond container health. `lines` lists what is still missing. */

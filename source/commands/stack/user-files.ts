@@ -22,7 +22,7 @@ export async function loadUserFiles(flags: Flags, command: string | null, env: N
   if (flags.composeFile !== undefined || (command !== 'up' && !existsSync('.env'))) return;
   const [{ readShippedSettings }, { composeDir }] = await Promise.all([
     import('../../engine/compose/shipped-settings.ts'),
-    import('../../engine/compose/compose-dir.ts'),
+    import('../../engine/compose/shipped.ts'),
   ]);
   // Compose reads the package's own file; it is read here only for its warnings.
   if (command === 'up') await readShippedSettings(composeDir(), env);

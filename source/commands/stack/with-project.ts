@@ -2,7 +2,7 @@ import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
 import { openComposeProject } from '../../engine/compose/compose.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
-import { requireValidFiles } from '../../stack/valid-files.ts';
+import { requireValidFiles } from '../../stack/snapshot.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import { openActionDependencies } from '../action-dependencies.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';

@@ -3,8 +3,7 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { readEnvFile } from '../env-file.ts';
 import { readText } from '../text-file.ts';
 import type { ContainerDetails } from '../types.ts';
-import { composeDir } from './compose-dir.ts';
-import { isShippedStackContainer } from './shipped.ts';
+import { composeDir, isShippedStackContainer } from './shipped.ts';
 
 /** Generated compose files can be much larger than files written by hand. */
 const maxComposeBytes = 4 * 2 ** 20;

@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { createRun, lastLines, type RunResult, type RunSubprocess, type SubprocessOptions } from '../run.ts';
-import { composeDir } from './compose-dir.ts';
 import { type ComposeFile, needsComposeToResolve, parseComposeFile } from './compose-file.ts';
 import { type ComposeFiles, composeFilesAt, readComposeFiles, shippedComposeFiles } from './compose-files.ts';
 import type { Variables } from './compose-variables.ts';
 import { secretsFile } from './secrets.ts';
+import { composeDir } from './shipped.ts';
 
 /** A Compose project. `isShipped` is true if its main file is the one that paws-top ships. */
 export type ComposeProject = Omit<ComposeFiles, 'envFiles'> & {

@@ -1,5 +1,5 @@
 import { readdirSync, readlinkSync } from 'node:fs';
-import { readTextOrNull } from '../search-context.ts';
+import { readTextOrNull } from '../address.ts';
 
 /** Describes the process listening on a local TCP port, such as `redis-server (pid 812)`; null if unknown. Linux only. */
 export function findProcessListeningOn(port: number): string | null {

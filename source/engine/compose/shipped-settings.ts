@@ -5,8 +5,8 @@ import { closestMatch } from '../../base/nearest.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { type EnvEntry, readEnvEntries } from '../env-file.ts';
 import { readText } from '../text-file.ts';
-import { composeDir } from './compose-dir.ts';
 import type { Variables } from './compose-variables.ts';
+import { composeDir } from './shipped.ts';
 
 const prefix = 'PAWS_';
 /** Alert receivers. They are never read from a `.env` in the current directory, because one is a shell command. */

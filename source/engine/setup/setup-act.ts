@@ -1,8 +1,8 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type ProblemKind, StackError } from '../../base/errors.ts';
+import { plural } from '../../base/format.ts';
 import { lastLines, type RunSubprocess } from '../run.ts';
-import { createAptProgressParser } from './setup-packages.ts';
 import type { SetupAction } from './setup-plan.ts';
 
 export type SetupActionOptions = {
@@ -34,4 +34,25 @@ export async function runSetupAction(
   const failed = `\`${action.run.join(' ')}\` failed`;
   if (!action.mayFail) throw new StackError(`${kind}.setup-failed`, `${failed}:\n${lastLines(result, 10)}`);
   log(`${failed} (${lastLines(result, 1)}); continuing`);
+}
+
+/** Returns a parser that turns apt-get output into progress text, or null for other lines. The package count comes first. */
+export function createAptProgressParser(): (line: string) => string | null {
+  let total = 0;
+  let steps = 0;
+  const withPercent = (text: string): string =>
+    total === 0 ? text : `${text} (${Math.min(99, Math.floor((100 * steps) / (2 * total)))} %)`;
+  return (line) => {
+    const counted = /^(\d+) upgraded, (\d+) newly installed/.exec(line);
+    if (counted !== null) {
+      total = Number(counted[1]) + Number(counted[2]);
+      steps = 0;
+      return total === 0 ? null : withPercent(`fetching ${plural(total, 'package')}`);
+    }
+    const worked = /^(Unpacking|Setting up) (\S+)/.exec(line);
+    if (worked === null) return null;
+    const [, what = '', name = ''] = worked;
+    steps += 1;
+    return withPercent(`${what.toLowerCase()} ${name.replace(/(:\w+)?\.*$/, '')}`);
+  };
 }

@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, openSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
+import { readTextOrNull } from '../address.ts';
 import { lastLines, type RunSubprocess } from '../run.ts';
-import { readTextOrNull } from '../search-context.ts';
 import { isProgramRunning, removeStaleDaemonFiles } from './setup-leftovers.ts';
 
 export type DaemonOptions = {

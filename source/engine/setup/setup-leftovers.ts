@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
-import { readTextOrNull } from '../search-context.ts';
+import { readTextOrNull } from '../address.ts';
 
 /**
  * Removes files that make dockerd fail or hang after all processes were killed at once: stale pid files (dockerd only

@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { parseEnv } from 'node:util';
-import { readTextOrNull } from '../search-context.ts';
+import { readTextOrNull } from '../address.ts';
 
 /** The properties of this machine that determine how an engine is set up. */
 export type MachineInfo = {

@@ -1,8 +1,7 @@
 import { StackError } from '../../base/errors.ts';
-import { engineCandidates } from '../address.ts';
+import { engineCandidates, engineSearchContext } from '../address.ts';
 import { findCompose } from '../compose/compose.ts';
 import { createRun, createRunInteractive, type RunInteractive, type RunSubprocess } from '../run.ts';
-import { engineSearchContext } from '../search-context.ts';
 import type { Engine } from '../types.ts';
 import { runSetupAction } from './setup-act.ts';
 import { installInstructions } from './setup-advice.ts';

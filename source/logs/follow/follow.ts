@@ -5,7 +5,6 @@ import { createLineAssembler } from '../assemble.ts';
 import type { LogSink, LogTimestamp } from '../types.ts';
 import { createLogBookmark, isEarlierTimestamp } from './follow-bookmark.ts';
 import { createDuplicateLineDetector } from './follow-repeats.ts';
-import type { PausableStream, ReadThrottle } from './follow-throttle.ts';
 
 /** Returns the timestamp of the multi-line entry that a line belongs to; see entries.ts. */
 export type EntryTracker = (text: Uint8Array, at: LogTimestamp) => LogTimestamp;
@@ -146,4 +145,37 @@ function drain(stream: Readable, signal: AbortSignal, push: (chunk: Buffer) => v
     stream.on('end', () => done(resolve));
     stream.on('close', () => broken()); // no effect after a normal end
   });
+}
+
+export type PausableStream = { pause(): void; resume(): void };
+
+/**
+ * Keeps the keyboard responsive during a log flood. All streams share a byte budget per event loop iteration. Once it
+ * is spent, streams are paused and then resumed one per iteration.
+ */
+export type ReadThrottle = { consume(flow: PausableStream, bytes: number): void };
+
+export function createReadThrottle(bytesPerTurn = 64 * 1024): ReadThrottle {
+  const waiting: PausableStream[] = [];
+  let remainingBytes = bytesPerTurn;
+  let scheduled = false;
+
+  function turn(): void {
+    remainingBytes = bytesPerTurn;
+    waiting.shift()?.resume();
+    scheduled = waiting.length > 0;
+    if (scheduled) setImmediate(turn);
+  }
+
+  return {
+    consume(flow, bytes) {
+      remainingBytes -= bytes;
+      if (remainingBytes > 0) return;
+      flow.pause();
+      waiting.push(flow);
+      if (scheduled) return;
+      scheduled = true;
+      setImmediate(turn);
+    },
+  };
 }

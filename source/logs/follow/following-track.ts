@@ -2,8 +2,13 @@ import { toProblem } from '../../base/errors.ts';
 import { isNotFound } from '../../engine/request.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import type { LogSink, LogSource, LogSourceState } from '../types.ts';
-import { type EntryTracker, followContainerLog, type InitialLogRange, type LogFollower } from './follow.ts';
-import type { ReadThrottle } from './follow-throttle.ts';
+import {
+  type EntryTracker,
+  followContainerLog,
+  type InitialLogRange,
+  type LogFollower,
+  type ReadThrottle,
+} from './follow.ts';
 import { createContainerNotes, describeContainerExit, formatExitNote, toLogTimestamp } from './following-notes.ts';
 
 /** Follows one log source while its container stops, restarts or is recreated under the same name. */

@@ -6,8 +6,7 @@ import { chooseStack } from '../../systems/find/choose.ts';
 import { createEntryTracker } from '../entries.ts';
 import { isLogSourceSelected, logSourceName, nameReplicas } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';
-import type { InitialLogRange } from './follow.ts';
-import { createReadThrottle } from './follow-throttle.ts';
+import { createReadThrottle, type InitialLogRange } from './follow.ts';
 import { createLogSourceReader, type LogSourceReader } from './following-track.ts';
 
 export type StackLogFollowerOptions = {

@@ -3,7 +3,7 @@ import { emptyReading, nextStatusChangeAt, type Reading, toReading } from '../..
 import { type Container, isTunnel, type Member, type SystemName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../engine/types.ts';
 import { probeKeysOf } from '../../systems/by-system.ts';
-import type { Probe } from '../../systems/kit/probe.ts';
+import type { Probe } from '../../systems/kit/connection.ts';
 import type { MembersBySystem } from '../../systems/systems.ts';
 import type { openProbe, ProbeKind } from '../probes.ts';
 import { createPoller, type Poller } from './poller.ts';

@@ -1,6 +1,6 @@
 import { type Problem, toProblem } from '../../base/errors.ts';
 import type { ProbeHistory } from '../../base/reading.ts';
-import type { Probe } from '../../systems/kit/probe.ts';
+import type { Probe } from '../../systems/kit/connection.ts';
 
 /** Polls one member, and remembers its last successful response and its last failure. */
 export type Poller<T> = {

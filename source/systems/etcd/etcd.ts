@@ -1,13 +1,20 @@
 import type { EtcdProbeResult } from '../../base/usage.ts';
-import type { EtcdReport } from '../../stack/report.ts';
+import type { EtcdReport, EtcdRow } from '../../stack/report.ts';
+import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
 import { diffEtcdReports, interpretEtcdFact } from './changes.ts';
 import { splitEtcdClusters } from './clusters.ts';
-import type { EtcdFacts } from './doctor/facts.ts';
+import type { EtcdFacts } from './doctor/examine.ts';
 import { etcdDiscovery } from './find.ts';
-import { etcdMetrics } from './metrics.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
 import { assessEtcd, type QuorumState } from './rules.ts';
+
+/** The metrics recorded for each member, in the order of their graphs. */
+export const etcdMetrics: readonly RowMetric<EtcdRow>[] = [
+  latencyMetric('etcd'),
+  rowMetric('lag', { key: 'etcd-lag', label: 'raft lag', unit: 'count', minScale: 10 }),
+  rowMetric('dbBytes', { key: 'etcd-size', label: 'database size', unit: 'bytes', minScale: MiB, autoBaseline: true }),
+];
 
 type Etcd = {
   probeResults: { etcd: EtcdProbeResult };
@@ -43,7 +50,7 @@ export const etcd: System<Etcd> = {
     loss: 'none',
   },
   operations: async () => (await import('./operations.ts')).etcdOperations,
-  doctor: async () => (await import('./doctor/doctor.ts')).etcdDoctor,
+  doctor: async () => (await import('./doctor/checks.ts')).etcdDoctor,
   requests: {
     'etcd-move-leader': {
       describe: (member) => `Transfers etcd leadership away from ${member}.`,

@@ -1,9 +1,53 @@
+import { formatList } from '../../base/format.ts';
+import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
 import { describeToleratedLoss, type SystemOperations } from '../kit/actions/operations.ts';
+import { redundancyWarnings, type ScaleDownRules } from '../kit/actions/scale-down.ts';
+import { containerPortOf } from '../kit/connection-parts.ts';
 import { etcdActions } from './actions/actions.ts';
 import { buildEtcdConnectionStrings } from './connections.ts';
-import { etcdConsole } from './console.ts';
 import { etcdLeadership } from './leadership.ts';
-import { etcdScaleDownRules } from './scale-down.ts';
+
+export const etcdConsole: SystemConsole = {
+  clients: ['etcdctl'],
+  command: (context) => ({
+    ...commandsThenShell(
+      ['etcdctl --command-timeout=3s endpoint status --cluster -w table', 'etcdctl member list -w table'],
+      context,
+    ),
+    env: etcdEnv(context.access, context.details),
+    name: 'etcdctl',
+  }),
+};
+
+function etcdEnv(
+  { endpoint, credentials, tls }: MemberAccess,
+  details: ContainerDetails,
+): Readonly<Record<string, string>> {
+  const port = containerPortOf(endpoint, details, 2_379);
+  const clientCertEnv = typeof tls === 'object' ? { ETCDCTL_CERT: tls.files.cert, ETCDCTL_KEY: tls.files.key } : {};
+  return {
+    ETCDCTL_API: '3',
+    ETCDCTL_ENDPOINTS: `${tls ? 'https' : 'http'}://127.0.0.1:${port}`,
+    ...(tls ? { ETCDCTL_INSECURE_SKIP_TLS_VERIFY: 'true' } : {}),
+    ...clientCertEnv,
+    ...(credentials.password === null ? {} : { ETCDCTL_USER: `${credentials.username}:${credentials.password}` }),
+  };
+}
+
+export const etcdScaleDownRules: ScaleDownRules = {
+  /** Stopped members still count, so the remaining ones must be a majority of all, or the systems that use etcd fail. */
+  obstacle({ stackState: { report }, remains, hasDependents }) {
+    const { etcd } = report;
+    const voters = (etcd?.members ?? []).filter(({ learner }) => !learner);
+    const stay = voters.filter(({ name }) => remains(name)).map(({ name }) => name);
+    if (etcd === null || stay.length === voters.length || stay.length >= etcd.quorum.needed) return null;
+    if (stay.length === 0 && !hasDependents) return null;
+    const left = stay.length === 0 ? 'none' : `only ${formatList(stay)}`;
+    return `etcd requires ${etcd.quorum.needed} of its ${etcd.quorum.size} members, but ${left} would remain: remove the others from the cluster first (etcdctl member remove ID)`;
+  },
+  effects: (_seen, sizes) => redundancyWarnings('etcd', sizes),
+};
 
 export const etcdOperations: SystemOperations = {
   actions: { below: etcdActions },

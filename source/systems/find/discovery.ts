@@ -1,4 +1,4 @@
-import { hostOf } from '../../base/members.ts';
+import { findMemberByAddress, hostOf } from '../../base/members.ts';
 import { createReplicaNamer, displayName } from '../../base/replicas.ts';
 import {
   type Container,
@@ -13,16 +13,20 @@ import type { ConfiguredSettings, ProjectFile, SslSettings } from '../../engine/
 import type { ContainerDetails, DiscoveredStack, Engine, MemberAccess } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { disambiguateAliases, type MemberNetworkPlacement, memberAliasesOf } from './aliases.ts';
+import {
+  createSharedNetworkResolver,
+  disambiguateAliases,
+  type MemberNetworkPlacement,
+  memberAliasesOf,
+  type NetworkedContainer,
+} from './aliases.ts';
 import { type ContainerGroup, chooseStack } from './choose.ts';
-import { assignClusters, type ClusterConfig } from './clusters.ts';
 import { configWithoutFiles, fallbackOnStackError, pruneConfigCache, readMemberConfig } from './config.ts';
-import { noCredentials } from './discovery-types.ts';
+import { type DiscoveryRules, noCredentials } from './discovery-types.ts';
 import { resolveContainerEndpoint } from './endpoints.ts';
 import { inheritCredentials } from './inherit-credentials.ts';
 import { resolveListenConfig } from './listen-config.ts';
 import { resolveMemberTlsPolicies } from './member-policies.ts';
-import { createSharedNetworkResolver, type NetworkedContainer } from './network.ts';
 import { applyListenOverrides, listenOverridesOf, serviceConfigOf } from './project-config.ts';
 import { colocatedSystems } from './recognise.ts';
 import { fallbackServerTrust, withoutExposedPasswords } from './server-trust.ts';
@@ -229,4 +233,29 @@ function missingContainer(name: string, service: string, project: string, role: 
     startedAt: null,
     memoryLimitBytes: null,
   };
+}
+
+export type ClusterConfig = ReturnType<NonNullable<DiscoveryRules['cluster']>>;
+
+/** Sets the configured `cluster` and `keptBy` (the members that store its state) where they differ between members. */
+export function assignClusters(
+  members: readonly Member[],
+  configured: (member: Member) => ClusterConfig | undefined,
+): readonly Member[] {
+  return members.map((member) => {
+    const { name = null, storeAddresses = [] } = configured(member) ?? {};
+    const peers = members.filter(({ system }) => system === member.system);
+    const isAlone = new Set(peers.map((peer) => configured(peer)?.name ?? null)).size < 2;
+    const { dependsOn = [] }: System = systems[member.system];
+    const storeMembers = members.filter(({ system }) => dependsOn.includes(system));
+    const named = storeMembers.filter((store) =>
+      storeAddresses.some((address) => findMemberByAddress([store], address) !== null),
+    );
+    const isSubset = named.length > 0 && named.length < storeMembers.length;
+    return {
+      ...member,
+      ...(name === null || isAlone ? {} : { cluster: name }),
+      ...(isSubset ? { keptBy: named.map((store) => store.name) } : {}),
+    };
+  });
 }

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
-import { waitUntilDisplayed, withRollback } from '../kit/actions/rollback.ts';
-import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
+import type { SystemOperations } from '../kit/actions/operations.ts';
+import { undoLeftoverChanges, waitUntilDisplayed, withRollback } from '../kit/actions/rollback.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
 import { createActionPreview, refusedPreview } from '../kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../kit/types.ts';
@@ -124,3 +124,10 @@ export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => 
   },
   run: (running) => run(running, spec),
 }));
+
+export const haproxyOperations: SystemOperations = {
+  actions: { below: haproxyActions },
+  describeImpact: (names) =>
+    `${formatList(names)}: open sessions are closed, and the remaining HAProxy instances accept new ones.`,
+  describeOutage: (left) => (left > 0 ? null : 'No HAProxy would be left, so its clients could not reach any database'),
+};

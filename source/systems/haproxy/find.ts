@@ -6,7 +6,7 @@ export const haproxyDiscovery: DiscoveryRules = {
   imageKeywords: ['haproxy'],
 
   async readConfigFile({ args, env }, read) {
-    const text = await (await import('./files.ts')).readConfiguration(args, read);
+    const text = await (await import('./configuration.ts')).readConfiguration(args, read);
     return text === null ? null : (await import('./configuration.ts')).parseHaproxy(text, env);
   },
   names: () => [],

@@ -1,11 +1,38 @@
+import { formatList, sanitizeLine } from '../../base/format.ts';
+import type { ChangeEvent } from '../../stack/differences.ts';
+import { createDifference, eventFactFields, pairRowsByName } from '../kit/changes.ts';
+import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
-import { haproxyChanges } from './changes.ts';
 import { haproxyDiscovery } from './find.ts';
-import { haproxyMetrics } from './metrics.ts';
 import { haproxyPane } from './pane.ts';
 import type { HaproxyStatus } from './parse-stats.ts';
 import { predictHaproxyDowntime } from './predict.ts';
-import { assessHaproxy, type HaproxyReport } from './rules.ts';
+import { assessHaproxy, type HaproxyReport, type HaproxyRow } from './rules.ts';
+
+/** Lists changes in the servers to which each backend sends traffic. */
+export const haproxyChanges = (old: HaproxyReport, now: HaproxyReport): readonly ChangeEvent[] =>
+  pairRowsByName(old.members, now.members).flatMap(({ was, is }) =>
+    is.routes.flatMap(({ name, to }) => {
+      const before = was.routes.find((route) => route.name === name)?.to;
+      if (before === undefined || before.join() === to.join()) return [];
+      const code = to.length === 0 ? 'haproxy.no-server' : 'haproxy.routing-changed';
+      const change = to.length === 0 ? 'has no available server' : `now routes to ${formatList(to)}`;
+      const text = `backend ${sanitizeLine(name)} ${change}`;
+      const level = to.length === 0 ? 'bad' : before.length === 0 ? 'good' : 'info';
+      return [
+        {
+          ...createDifference(code, level, text, is.name),
+          ...eventFactFields(`haproxy.${is.name}.${name}`, to.join()),
+        },
+      ];
+    }),
+  );
+
+export const haproxyMetrics: readonly RowMetric<HaproxyRow>[] = [
+  rowMetric('sessions', { key: 'haproxy-sessions', label: 'sessions', unit: 'count', minScale: 10 }),
+  rowMetric('queued', { key: 'haproxy-queued', label: 'queued sessions', unit: 'count', minScale: 10 }),
+  latencyMetric('haproxy'),
+];
 
 type Haproxy = { probeResults: { haproxy: HaproxyStatus }; report: HaproxyReport };
 
@@ -18,13 +45,13 @@ export const haproxy: System<Haproxy> = {
   metrics: haproxyMetrics,
   pane: haproxyPane,
   status: async () => (await import('./status.ts')).haproxyStatusTable,
-  probes: { haproxy: async () => (await import('./probe.ts')).openHaproxyProbe },
+  probes: { haproxy: async () => (await import('./statistics.ts')).openHaproxyProbe },
   writes: {
     backend: 'patroni',
     connections: async (proxies, direct) => (await import('./through.ts')).connectionsThroughHaproxy(proxies, direct),
     predict: predictHaproxyDowntime,
   },
-  operations: async () => (await import('./operations.ts')).haproxyOperations,
+  operations: async () => (await import('./actions.ts')).haproxyOperations,
   undo: { 'restore-state': async () => (await import('./admin-state.ts')).runAdminStateUndo },
   doctor: async () => (await import('./doctor.ts')).haproxyDoctor,
 };

@@ -1,13 +1,20 @@
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberReasons } from '../../base/member-reasons.ts';
+import { findMemberByAddress } from '../../base/members.ts';
 import { type MemberWithPresence, rowReading, withPresence } from '../../base/presence.ts';
 import type { Level, Reason, RowReading } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 import type { DependencyAssessments } from '../system.ts';
-import { type BackendDatabases, backendDatabasesOf } from './backend-databases.ts';
 import type { BackendRole } from './configuration.ts';
-import { activeServersOf, adminStateOf, getsTraffic, type HaproxyBackend, type HaproxyStatus } from './parse-stats.ts';
+import {
+  activeServersOf,
+  adminStateOf,
+  getsTraffic,
+  type HaproxyBackend,
+  type HaproxyServer,
+  type HaproxyStatus,
+} from './parse-stats.ts';
 
 type Withheld = { readonly backend: string; readonly server: string; readonly state: 'drain' | 'maint' };
 
@@ -135,5 +142,35 @@ function rowOf(node: HaproxyNode, at: number): HaproxyRow {
     sessions: sum('sessions'),
     queued: sum('queued'),
     latencyMs: node.reading.tookMs,
+  };
+}
+
+/** Maps the servers of an HAProxy backend to database members, and identifies the leader among them. */
+export type BackendDatabases = {
+  /** Returns the member name of a server, or its HAProxy name if it matches no member. */
+  readonly nameOf: (server: HaproxyServer) => string;
+  /** Null if none of the servers is a known leader. */
+  readonly leader: string | null;
+};
+
+type Addressed = { readonly name: string; readonly aliases: readonly string[] };
+
+export function backendDatabasesOf(
+  { servers }: HaproxyBackend,
+  { patroni, redis }: Snapshot,
+  assessments: DependencyAssessments,
+): BackendDatabases {
+  const databases: readonly (readonly Addressed[])[] = [patroni ?? [], redis ?? []];
+  const memberOf = ({ address, name }: HaproxyServer) =>
+    databases.flatMap(
+      (members) => findMemberByAddress(members, address) ?? findMemberByAddress(members, name) ?? [],
+    )[0];
+  const leaders = [
+    ...[assessments.patroni?.report, ...(assessments.patroni?.others ?? [])].map((report) => report?.leader),
+    ...[assessments.redis?.report, ...(assessments.redis?.others ?? [])].map((report) => report?.master),
+  ];
+  return {
+    nameOf: (server) => memberOf(server)?.name ?? server.name,
+    leader: servers.flatMap((server) => memberOf(server)?.name ?? []).find((name) => leaders.includes(name)) ?? null,
   };
 }

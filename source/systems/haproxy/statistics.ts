@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import type { MemberAccess } from '../../engine/types.ts';
-import { formatMemberLabel, type ProbeConnection } from '../kit/connection.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe, type ProbeConnection } from '../kit/connection.ts';
 import { createProbeError, noEndpointError, socketFailure } from '../kit/failures.ts';
 import { basicAuthorization, openJsonClient } from '../kit/http.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
@@ -63,3 +63,12 @@ export function openStatsPage(access: MemberAccess): StatsPageClient {
     close: () => client.close(),
   };
 }
+
+export const openHaproxyProbe = (access: MemberAccess, timeoutMs: number): Probe<HaproxyStatus> =>
+  createPersistentProbe({
+    subject: formatMemberLabel(access.member.name, access.endpoint),
+    endpoint: access.endpoint,
+    timeoutMs,
+    open: () => openStatsPage(access),
+    query: (statistics) => statistics.read(),
+  });

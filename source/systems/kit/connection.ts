@@ -2,7 +2,6 @@ import { StackError } from '../../base/errors.ts';
 import type { Endpoint } from '../../engine/types.ts';
 import { withMemberTimeout } from './deadline.ts';
 import { explainAssumedTlsFailure, noEndpointError, socketFailure } from './failures.ts';
-import type { Probe } from './probe.ts';
 
 /** A connection that is reused between probes, until it fails or `isDead` reports that it is unusable. */
 export type ProbeConnection = {
@@ -69,3 +68,9 @@ export function formatMemberLabel(name: string, endpoint: Endpoint | null): stri
   if (endpoint?.remote !== undefined) return `${name} (port ${endpoint.remote.port}, over SSH)`;
   return endpoint === null ? name : `${name} (${endpoint.host}:${endpoint.port})`;
 }
+
+/** A repeatable query to one member. `query` never retries, rejects within the timeout, and reconnects after a failure. */
+export type Probe<T> = {
+  query(): Promise<T>;
+  close(): void;
+};

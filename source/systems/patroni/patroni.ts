@@ -2,13 +2,12 @@ import type { PatroniProbeResult, PostgresProbeResult } from '../../base/usage.t
 import type { PatroniReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
 import type { PatroniConfigUndo } from './actions/config-undo.ts';
-import { interpretPatroniFact, patroniChanges } from './changes.ts';
+import { interpretPatroniFact, patroniChanges, patroniPastEvents } from './changes.ts';
 import { patroniClusters } from './clusters.ts';
-import type { PatroniFacts } from './doctor/examined.ts';
+import type { PatroniFacts } from './doctor/examine.ts';
 import { patroniDiscovery } from './find.ts';
 import { patroniMetrics } from './metrics.ts';
 import { patroniPane, patroniPeerReports } from './pane.ts';
-import { patroniPastEvents } from './past-events.ts';
 import { assessPatroni } from './rules.ts';
 
 type Patroni = {
@@ -55,7 +54,7 @@ export const patroni: System<Patroni> = {
     testWrite: async () => (await import('./heartbeat.ts')).openPostgresWriteTest,
   },
   operations: async () => (await import('./operations.ts')).patroniOperations,
-  doctor: async () => (await import('./doctor/doctor.ts')).patroniExamination,
+  doctor: async () => (await import('./doctor/examine.ts')).patroniExamination,
   requests: {
     crash: {
       describe: (name) => `Kills the postgres process inside ${name}; the container keeps running.`,

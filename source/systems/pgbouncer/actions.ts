@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
-import { plural, sanitizeLine } from '../../base/format.ts';
-import { waitUntilDisplayed, withRollback } from '../kit/actions/rollback.ts';
-import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
+import { formatList, plural, sanitizeLine } from '../../base/format.ts';
+import type { SystemOperations } from '../kit/actions/operations.ts';
+import { undoLeftoverChanges, waitUntilDisplayed, withRollback } from '../kit/actions/rollback.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
 import { createActionPreview, refusedPreview } from '../kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../kit/types.ts';
@@ -155,3 +155,11 @@ export const pgbouncerActions: readonly Action[] = [
     },
   },
 ];
+
+export const pgbouncerOperations: SystemOperations = {
+  actions: { below: pgbouncerActions },
+  describeImpact: (names) =>
+    `${formatList(names)}: clients are disconnected, and the remaining PgBouncer instances accept new connections.`,
+  describeOutage: (remaining) =>
+    remaining > 0 ? null : 'No PgBouncer would be left, so its clients could not reach any database',
+};

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import type { Endpoint, MemberAccess } from '../../engine/types.ts';
-import { formatMemberLabel, type ProbeConnection } from '../kit/connection.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe, type ProbeConnection } from '../kit/connection.ts';
 import { withMemberTimeout } from '../kit/deadline.ts';
 import { noEndpointError, socketFailure } from '../kit/failures.ts';
 import { stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
@@ -69,3 +69,15 @@ export async function withConsole<T>(
 
 export const readPgbouncerStatus = (access: MemberAccess): Promise<PgbouncerStatus> =>
   withConsole(access, (admin) => admin.read());
+
+export function openPgbouncerProbe(access: MemberAccess, timeoutMs: number): Probe<PgbouncerStatus> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  return createPersistentProbe({
+    subject,
+    endpoint: access.endpoint,
+    timeoutMs,
+    open: (endpoint) => openConsole(access, endpoint),
+    query: (admin) => admin.read(),
+    classifyError: (error) => classifyPostgresError(error, subject),
+  });
+}

@@ -1,11 +1,28 @@
+import type { ChangeEvent } from '../../stack/differences.ts';
+import { createDifference, pairRowsByName } from '../kit/changes.ts';
+import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
-import { pgbouncerChanges } from './changes.ts';
 import { pgbouncerDiscovery } from './find.ts';
-import { pgbouncerMetrics } from './metrics.ts';
 import { pgbouncerPane } from './pane.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 import { predictPgbouncerDowntime } from './predict.ts';
-import { assessPgbouncer, type PgbouncerReport } from './rules.ts';
+import { assessPgbouncer, type PgbouncerReport, type PgbouncerRow } from './rules.ts';
+
+/** Reports the members that were paused or resumed between two reports. */
+export const pgbouncerChanges = (old: PgbouncerReport, now: PgbouncerReport): readonly ChangeEvent[] =>
+  pairRowsByName(old.members, now.members).flatMap(({ was, is }) => {
+    if (was.paused === null || is.paused === null || was.paused === is.paused) return [];
+    return is.paused
+      ? [createDifference('pgbouncer.paused', 'bad', `${is.name} paused`, is.name)]
+      : [createDifference('pgbouncer.resumed', 'good', `${is.name} resumed`, is.name)];
+  });
+
+export const pgbouncerMetrics: readonly RowMetric<PgbouncerRow>[] = [
+  rowMetric('clients', { key: 'pgbouncer-clients', label: 'clients', unit: 'count', minScale: 10 }),
+  rowMetric('waiting', { key: 'pgbouncer-waiting', label: 'waiting clients', unit: 'count', minScale: 10 }),
+  rowMetric('servers', { key: 'pgbouncer-servers', label: 'server connections', unit: 'count', minScale: 10 }),
+  latencyMetric('pgbouncer'),
+];
 
 type Pgbouncer = { probeResults: { pgbouncer: PgbouncerStatus }; report: PgbouncerReport };
 
@@ -18,14 +35,14 @@ export const pgbouncer: System<Pgbouncer> = {
   metrics: pgbouncerMetrics,
   pane: pgbouncerPane,
   status: async () => (await import('./status.ts')).pgbouncerStatusTable,
-  probes: { pgbouncer: async () => (await import('./probe.ts')).openPgbouncerProbe },
+  probes: { pgbouncer: async () => (await import('./console.ts')).openPgbouncerProbe },
   clients: async () => (await import('./clients.ts')).pgbouncerClientQueries,
   writes: {
     backend: 'patroni',
     connections: async (proxies, direct) => (await import('./pooled-routes.ts')).findPooledRoutes(proxies, direct),
     predict: predictPgbouncerDowntime,
   },
-  operations: async () => (await import('./operations.ts')).pgbouncerOperations,
+  operations: async () => (await import('./actions.ts')).pgbouncerOperations,
   undo: { resume: async () => (await import('./pause.ts')).runPauseUndo },
   doctor: async () => (await import('./doctor.ts')).pgbouncerDoctor,
 };

@@ -1,7 +1,6 @@
 import { formatDuration } from '../../base/format.ts';
 import { describeDowntimeEnd, type LeadershipOperations } from '../kit/actions/operations.ts';
-import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
-import { withTemporaryChanges } from '../kit/actions/temporary-changes.ts';
+import { undoLeftoverChanges, withTemporaryChanges } from '../kit/actions/rollback.ts';
 import { sentinelSettings } from './sentinel/settings.ts';
 
 /** Assumed when no Sentinel reports down-after-milliseconds. Sentinel's own default is 30 s. */

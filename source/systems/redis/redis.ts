@@ -1,14 +1,29 @@
 import type { RedisProbeResult } from '../../base/usage.ts';
-import type { RedisReport } from '../../stack/report.ts';
+import type { RedisReport, RedisRow } from '../../stack/report.ts';
+import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
 import type { RedisSwitchoverUndo } from './actions/switchover-cleanup.ts';
 import { diffRedisReports, interpretRedisFact } from './changes.ts';
 import { splitRedisClusters } from './clusters.ts';
-import type { RedisFacts } from './doctor/examined.ts';
+import type { RedisFacts } from './doctor/examine.ts';
 import { redisDiscovery } from './find.ts';
-import { redisMetrics } from './metrics.ts';
 import { redisPane, redisPeerReports } from './pane.ts';
 import { assessRedis } from './rules.ts';
+
+/** The metrics recorded for each Redis member, in graph order. */
+export const redisMetrics: readonly RowMetric<RedisRow>[] = [
+  rowMetric('opsPerSecond', { key: 'ops', label: 'operations', unit: 'per-second', minScale: 20 }),
+  rowMetric('memoryBytes', {
+    key: 'redis-memory',
+    label: 'used memory',
+    unit: 'bytes',
+    minScale: MiB,
+    autoBaseline: true,
+  }),
+  rowMetric('clients', { key: 'clients', label: 'clients', unit: 'count', minScale: 10 }),
+  rowMetric('lagBytes', { key: 'redis-lag', label: 'lag', unit: 'bytes', minScale: 64 * 1_024 }),
+  latencyMetric('redis'),
+];
 
 type Redis = { probeResults: { redis: RedisProbeResult }; report: RedisReport; doctorFacts: RedisFacts };
 
@@ -46,7 +61,7 @@ export const redis: System<Redis> = {
     testWrite: async () => (await import('./heartbeat.ts')).openRedisWriteTest,
   },
   operations: async () => (await import('./operations.ts')).redisOperations,
-  doctor: async () => (await import('./doctor/doctor.ts')).redisDoctor,
+  doctor: async () => (await import('./doctor/checks.ts')).redisDoctor,
   cleanUp: async (undo: RedisSwitchoverUndo, connections) =>
     (await import('./actions/switchover-cleanup.ts')).cleanUpRedisSwitchover(undo, connections),
   drills: async () => (await import('./drills/drills.ts')).redisDrills,

@@ -1,4 +1,4 @@
-import { sortEventsByTime } from '../../base/event-order.ts';
+import { sortEventsByTime } from '../../base/events.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import { formatIncident } from '../../stack/incident-text.ts';
 import type { Reason } from '../../stack/report.ts';

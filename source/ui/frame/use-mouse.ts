@@ -1,10 +1,9 @@
 import { useEffect, useEffectEvent } from 'react';
-import type { MouseAction } from '../../keys/mouse.ts';
+import type { MouseAction, MouseEmitter } from '../../keys/mouse.ts';
 import { withoutStatusMessage } from '../connections/state-connections.ts';
 import type { FeatureContext } from '../feature.ts';
 import type { InputQueue } from '../input-queue.ts';
 import { withoutLogMessage } from '../logs/state-logs.ts';
-import type { MouseEmitter } from '../mouse.ts';
 import { focusMouseTarget, reduceClick, reduceWheel } from '../state-mouse.ts';
 
 /** Lets the mouse select and scroll. It never triggers an action; only keys do. */

@@ -1,6 +1,4 @@
-import { sortEventsByTime } from '../../base/event-order.ts';
-import { eventAttribution } from '../../base/event-text.ts';
-import type { StackEvent } from '../../base/events.ts';
+import { eventAttribution, type StackEvent, sortEventsByTime } from '../../base/events.ts';
 import { formatElapsed, plural } from '../../base/format.ts';
 import { formatIncident, formatIncidentBrief } from '../../stack/incident-text.ts';
 import type { Incident } from '../../stack/incidents.ts';

@@ -1,5 +1,6 @@
 import { constants } from 'node:os';
 import type { Instance } from 'ink';
+import type { MouseEmitter } from '../../keys/mouse.ts';
 import {
   createTerminalHandover,
   defaultTerminalModes,
@@ -8,7 +9,6 @@ import {
   uiTerminalModes,
 } from '../connections/terminal-handover.ts';
 import { interceptTerminalReports } from '../listen.ts';
-import type { MouseEmitter } from '../mouse.ts';
 import type { FramePacer } from './frame-pacer.ts';
 
 /** Why the UI exits. `error` is printed after the terminal is restored. `isTerminalGone` means there is no terminal to restore. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createProgressPrinter } from '../../../source/commands/drill/drill-progress.ts';
+import { createProgressPrinter } from '../../../source/commands/drill/drill.ts';
 import type { DrillProgress } from '../../../source/systems/kit/drills/types.ts';
 
 /** Returns the output printed for these successive timelines. */

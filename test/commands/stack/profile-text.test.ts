@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ProfilePlan } from '../../../source/actions/profile/types.ts';
+import type { ProfilePlan } from '../../../source/actions/profile/plan.ts';
 import { formatProfilePlan } from '../../../source/commands/stack/profile-text.ts';
 
 const plain = { color: false, ascii: false, width: 60 };

@@ -9,8 +9,8 @@ import {
   parseComposeProgressLine,
   requireSuccess,
 } from '../../../source/engine/compose/compose.ts';
-import { composeDir } from '../../../source/engine/compose/compose-dir.ts';
 import { composeFilesFromLabels } from '../../../source/engine/compose/compose-files.ts';
+import { composeDir } from '../../../source/engine/compose/shipped.ts';
 import type { RunSubprocess, SubprocessOptions } from '../../../source/engine/run.ts';
 import { errorWith } from '../error-with.ts';
 

@@ -2,14 +2,17 @@ import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { pruneReplacedImages } from '../../../source/engine/compose/images.ts';
+import {
+  createBuildProgressParser,
+  parseBuildStep,
+  pruneReplacedImages,
+} from '../../../source/engine/compose/images.ts';
 import {
   hashBuildContext,
   parseDockerfile,
   stagesRequiredByTarget,
   stripUnusedStages,
 } from '../../../source/engine/compose/images-context.ts';
-import { createBuildProgressParser, parseBuildStep } from '../../../source/engine/compose/images-progress.ts';
 
 let folder: string;
 beforeEach(() => {

@@ -4,8 +4,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toProblem } from '../../../source/base/errors.ts';
 import type { Engine } from '../../../source/engine/types.ts';
-import { followContainerLog, type InitialLogRange } from '../../../source/logs/follow/follow.ts';
-import { createReadThrottle } from '../../../source/logs/follow/follow-throttle.ts';
+import { createReadThrottle, followContainerLog, type InitialLogRange } from '../../../source/logs/follow/follow.ts';
 import { createFakeLogStore } from '../fake-log-store.ts';
 import { buildLogFrame } from '../frame.ts';
 

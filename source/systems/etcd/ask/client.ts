@@ -3,7 +3,7 @@ import { Etcd3, GRPCDeadlineExceededError, GRPCGenericError } from 'etcd3';
 import type { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../../../base/usage.ts';
 import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type ProbeConnection } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe, type ProbeConnection } from '../../kit/connection.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
 import {
   createProbeError,
@@ -12,7 +12,6 @@ import {
   socketFailure,
   systemErrorCodeOf,
 } from '../../kit/failures.ts';
-import type { Probe } from '../../kit/probe.ts';
 import { checkTcpConnect, type ManagedGrpcChannel, openGrpcChannel } from './channel.ts';
 import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
 

@@ -1,10 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../../../base/usage.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
 import { openJsonClient } from '../../kit/http.ts';
-import type { Probe } from '../../kit/probe.ts';
 import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus, toGatewayError } from './responses.ts';
 
 /**

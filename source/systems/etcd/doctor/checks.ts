@@ -3,7 +3,8 @@ import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
 import { etcdRejoinFix } from '../../kit/restart-causes.ts';
-import type { EtcdFacts } from './facts.ts';
+import type { SystemDoctor } from '../../system.ts';
+import { type EtcdFacts, readEtcdFacts } from './examine.ts';
 
 const docs = 'https://etcd.io/docs/v3.5';
 
@@ -157,3 +158,8 @@ function learners(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
     return { level: 'warning', subject: member, text, how: 'POST /v3/cluster/member/list: isLearner' };
   });
 }
+
+export const etcdDoctor: SystemDoctor<EtcdFacts> = {
+  checks: etcdChecks,
+  read: (member, { now, readFailures }) => readEtcdFacts(member, now, readFailures),
+};

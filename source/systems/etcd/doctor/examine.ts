@@ -1,4 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
+import type { EtcdPeer } from '../../../base/usage.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../../engine/types.ts';
 import { extractCommands, optionValue } from '../../find/command.ts';
 import { formatMemberLabel } from '../../kit/connection.ts';
@@ -9,7 +10,6 @@ import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures
 import type { ExaminedMember } from '../../system.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
 import { parseEtcdMemberList } from '../ask/responses.ts';
-import type { EtcdFacts } from './facts.ts';
 
 /** With fewer fsyncs than this, a single slow one at startup would determine the 99th percentile. */
 const minFsyncSamples = 100;
@@ -109,3 +109,19 @@ async function readDevice(engine: Engine, { argv, env, mounts, container }: Cont
     throw new StackError('rejected.stat-failed', '`stat` failed in the container');
   return number;
 }
+
+/** Data about a member that only the doctor collects. */
+export type EtcdFacts = {
+  readonly member: string;
+  readonly clusterId: string | null;
+  /** The member list according to this member; null if unavailable, which is always the case for a learner. */
+  readonly memberList: readonly EtcdPeer[] | null;
+  readonly dbBytes: number | null;
+  readonly quotaBytes: number | null;
+  readonly leaderChanges: number | null;
+  readonly uptimeMs: number | null;
+  /** 99 % of WAL fsyncs since start took no longer than this, ms. */
+  readonly fsyncP99Ms: number | null;
+  /** The block device of the data directory. Members with the same value share a disk. */
+  readonly device: string | null;
+};

@@ -2,6 +2,8 @@ import { errorCodeOf, StackError, toProblem } from '../../../base/errors.ts';
 import type { Engine, MemberAccess } from '../../../engine/types.ts';
 import type { RunUndo } from '../../system.ts';
 import type { ActionDependencies, ActionRunContext, StackState, SystemUndo } from '../types.ts';
+import { pollUntil } from '../until.ts';
+import type { PreparedSwitchover } from './scale-down.ts';
 import { findMemberAccess } from './targets.ts';
 
 type Change = {
@@ -70,4 +72,43 @@ export async function waitUntilDisplayed(
     .catch((error) => {
       if (!(error instanceof StackError) && !signal.aborted) throw error;
     });
+}
+
+const timeoutMs = 20_000;
+
+/** Waits until earlier changes are undone. Retries, because a member may have only just started. @throws StackError */
+export async function undoLeftoverChanges(dependencies: ActionDependencies): Promise<void> {
+  const settled = () => dependencies.undoLeftovers().then(() => true as const);
+  await pollUntil(settled, { intervalMs: 500, timeoutMs: timeoutMs, what: 'an earlier change is undone' });
+}
+
+/**
+ * Runs `work` with temporarily changed settings. The old values are journaled first and always restored, in reverse
+ * order. If restoring fails, the journal entry remains. @throws the error of `work`, or StackError
+ */
+export async function withTemporaryChanges<T>(
+  {
+    dependencies,
+    log,
+  }: { readonly dependencies: Pick<ActionDependencies, 'journalUndo'>; readonly log: (text: string) => void },
+  what: string,
+  changes: readonly Pick<PreparedSwitchover, 'undo' | 'revert'>[],
+  work: () => Promise<T>,
+): Promise<T> {
+  const undoSteps = changes.flatMap(({ undo }) => undo ?? []);
+  const release = await dependencies.journalUndo(what, undoSteps);
+  try {
+    return await work();
+  } finally {
+    let keepEntry = true;
+    try {
+      for (const { revert } of changes.toReversed()) {
+        const done = await revert();
+        if (done !== null) log(done);
+      }
+      keepEntry = false;
+    } finally {
+      await release({ keepEntry });
+    }
+  }
 }

@@ -1,8 +1,7 @@
 import type { PostgresProbeResult } from '../../../base/usage.ts';
 import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
-import type { Probe } from '../../kit/probe.ts';
 import { findSessionBlockers } from './postgres-blockers.ts';
 import { classifyPostgresError, openPostgresClient, type PostgresClient } from './postgres-client.ts';
 import {

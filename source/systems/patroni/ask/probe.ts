@@ -4,7 +4,7 @@ import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { PatroniCluster, PatroniHistoryEntry, PatroniProbeResult, PatroniSettings } from '../../../base/usage.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
 import {
   arrayOrEmpty,
@@ -18,7 +18,6 @@ import {
   type UnknownRecord,
 } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
-import type { Probe } from '../../kit/probe.ts';
 import { parsePatroniSettings } from './settings.ts';
 
 const slowEveryMs = 10_000;

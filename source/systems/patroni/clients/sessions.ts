@@ -1,7 +1,6 @@
 import { redactSql } from '../../../base/redact/sql.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
-import type { Probe } from '../../kit/probe.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
 import type { Session } from '../../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
 

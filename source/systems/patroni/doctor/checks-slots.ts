@@ -2,7 +2,7 @@ import { formatBytes, formatDuration } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { recordOrEmpty } from '../../kit/fields.ts';
-import type { PatroniFacts } from './examined.ts';
+import type { PatroniFacts } from './examine.ts';
 
 const walSegmentBytes = 16 * 2 ** 20;
 /** A slot in use lags by one or two segments. It lags this much only if it has no consumer. */

@@ -2,7 +2,7 @@ import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
 import { isOlderVersion } from '../../kit/version.ts';
-import type { PatroniFacts } from './examined.ts';
+import type { PatroniFacts } from './examine.ts';
 
 export const patroniWalChecks: readonly DoctorCheck[] = [
   {

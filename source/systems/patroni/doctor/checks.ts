@@ -5,7 +5,7 @@ import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { clientBlockingProblems, memberCountOf, probeResultsOf } from '../../kit/facts-state.ts';
 import { isUnknownRecord } from '../../kit/fields.ts';
 import { parsePatroniSettings } from '../ask/settings.ts';
-import type { PatroniFacts } from './examined.ts';
+import type { PatroniFacts } from './examine.ts';
 
 const docs = 'https://patroni.readthedocs.io/en/latest';
 

@@ -9,7 +9,7 @@ import {
 } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
 import { withPostgresClient } from '../ask/query-once.ts';
-import type { PatroniFacts } from './examined.ts';
+import type { PatroniFacts } from './examine.ts';
 
 type PostgresFacts = NonNullable<PatroniFacts['postgres']>;
 

@@ -6,11 +6,14 @@ import { createProbeError, noEndpointError, socketFailure } from '../../kit/fail
 import { isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
-import type { ExaminedMember } from '../../system.ts';
+import type { ExaminedMember, SystemDoctor } from '../../system.ts';
 import { parsePatroniStatus } from '../ask/probe.ts';
 import { patroniDiscovery } from '../find.ts';
+import { patroniChecks } from './checks.ts';
+import { patroniSlotChecks } from './checks-slots.ts';
+import { patroniStreamChecks } from './checks-streams.ts';
+import { patroniWalChecks } from './checks-wal.ts';
 import { readPostgresFacts } from './examine-postgres.ts';
-import type { PatroniFacts } from './examined.ts';
 
 /** Examines a member's REST API, its Postgres and, if `testsPatronictl` is set, patronictl. Returns null if none of them answers. */
 export async function examinePatroniMember(
@@ -99,4 +102,50 @@ async function tryPatronictl(engine: Engine, id: string): Promise<PatroniFacts['
   const { exitCode, output } = await engine.control.command(id, ['patronictl', 'version']);
   const lines = output.split(/\r?\n/).filter((line) => line.trim() !== '');
   return { works: exitCode === 0, lastOutputLine: sanitizeLine(lines.at(-1) ?? '').slice(0, 200) };
+}
+
+/** The details of a member that only the doctor collects. */
+export type PatroniFacts = {
+  readonly member: string;
+  /** The body of GET /config; null if it could not be read. */
+  readonly config: Readonly<Record<string, unknown>> | null;
+  readonly pendingRestart: Readonly<Record<string, { readonly old: string; readonly new: string }>> | null;
+  readonly timeline: number | null;
+  /** Whether the member receives WAL by streaming replication; always false on a leader. */
+  readonly streaming: boolean;
+  /** From the configuration in etcd, or else from the member's own file; null if neither provides it. */
+  readonly usesRewind: boolean | null;
+  /** Read with SQL; null if Postgres does not answer. */
+  readonly postgres: {
+    readonly inRecovery: boolean;
+    readonly dataChecksums: boolean;
+    readonly walLogHints: boolean;
+    /** Whether the last attempt to archive a WAL segment failed. */
+    readonly archiveFailing: boolean;
+    /** Values as SHOW prints them, with units. */
+    readonly settings: Readonly<Record<string, string>>;
+    readonly slots: readonly {
+      readonly name: string;
+      readonly active: boolean;
+      readonly walStatus: string | null;
+      readonly heldBytes: number | null;
+      /** Approximate time when the slot was last read, in epoch ms; null if unknown. */
+      readonly since: number | null;
+    }[];
+    /** The maximum WAL that a slot may retain; null if unlimited. */
+    readonly slotLimitBytes: number | null;
+  } | null;
+  /** The result of `patronictl version` in the container. `lastOutputLine` is its last output line. null if it was not run. */
+  readonly patronictl: { readonly works: boolean; readonly lastOutputLine: string } | null;
+};
+
+export const patroniExamination: SystemDoctor<PatroniFacts> = {
+  checks: [...patroniChecks, ...patroniStreamChecks, ...patroniWalChecks, ...patroniSlotChecks],
+  read: (member, { members, readFailures }) =>
+    examinePatroniMember(member, isFirstOfImage(member, members), readFailures),
+};
+
+/** patronictl is tested only once per image, because starting Python costs a third of a second of CPU time. */
+function isFirstOfImage(member: ExaminedMember, among: readonly ExaminedMember[]): boolean {
+  return among.find(({ details }) => details?.container.image === member.details?.container.image) === member;
 }

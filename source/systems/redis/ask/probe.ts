@@ -1,9 +1,8 @@
-import type { RedisProbeResult } from '../../../base/usage.ts';
+import type { RedisCluster, RedisProbeResult } from '../../../base/usage.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
 import { numberOrNull, numberOrZero } from '../../kit/fields.ts';
-import type { Probe } from '../../kit/probe.ts';
 import {
   openRedisClient,
   parseInfoReply,
@@ -11,7 +10,6 @@ import {
   type RedisCommand,
   translateRedisError,
 } from './client.ts';
-import { parseRedisCluster } from './cluster.ts';
 
 const sections = ['server', 'clients', 'memory', 'persistence', 'replication', 'stats', 'keyspace'] as const;
 /** Valkey 8 reports `server_mode` unless extended-redis-compatibility is on (src/server.c, genValkeyInfoString). */
@@ -134,3 +132,34 @@ const keysOf = (info: ReadonlyMap<string, string>): number =>
     .reduce((sum, [, value]) => sum + numberOrZero(pairsOf(value).get('keys')), 0);
 
 const pairsOf = (text: string) => parseKeyValuePairs(text.split(','), '=');
+
+/**
+ * Parses CLUSTER INFO and CLUSTER NODES (redis.io/docs/latest/commands/cluster-nodes). Returns null if there is no
+ * cluster data. Node lines are `ID IP:PORT@BUSPORT,HOSTNAME FLAGS MASTER PING PONG EPOCH LINK SLOT …`.
+ */
+export function parseRedisCluster(info: unknown, nodes: unknown): RedisCluster | null {
+  const state = parseInfoReply(String(info)).get('cluster_state');
+  if (state === undefined || nodes instanceof Error) return null;
+  const lines = String(nodes).split('\n').filter(Boolean);
+  return {
+    ok: state === 'ok',
+    nodes: lines.map((line) => {
+      const [id = '', address = '', flags = '', master = '', , , , , ...slots] = line.split(' ');
+      const flagList = flags.split(',');
+      return {
+        id,
+        address: address.replace(/@.*$/, ''),
+        masterId: master === '-' || master === '' ? null : master,
+        failed: flagList.includes('fail'),
+        slots: slots.filter((range) => /^\d/.test(range)).reduce((sum, range) => sum + slotCountOf(range), 0),
+        ...(flagList.includes('myself') ? { self: true as const } : {}),
+      };
+    }),
+  };
+}
+
+/** Counts the slots in a range such as `5461-10922`, or in a single slot number. */
+function slotCountOf(range: string): number {
+  const [from = 0, to = from] = range.split('-').map(Number);
+  return to - from + 1;
+}

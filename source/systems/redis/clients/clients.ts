@@ -3,8 +3,7 @@ import type { ClientQueries } from '../../kit/sessions.ts';
 import { openRedisSession } from '../ask/session.ts';
 import { openLargestKeysProbe } from './keys.ts';
 import { openRejectionCountersProbe } from './refusals.ts';
-import { openRedisSessionsProbe } from './sessions.ts';
-import { openSlowLogProbe } from './slow.ts';
+import { openRedisSessionsProbe, openSlowLogProbe } from './sessions.ts';
 
 const source = 'redis.io/docs/latest/develop/reference/sentinel-clients';
 

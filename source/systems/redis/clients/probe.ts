@@ -1,6 +1,5 @@
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
-import type { Probe } from '../../kit/probe.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
 import { openRedisClient, type RedisCommand, translateRedisError } from '../ask/client.ts';
 
 /** Sends the commands in one write and resolves with their replies. Rejects if any reply is an error. */

@@ -1,6 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
-import { numberOrZero } from '../../kit/fields.ts';
-import type { Session } from '../../kit/sessions.ts';
+import { hostOf } from '../../../base/members.ts';
+import { redactRedisCommand } from '../../../base/redact/arguments.ts';
+import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
+import type { Session, SlowCommand } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
 import { parseInfoReply, parseKeyValuePairs } from '../ask/client.ts';
 import { createRedisProbe } from './probe.ts';
@@ -53,3 +55,20 @@ export const parseRedisClientList = (text: string): readonly Session[] =>
 /** Matches replicas and masters (CLIENT LIST flags S and M), Sentinels (named as in src/sentinel.c) and paws-top. */
 const isInternalClient = (name: string, flags: string): boolean =>
   /[SM]/.test(flags) || /^(sentinel-|paws-top$)/.test(name);
+
+export const openSlowLogProbe: OpenProbe<readonly SlowCommand[]> = (access, deadlineMs) =>
+  createRedisProbe(access, deadlineMs, async (send) => parseSlowLog((await send([['slowlog', 'get', '128']]))[0]));
+
+/** A SLOWLOG entry holds: ID, time (epoch seconds), duration (microseconds), arguments, client address, client name. */
+export const parseSlowLog = (reply: unknown): readonly SlowCommand[] =>
+  arrayOrEmpty(reply).map((entry) => {
+    const [id, at, took, args, address, name] = arrayOrEmpty(entry);
+    return {
+      id: String(id),
+      at: numberOrZero(at) * 1_000,
+      tookMs: numberOrZero(took) / 1_000,
+      command: redactRedisCommand(arrayOrEmpty(args).map(stringOrEmpty)),
+      address: hostOf(stringOrEmpty(address)),
+      application: stringOrEmpty(name).slice(0, 200),
+    };
+  });

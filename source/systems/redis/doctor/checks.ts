@@ -7,7 +7,9 @@ import {
   probeResultsOf,
   redisFactsByReplicationSet,
 } from '../../kit/facts-state.ts';
-import type { RedisFacts } from './examined.ts';
+import type { SystemDoctor } from '../../system.ts';
+import { redisReplicationLinkChecks } from './checks-links.ts';
+import { type RedisFacts, readRedisFacts } from './examine.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';
 
@@ -127,3 +129,9 @@ function findWritableReplicas(redis: readonly RedisFacts[]): readonly CheckProbl
     .filter(({ config }) => config['replica-read-only'] === 'no')
     .map(({ member }) => ({ level: 'warning', subject: member, text, how: 'CONFIG GET replica-read-only' }));
 }
+
+export const redisDoctor: SystemDoctor<RedisFacts> = {
+  checks: [...redisChecks, ...redisReplicationLinkChecks],
+  read: ({ access }, { readFailures }) =>
+    readFailures.attempt(`Settings of ${access.member.name}`, () => readRedisFacts(access)),
+};

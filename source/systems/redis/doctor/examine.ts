@@ -4,7 +4,6 @@ import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
 import { parseInfoReply } from '../ask/client.ts';
 import { openRedisSession } from '../ask/session.ts';
 import { redisReplyToObject } from '../sentinel/probe.ts';
-import type { RedisFacts } from './examined.ts';
 
 /** The settings to read. None of them is a secret. */
 const settings = [
@@ -42,3 +41,13 @@ export async function readRedisFacts(access: MemberAccess): Promise<RedisFacts> 
     session.close();
   }
 }
+
+/** Details of a Redis member that only the doctor reads. */
+export type RedisFacts = {
+  readonly member: string;
+  /** CONFIG GET values without secrets. For passwords, the fields below record only whether they are set. */
+  readonly config: Readonly<Record<string, string>>;
+  readonly masterauthSet: boolean;
+  readonly requirepassSet: boolean;
+  readonly configFile: string | null;
+};

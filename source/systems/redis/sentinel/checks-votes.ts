@@ -1,7 +1,7 @@
 import { formatList, plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
-import type { SentinelFacts } from './examined.ts';
+import type { SentinelFacts } from './examine.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 

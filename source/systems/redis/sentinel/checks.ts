@@ -4,7 +4,9 @@ import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
-import type { SentinelFacts } from './examined.ts';
+import type { SystemDoctor } from '../../system.ts';
+import { sentinelVoteChecks } from './checks-votes.ts';
+import { readSentinelFacts, type SentinelFacts } from './examine.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
@@ -204,3 +206,9 @@ function findStalePeers(sentinel: readonly SentinelFacts[]): readonly CheckProbl
     return { level: 'warning', subject: first?.address ?? null, text, how };
   });
 }
+
+export const sentinelDoctor: SystemDoctor<SentinelFacts> = {
+  checks: [...sentinelChecks, ...sentinelVoteChecks],
+  read: (examined, { readFailures }) =>
+    readFailures.attempt(`Settings of ${examined.access.member.name}`, () => readSentinelFacts(examined, readFailures)),
+};

@@ -1,9 +1,8 @@
 import type { SentinelMaster, SentinelPeer, SentinelProbeResult } from '../../../base/usage.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
 import { arrayOrEmpty, isUnknownRecord, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import type { Probe } from '../../kit/probe.ts';
 import {
   openRedisClient,
   parseInfoReply,

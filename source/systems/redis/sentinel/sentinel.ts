@@ -1,13 +1,15 @@
 import type { SentinelProbeResult } from '../../../base/usage.ts';
-import type { SentinelReport } from '../../../stack/report.ts';
+import type { SentinelReport, SentinelRow } from '../../../stack/report.ts';
+import { latencyMetric, type RowMetric } from '../../kit/metrics.ts';
 import type { System } from '../../system.ts';
 import { splitRedisClusters } from '../clusters.ts';
 import { sentinelDiscovery } from '../find.ts';
 import { sentinelPeerReports } from '../pane.ts';
 import { diffSentinelReports, interpretSentinelFact } from './changes.ts';
-import type { SentinelFacts } from './examined.ts';
-import { sentinelMetrics } from './metrics.ts';
+import type { SentinelFacts } from './examine.ts';
 import { assessSentinel, type SentinelConsensus } from './rules.ts';
+
+export const sentinelMetrics: readonly RowMetric<SentinelRow>[] = [latencyMetric('sentinel')];
 
 type Sentinel = {
   probeResults: { sentinel: SentinelProbeResult };
@@ -35,7 +37,7 @@ export const sentinel: System<Sentinel> = {
   operations: async () => (await import('./operations.ts')).sentinelOperations,
   // Sentinels learn of a new master from their peers' messages, sent every 2 s (sentinel.c, SENTINEL_PUBLISH_PERIOD).
   reportingDelay: { ms: 3_000 },
-  doctor: async () => (await import('./doctor.ts')).sentinelDoctor,
+  doctor: async () => (await import('./checks.ts')).sentinelDoctor,
   requests: {
     'sentinel-failover': {
       describe: (memberNames) =>
