@@ -7,7 +7,7 @@ import type { CommandDependencies } from './commands/command-dependencies.ts';
 import { defaultFlags, type Flags, projectNameFromFlags, rejectIfReadOnly, supportsColor } from './commands/flags.ts';
 import { createInterruptSignal } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
-import { hasJournalLeftovers } from './drills/journal/left-behind.ts';
+import { hasJournalLeftovers } from './drills/journal/leftovers.ts';
 import type { Monitor } from './monitor/types.ts';
 import type { DrillMonitor, JournalEntry } from './systems/kit/drills/types.ts';
 
@@ -199,7 +199,7 @@ async function openDrillWatch(flags: Flags): Promise<DrillMonitor> {
 }
 
 async function heal(flags: Flags): Promise<number> {
-  const dependencies = async () => (await import('./commands/stack/healing.ts')).createHealDependencies(env);
+  const dependencies = async () => (await import('./commands/stack/heal-dependencies.ts')).createHealDependencies(env);
   if (flags.deadMan !== undefined) {
     const { runWatchdog } = await import('./drills/journal/watchdog.ts');
     await runWatchdog({ ...JSON.parse(flags.deadMan), env, dependencies });
@@ -246,7 +246,7 @@ function mutatingCommandOptions(flags: Flags) {
 }
 
 async function keys(flags: Flags): Promise<number> {
-  const { formatKeysAsMarkdown, formatKeysAsText } = await import('./keys/markdown.ts');
+  const { formatKeysAsMarkdown, formatKeysAsText } = await import('./keys/key-reference.ts');
   await write(process.stdout, flags.markdown ? formatKeysAsMarkdown() : formatKeysAsText());
   return exit.done;
 }

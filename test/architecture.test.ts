@@ -113,7 +113,7 @@ test('the first frame loads only the entry points of the logs, detail and palett
   const own = [...seen].filter((file) => /^(logs|ui\/(logs|detail|palette))\//.test(file));
   expect(own.sort()).toEqual([
     'logs/types.ts',
-    'ui/detail/subject.ts',
+    'ui/detail/targets.ts',
     'ui/logs/feature.ts',
     'ui/logs/log-clipboard.ts',
     'ui/logs/state-logs.ts',
@@ -130,7 +130,7 @@ test('the first frame loads 227 files at most', () => {
     'commands/screen-dependencies.ts',
     'ui/run.tsx',
     'ui/App.tsx',
-    'drills/drills.ts',
+    'drills/controller.ts',
     'actions/actions.ts',
     'actions/consoles.ts',
     'actions/connections.ts',

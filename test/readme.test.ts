@@ -3,7 +3,7 @@ import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { drillFileSchema } from '../source/drills/file/schema.ts';
 import { projectSchema } from '../source/engine/files/project-schema.ts';
-import { formatKeysAsMarkdown } from '../source/keys/markdown.ts';
+import { formatKeysAsMarkdown } from '../source/keys/key-reference.ts';
 import { commandsMarkdown } from './commands/markdown.ts';
 import { checksMarkdown, drillsMarkdown, keysOfSchemaMarkdown } from './manual/tables.ts';
 

@@ -17,7 +17,7 @@ const together = (of: 'stack' | 'beside') => ({
   ...longTimeouts,
   maxWorkers: 3,
   sequence: { groupOrder: 1 },
-  setupFiles: [join(import.meta.dirname, 'helpers/setup-turn.ts')],
+  setupFiles: [join(import.meta.dirname, 'helpers/setup-test-lock.ts')],
   provide: { ...once, turn: of },
 });
 
@@ -51,7 +51,7 @@ export default defineConfig({
           name: 'unit',
           isolate: false,
           include: ['**/*.test.ts', '**/*.test.tsx'],
-          setupFiles: [join(import.meta.dirname, 'helpers/own-machine.ts')],
+          setupFiles: [join(import.meta.dirname, 'helpers/fixed-load.ts')],
           maxWorkers: 4,
           retry: { ...retry, condition: /^not within/ },
           testTimeout: 20_000, // the first test of a file also waits for its imports

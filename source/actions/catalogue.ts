@@ -3,7 +3,7 @@ import { containerActions } from './container-actions.ts';
 import { recreateActions } from './container-recreate.ts';
 import { loadSystemOperations, sortDependentsFirst } from './operable-systems.ts';
 import { rollingRestartAction } from './rolling-restart.ts';
-import { stackPauseActions } from './stack-freeze.ts';
+import { stackPauseActions } from './stack-pause.ts';
 import { stackUpDownActions } from './stack-up-down.ts';
 
 /** Loads all actions in menu order, except those generated from the compose file's profiles. */

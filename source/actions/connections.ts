@@ -1,7 +1,7 @@
 import { sanitizeLine } from '../base/format.ts';
 import { narrowReportToCluster } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
-import type { MemberConnections } from '../systems/kit/connection-parts.ts';
+import type { MemberConnections } from '../systems/kit/connection-strings.ts';
 import type { ConnectionString, ConnectionStringSource } from '../systems/kit/console-types.ts';
 import { loadSystemOperations, type SystemWithOperations, sortDependentsFirst } from './operable-systems.ts';
 

@@ -3,10 +3,10 @@ import { withoutHostSuffix } from '../base/topology.ts';
 import type { RunInteractive, RunSubprocess } from '../engine/run.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import { type ConsoleCommand, shellExitHint } from '../systems/kit/actions/console.ts';
-import type { MemberConnections } from '../systems/kit/connection-parts.ts';
+import type { MemberConnections } from '../systems/kit/connection-strings.ts';
 import type { ConsoleExit, ConsoleKind, Consoles, FoundConsole } from '../systems/kit/console-types.ts';
+import { pollUntil } from '../systems/kit/poll.ts';
 import type { ActionTarget } from '../systems/kit/types.ts';
-import { pollUntil } from '../systems/kit/until.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
 /** Connected lazily, when the first console is opened. */
@@ -177,7 +177,7 @@ const killedExitCode = 137;
 const immediateExitMs = 1_000;
 
 /** Shells to search for in a container, most preferred first. */
-export const preferredShells = ['bash', 'zsh', 'ash', 'sh'] as const;
+const preferredShells = ['bash', 'zsh', 'ash', 'sh'] as const;
 
 /**
  * Builds the docker or podman arguments for a console. `-e NAME` reads the value from the CLI's environment, which

@@ -1,7 +1,7 @@
 import { StackError } from '../base/errors.ts';
-import { performSwitchover } from '../systems/kit/actions/hand-over.ts';
 import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../systems/kit/actions/health.ts';
 import type { LeadershipOperations, MemberOutage } from '../systems/kit/actions/operations.ts';
+import { performSwitchover } from '../systems/kit/actions/switchover.ts';
 import { formatTargetNames, memberOfTarget, sortForShutdown } from '../systems/kit/actions/targets.ts';
 import { cancelChoice, cancelledMessage, createActionPreview } from '../systems/kit/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext, ActionTarget, StackState } from '../systems/kit/types.ts';

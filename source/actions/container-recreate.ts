@@ -7,7 +7,7 @@ import { availableInStates, targetContainerName } from './container-actions.ts';
 import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
 
 /** Imported lazily, because the action table is loaded before the first frame is drawn. */
-const importComposeRunner = () => import('../systems/kit/actions/by-compose.ts');
+const importComposeRunner = () => import('../systems/kit/actions/compose-commands.ts');
 
 const recreateArgs = (service: string): string[] => ['up', '--detach', '--no-build', '--force-recreate', service];
 

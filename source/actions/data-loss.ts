@@ -2,7 +2,7 @@ import { formatList } from '../base/format.ts';
 import { withReplicaNames } from '../engine/replicas.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
-import { storesDataInContainer } from '../systems/kit/data-inside.ts';
+import { storesDataInContainer } from '../systems/kit/container-data.ts';
 import { cancelChoice } from '../systems/kit/preview.ts';
 import type { ActionPreview } from '../systems/kit/types.ts';
 import { systemByName } from '../systems/systems.ts';

@@ -2,7 +2,7 @@ import { StackError } from '../base/errors.ts';
 import { formatList, plural } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
 import type { ContainerRow } from '../stack/report.ts';
-import { observabilityProjectLabel, observabilityProjectName } from '../systems/find/graphs.ts';
+import { observabilityProjectLabel, observabilityProjectName } from '../systems/find/dashboards.ts';
 import { cancelChoice, cancelledMessage, composeStartArgs, createActionPreview } from '../systems/kit/preview.ts';
 import type {
   Action,
@@ -18,7 +18,7 @@ import { waitForStackHealthy } from './stack-healthy.ts';
 const downArgs = ['down', '--remove-orphans'] as const;
 
 /** Imported lazily, because the action table is loaded before the first frame is drawn. */
-const importComposeRunner = () => import('../systems/kit/actions/by-compose.ts');
+const importComposeRunner = () => import('../systems/kit/actions/compose-commands.ts');
 
 const base = { scope: 'stack', system: null, acceptsMultiple: false, prompt: null } as const;
 
@@ -101,7 +101,7 @@ async function down(running: ActionRunContext): Promise<string> {
   if (choice === cancelChoice.id) return cancelledMessage;
   const [{ runEngineCli, runComposeCommand }, { moveLeadership }] = await Promise.all([
     importComposeRunner(),
-    import('./profile/leave-leadership.ts'),
+    import('./profile/move-leadership.ts'),
   ]);
   const core = coreServicesOf((await dependencies.compose()).project);
   try {

@@ -2,8 +2,8 @@ import type { StackComponent } from '../base/events.ts';
 import { levelRanks, worstLevelOf } from '../base/levels.ts';
 import type { StackView } from '../monitor/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
+import { componentDependenciesOf, isWritable, systemSupportedBy } from '../stack/components.ts';
 import type { Incident } from '../stack/incidents.ts';
-import { componentDependenciesOf, isWritable, systemSupportedBy } from '../stack/parts.ts';
 import type { Level, Reason } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 

@@ -1,6 +1,6 @@
 /** Shared formatters for numbers and text. They are pure, add no colour, and always render null as this dash. */
 import stringWidth from 'string-width';
-import { singleWidthPattern } from './narrow.ts';
+import { singleWidthPattern } from './single-width.ts';
 
 export const missingValue = '–';
 

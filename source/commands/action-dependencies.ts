@@ -9,12 +9,12 @@ import { composeFilesFromLabels } from '../engine/compose/compose-files.ts';
 import { connectEngine } from '../engine/connect.ts';
 import { createEngineCliRunners } from '../engine/setup/setup.ts';
 import type { ContainerDetails } from '../engine/types.ts';
-import { runStackDiscovery } from '../systems/find/survey.ts';
+import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import type { DrillMonitor } from '../systems/kit/drills/types.ts';
 import type { ActionDependencies } from '../systems/kit/types.ts';
 import { openActionJournal } from './action-journal.ts';
 import { filterConnectionsByCluster } from './cluster-connections.ts';
-import { createHealDependencies } from './stack/healing.ts';
+import { createHealDependencies } from './stack/heal-dependencies.ts';
 
 export type ActionDependenciesOptions = {
   /** The value of `--host`; null to auto-detect the engine. */

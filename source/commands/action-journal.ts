@@ -4,7 +4,7 @@ import { StackError, toProblem } from '../base/errors.ts';
 import { type HealOptions, healJournals, isAbandonedEntry } from '../drills/journal/heal.ts';
 import { isEntryOnEngine, openJournal } from '../drills/journal/journal.ts';
 import { type FileLock, lockHolderOf, tryLock } from '../drills/journal/lock.ts';
-import { currentProcessIdentity } from '../drills/journal/owner.ts';
+import { currentProcessIdentity } from '../drills/journal/process-identity.ts';
 import { startWatchdog } from '../drills/journal/watchdog.ts';
 import { stackStateDir, withStateDir } from '../engine/state-dir.ts';
 import type { JournalEntry } from '../systems/kit/drills/types.ts';

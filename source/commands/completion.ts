@@ -107,7 +107,7 @@ const lookups: Record<
   (typedFlags: TypedFlags, env: NodeJS.ProcessEnv) => Promise<readonly string[]>
 > = {
   async service(typedFlags, env) {
-    const { chooseStack } = await import('../systems/find/choose.ts');
+    const { chooseStack } = await import('../systems/find/choose-stack.ts');
     const { containers } = chooseStack(await containersOf(typedFlags, env), typedFlags.project ?? null);
     const { withReplicaNames } = await import('../engine/replicas.ts');
     return withReplicaNames(containers.map(({ details }) => details)).flatMap(({ container }) => [

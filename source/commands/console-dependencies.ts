@@ -2,7 +2,7 @@ import type { ConsoleDependencies } from '../actions/consoles.ts';
 import { connectEngine } from '../engine/connect.ts';
 import { createEngineCliRunners } from '../engine/setup/setup.ts';
 import type { Engine } from '../engine/types.ts';
-import { runStackDiscovery } from '../systems/find/survey.ts';
+import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 
 /** Opens the dependencies of consoles and connection strings: a new engine connection and the engine's CLI. */
 export async function openConsoleDependencies(options: {

@@ -63,7 +63,7 @@ function announceLoginAndPreload(address: string, loadScreen: () => void): void 
   loadScreen();
   void import('./open-monitor.ts');
   void import('../engine/connect.ts');
-  void import('../systems/find/survey.ts');
+  void import('../systems/find/stack-discovery.ts');
 }
 
 /** Picks the default socket that the engine connection will use. */

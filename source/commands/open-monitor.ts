@@ -1,4 +1,4 @@
-import { hasJournalEntries } from '../drills/journal/left-behind.ts';
+import { hasJournalEntries } from '../drills/journal/leftovers.ts';
 import { createMonitor } from '../monitor/monitor.ts';
 import type { Monitor, MonitorOptions } from '../monitor/types.ts';
 import type { Flags } from './flags.ts';
@@ -36,7 +36,7 @@ export function openMonitor({
   const monitor = createMonitor({
     connect: async () => (await import('../engine/connect.ts')).connectEngine({ host: flags.host ?? null, env }),
     discover: async (engine, details, stack) =>
-      (await import('../systems/find/survey.ts')).runStackDiscovery(engine, details, {
+      (await import('../systems/find/stack-discovery.ts')).runStackDiscovery(engine, details, {
         project: flags.project ?? stack,
         skipSlowCompose: isContinuous,
       }),
@@ -44,13 +44,13 @@ export function openMonitor({
     keepsMetrics,
     keepsSnapshots: keepsPast,
     ...(isContinuous
-      ? { loadSubscriptions: async () => (await import('../monitor/open-pushes.ts')).openSystemSubscriptions }
+      ? { loadSubscriptions: async () => (await import('../monitor/subscriptions.ts')).openSystemSubscriptions }
       : {}),
     heartbeat: flags.readOnly
       ? null
       : {
           open: isContinuous ? async () => (await import('../heartbeat/heartbeat.ts')).openHeartbeat : null,
-          loadTestWrite: async () => (await import('../heartbeat/proof.ts')).sendTestWrite,
+          loadTestWrite: async () => (await import('../heartbeat/test-write.ts')).sendTestWrite,
           writesToAnyStack: flags.heartbeat,
         },
     readUnhealed: async (stack, engine) =>

@@ -1,6 +1,6 @@
 import type { MemberAccess } from '../engine/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
-import { createTimeTravel } from '../monitor/travel.ts';
+import { createTimeTravel } from '../monitor/time-travel.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { systemOfMember } from '../systems/by-system.ts';
 import type { Doctor } from '../systems/kit/check.ts';
@@ -49,7 +49,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   const recording = createScreenRecording({ env, store: monitor.store, project, version, now: Date.now });
   const notify = terminalNotificationKinds.find((notice) => flags.notify.includes(notice)) ?? null;
   const endNotifying = flags.notify.some((channel) => channel !== notify)
-    ? await (await import('./metrics/notifying.ts')).startBackgroundNotifiers(monitor, options)
+    ? await (await import('./metrics/notifiers.ts')).startBackgroundNotifiers(monitor, options)
     : null;
   schedulePastEventsLoad(options);
   return {
@@ -107,7 +107,7 @@ function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptio
 
 async function createScreenDrills(options: ScreenDependenciesOptions): Promise<DrillController> {
   const { flags, env, monitor, leftoverFaults } = options;
-  const { createDrillController } = await import('../drills/drills.ts');
+  const { createDrillController } = await import('../drills/controller.ts');
   return createDrillController({
     abandonedEntries: leftoverFaults,
     perSecond: flags.rate,

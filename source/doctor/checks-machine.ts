@@ -9,7 +9,7 @@ import { subnetsOfContainers } from './facts-engine.ts';
 import type { DoctorFacts, EngineFacts } from './facts-types.ts';
 
 /** Covers members that are listed by address. The container checks report other members that are down. */
-export const listedMemberCheck: DoctorCheck = {
+const listedMemberCheck: DoctorCheck = {
   id: 'machine.listed-member',
   area: 'machine',
   what: 'every member listed by address responds',

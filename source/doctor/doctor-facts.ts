@@ -8,7 +8,7 @@ import { createEngineCliRunners } from '../engine/setup/setup.ts';
 import { installInstructions } from '../engine/setup/setup-advice.ts';
 import { readMachineInfo, withSystemPath } from '../engine/setup/setup-machine.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
-import { runStackDiscovery } from '../systems/find/survey.ts';
+import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import { readBrokenReplicaLogs } from '../systems/kit/facts-logs.ts';
 import { numberOrNull } from '../systems/kit/fields.ts';
 import { createReadFailures } from '../systems/kit/read-failures.ts';

@@ -7,7 +7,7 @@ import { canListen, findContainerPublishingPort } from '../engine/compose/prefli
 import { findProcessListeningOn } from '../engine/compose/preflight-listener.ts';
 import { type EngineNetwork, hostRoutes, parseNetworks } from '../engine/compose/preflight-network.ts';
 import { lastLines, type RunSubprocess } from '../engine/run.ts';
-import { readStaleNatRules } from '../engine/stale-rules.ts';
+import { readStaleNatRules } from '../engine/stale-nat-rules.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { findDriftedContainers, readStaleImages } from './facts-engine-images.ts';
 import type { EngineFacts } from './facts-types.ts';

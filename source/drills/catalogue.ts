@@ -1,10 +1,10 @@
 import { formatList } from '../base/format.ts';
-import { type ExpectationOverrides, expectNewLeader, holdUntilRecovered } from '../systems/kit/drills/breakable.ts';
+import { type ExpectationOverrides, expectNewLeader, holdUntilRecovered } from '../systems/kit/drills/drill-support.ts';
 import { isNetworkDegradation } from '../systems/kit/drills/fault-kinds.ts';
 import type { Drill, DrillExpectation, MeasuredSystem, TargetSelector } from '../systems/kit/drills/types.ts';
 import { systems, systemTitle } from '../systems/systems.ts';
-import { drillSupportBySystem } from './breakables.ts';
-import { measuredSystems, systemsInOrder, writeSupportOf } from './measured.ts';
+import { drillSupportBySystem } from './drill-support.ts';
+import { measuredSystems, systemsInOrder, writeSupportOf } from './measured-systems.ts';
 
 /** Applies `overrides` to a system's default expectation: recovery within its target, and no data loss if it guarantees that. */
 export function buildExpectation(system: MeasuredSystem, overrides: ExpectationOverrides): DrillExpectation {

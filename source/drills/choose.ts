@@ -4,8 +4,8 @@ import type { Drill, StackState } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { buildExpectation, drillCatalogue } from './catalogue.ts';
 import { hostPartitionDrills, isCrossHostMemberPartition } from './host-partition.ts';
-import { measuredSystemOf, membersOf } from './measured.ts';
-import { findRequestFault } from './requests.ts';
+import { measuredSystemOf, membersOf } from './measured-systems.ts';
+import { findRequestFault } from './request-faults.ts';
 import { resolveRoleSelector, systemOfMemberName } from './targets.ts';
 
 /** Returns the drills that apply to this stack: it has every system that they inject faults into or measure. */

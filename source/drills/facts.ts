@@ -1,7 +1,7 @@
 import process from 'node:process';
 import type { Engine, MemberAccess } from '../engine/types.ts';
 import type { DrillContext, DrillFacts, DrillPlan, JournalEntry } from '../systems/kit/drills/types.ts';
-import { drillSupportBySystem } from './breakables.ts';
+import { drillSupportBySystem } from './drill-support.ts';
 import { hasNetem } from './faults/fault-network.ts';
 import { isAbandonedEntry, isLedgerOnlyEntry } from './journal/heal.ts';
 import { isEntryOnEngine, type Journal } from './journal/journal.ts';

@@ -1,9 +1,9 @@
 import { withoutHostSuffix } from '../base/topology.ts';
-import { holdUntilRecovered } from '../systems/kit/drills/breakable.ts';
+import { holdUntilRecovered } from '../systems/kit/drills/drill-support.ts';
 import type { Drill, StackState } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { buildExpectation } from './catalogue.ts';
-import { backendSystemOf, measuredSystems, membersOf } from './measured.ts';
+import { backendSystemOf, measuredSystems, membersOf } from './measured-systems.ts';
 import { leaderOf } from './recovery.ts';
 
 /** In a multi-host stack, returns a partition drill for each host with members. Any leader on that host must fail over. */

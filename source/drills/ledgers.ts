@@ -3,7 +3,7 @@ import type { Engine, MemberAccess } from '../engine/types.ts';
 import type { LedgerStore } from '../systems/kit/drills/ledger-store.ts';
 import type { Ledger, LedgerOptions, MeasuredSystem } from '../systems/kit/drills/types.ts';
 import { createLedger } from './ledger.ts';
-import { backendSystemOf, proxyWriteSupportOf, writeSupportOf } from './measured.ts';
+import { backendSystemOf, proxyWriteSupportOf, writeSupportOf } from './measured-systems.ts';
 
 /** Creates a system's ledger, using only that system's members from `access`. Does not connect yet. */
 export async function openLedger(system: MeasuredSystem, options: LedgerOptions): Promise<Ledger> {

@@ -8,13 +8,13 @@ import type {
   StackState,
 } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
-import { drillSupportBySystem } from './breakables.ts';
+import { drillSupportBySystem } from './drill-support.ts';
 import { hostPartitionDrills } from './host-partition.ts';
 import { reasonCodes, reasonIf, reasonTexts } from './judge.ts';
-import { backendSystemOf, measuredSystems, membersOf, systemReportOf } from './measured.ts';
+import { backendSystemOf, measuredSystems, membersOf, systemReportOf } from './measured-systems.ts';
 import { faultToleranceOf, findUnmetPreconditions } from './precondition.ts';
 import { predictDowntime } from './prediction.ts';
-import { extendRecoveryTarget } from './report/expectations.ts';
+import { extendRecoveryTarget } from './report/limits.ts';
 import { resolveDrillTargets } from './targets.ts';
 
 /** Resolves a drill against the stack's current state: targets, predictions, tolerance and blockers. Has no side effects. */

@@ -12,11 +12,11 @@ import type {
   TargetSelector,
 } from '../systems/kit/drills/types.ts';
 import { systemByName, systems, systemTitle } from '../systems/systems.ts';
-import { drillSupportBySystem } from './breakables.ts';
+import { drillSupportBySystem } from './drill-support.ts';
 import { isCrossHostMemberPartition } from './host-partition.ts';
 import { reasonIf } from './judge.ts';
-import { membersOf, systemReportOf, systemsNeededForFailover } from './measured.ts';
-import { findRequestFault } from './requests.ts';
+import { membersOf, systemReportOf, systemsNeededForFailover } from './measured-systems.ts';
+import { findRequestFault } from './request-faults.ts';
 import { resolveRoleSelector, systemOfMemberName } from './targets.ts';
 
 /** The number of verdict reasons quoted per system. The rest are shown in the TUI anyway. */

@@ -1,6 +1,6 @@
 import type { DowntimePrediction, Drill, DrillFacts, DrillPlan, StackState } from '../systems/kit/drills/types.ts';
-import { drillSupportBySystem } from './breakables.ts';
-import { backendSystemOf, measuredSystems, proxyWriteSupportOf } from './measured.ts';
+import { drillSupportBySystem } from './drill-support.ts';
+import { backendSystemOf, measuredSystems, proxyWriteSupportOf } from './measured-systems.ts';
 
 /** Shifts a prediction for staggered faults: the last fault determines recovery, but times count from the first. */
 function shiftPrediction(prediction: DowntimePrediction, lastMs: number): DowntimePrediction {

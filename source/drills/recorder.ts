@@ -9,7 +9,7 @@ import type {
   MeasuredSystem,
   RecoveryPhases,
 } from '../systems/kit/drills/types.ts';
-import { backendSystemOf } from './measured.ts';
+import { backendSystemOf } from './measured-systems.ts';
 import { buildWriteHistogram, tallyWrites } from './report/tally.ts';
 
 const liveSliceMs = 250;

@@ -13,10 +13,10 @@ import type {
   WriteAttempt,
 } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
-import { drillSupportBySystem } from './breakables.ts';
-import { backendSystemOf, measuredSystemOf, proxyWriteSupportOf, systemReportOf } from './measured.ts';
+import { drillSupportBySystem } from './drill-support.ts';
+import { backendSystemOf, measuredSystemOf, proxyWriteSupportOf, systemReportOf } from './measured-systems.ts';
 import type { DrillRecorder } from './recorder.ts';
-import { findRequestFault } from './requests.ts';
+import { findRequestFault } from './request-faults.ts';
 
 /** Faults that leave the old primary running and unaware of the failover, so it may still accept writes (split brain). */
 const splitBrainFaults: ReadonlySet<Fault['kind']> = new Set(['pause', 'partition', 'isolate']);

@@ -1,6 +1,6 @@
 import type { DrillReport, DrillVerdict, MeasuredSystem, SystemDrillResult } from '../systems/kit/drills/types.ts';
 import { median } from './format-durations.ts';
-import { measuredSystems } from './measured.ts';
+import { measuredSystems } from './measured-systems.ts';
 
 /** A system's metrics that are compared across runs, in the order they occur during recovery. Times are in ms. */
 export const drillMetrics = {

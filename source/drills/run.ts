@@ -20,15 +20,16 @@ import { probeApp, waitForAppRecovery } from './app/probe.ts';
 import { withRemedies } from './app/remedies.ts';
 import { withStrandedClients } from './app/stranded.ts';
 import { readPreInjectionFacts } from './facts.ts';
+import { openFailoverWatches } from './failover-watches.ts';
 import { needsNetworkHelper } from './faults/fault-network.ts';
 import { injectFaults } from './faults/inject-faults.ts';
 import type { Journal } from './journal/journal.ts';
 import { cleanLedgers, journalLedgerCleanup } from './journal/ledger-cleanup.ts';
 import { tryLock } from './journal/lock.ts';
-import { type DrillSafetyNet, startSafetyNet } from './journal/safety.ts';
+import { type DrillSafetyNet, startSafetyNet } from './journal/safety-net.ts';
 import { joinSentences, reasonIf, stoppedReason } from './judge.ts';
 import { openLedger, openProxyLedger } from './ledgers.ts';
-import { backendSystemOf, measuredSystems } from './measured.ts';
+import { backendSystemOf, measuredSystems } from './measured-systems.ts';
 import { describePlanChanges } from './plan.ts';
 import { writesStopByMs } from './prediction.ts';
 import { createDrillRecorder, type DrillRecorder } from './recorder.ts';
@@ -40,10 +41,9 @@ import {
   waitForRedundancy,
   waitForSteadyWrites,
 } from './recovery.ts';
-import { applyDrillLimits } from './report/expectations.ts';
 import { measureHostLoad } from './report/host-load.ts';
+import { applyDrillLimits } from './report/limits.ts';
 import { buildAbortedReport, buildDrillReport, buildNotRunReport } from './report/results.ts';
-import { openFailoverWatches } from './watches.ts';
 
 export type DrillRunOptions = {
   readonly plan: DrillPlan;

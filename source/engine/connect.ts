@@ -27,7 +27,7 @@ const versionTimeoutMs = 20_000;
  */
 export async function connectEngine({ host, env }: Options): Promise<Engine> {
   const path = membersFilePathOf(host);
-  if (path !== null) return (await import('./listed.ts')).openMembersFileEngine(path, env);
+  if (path !== null) return (await import('./members-file-engine.ts')).openMembersFileEngine(path, env);
   const nodes = new Map<string, Engine>();
   const engine = await connectAll({ host, env }, async (named) => {
     const one = await connectToFirstEngine(engineCandidates(named, engineSearchContext(env)), env);
@@ -43,7 +43,7 @@ async function connectAll({ host, env }: Options, one: (named: string | null) =>
   const addresses = several.flatMap((named) =>
     engineCandidates(named, engineSearchContext(env)).map(({ address }) => address),
   );
-  return (await import('./hosts/joined.ts')).joinEngines(addresses, one);
+  return (await import('./hosts/multi-host-engine.ts')).joinEngines(addresses, one);
 }
 
 /** Connects to the first candidate that responds; throws like `connectEngine`. */

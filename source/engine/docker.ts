@@ -263,7 +263,7 @@ export function formatEngineVersion(response: unknown): string {
 const sampleCount = 3;
 
 /** Measures clock skew at the midpoint of the fastest of three requests. `time` fetches the remote clock in epoch ms. */
-export async function measureClockSkew(time: () => Promise<number>): Promise<ClockSkew> {
+async function measureClockSkew(time: () => Promise<number>): Promise<ClockSkew> {
   let best: ClockSkew = { ms: 0, halfTripMs: Number.POSITIVE_INFINITY };
   for (let attempt = 0; attempt < sampleCount; attempt++) {
     const sentAt = Date.now();

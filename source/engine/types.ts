@@ -1,9 +1,9 @@
 import type { Duplex, Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import type { Problem } from '../base/errors.ts';
+import type { ResourceUsageSample } from '../base/probe-results.ts';
 import type { SslMode } from '../base/ssl-modes.ts';
 import type { ConnectionRoute, Container, Member, Topology } from '../base/topology.ts';
-import type { ResourceUsageSample } from '../base/usage.ts';
 import type { EngineMachine } from './machine.ts';
 import type { ProjectFile } from './project-file.ts';
 

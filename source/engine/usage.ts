@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
-import type { ResourceUsageSample } from '../base/usage.ts';
+import type { ResourceUsageSample } from '../base/probe-results.ts';
 import { type CgroupFiles, type CumulativeUsage, memoryExcludingCache, openCgroup } from './cgroup.ts';
 import { getJson } from './request.ts';
 import type { UsageSampler } from './types.ts';

@@ -2,12 +2,12 @@ import { hostname } from 'node:os';
 import type { EventInput } from '../base/events.ts';
 import { formatElapsed, sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
-import { currentProcessIdentity, isProcessAlive } from '../drills/journal/owner.ts';
+import { currentProcessIdentity, isProcessAlive } from '../drills/journal/process-identity.ts';
 import type { MemberAccess } from '../engine/types.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from './pulse.ts';
+import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from './writer.ts';
 
 /** Processes on other machines cannot be checked, so their heartbeat entries count as abandoned after a day. */
 const remoteExpiryMs = 86_400_000;

@@ -2,7 +2,7 @@
 export type MouseAction = { readonly row: number; readonly column: number; readonly wheelSteps: number };
 
 /** Parses an SGR mouse report; null for other reports and for ignored events such as a button release. */
-export function parseMouseAction(report: string, times = 1): MouseAction | null {
+function parseMouseAction(report: string, times = 1): MouseAction | null {
   const [, button, column, row] = /\[<(\d+);(\d+);(\d+)M$/.exec(report) ?? [];
   const turn = turns[button ?? ''];
   return turn === undefined ? null : { row: Number(row) - 1, column: Number(column) - 1, wheelSteps: turn * times };

@@ -1,5 +1,5 @@
+import { keyBindings } from './bindings.ts';
 import { printableCharOf } from './chord.ts';
-import { keyBindings } from './table.ts';
 import type { KeyBinding, KeyIntent, KeyScope } from './types.ts';
 
 export type ResolvedChord = { readonly binding: KeyBinding } | { readonly text: string };

@@ -1,8 +1,8 @@
 import type { PaneId } from '../systems/kit/pane.ts';
 import type { ActionIntent } from '../ui/actions/action-types.ts';
 import type { DrillIntent } from '../ui/drills/state-drills.ts';
+import type { HistoryIntent } from '../ui/history/state-history.ts';
 import type { LogIntent } from '../ui/logs/log-types.ts';
-import type { HistoryIntent } from '../ui/past/state-past.ts';
 import type { SessionIntent } from '../ui/sessions/feature.ts';
 
 /** The contexts in which keys are active. The active scopes, innermost first, determine which binding a chord triggers. */

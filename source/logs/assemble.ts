@@ -1,6 +1,6 @@
 import { createFrameReader, type EngineMessageCallback } from './frames.ts';
-import { createTtyStreamReader, dockerLogMessageBytes } from './frames-plain.ts';
 import { createTimestampReader } from './timestamp.ts';
+import { createTtyStreamReader, dockerLogMessageBytes } from './tty-stream.ts';
 import type { LogTimestamp } from './types.ts';
 
 /** Maximum number of bytes kept per line; the rest is truncated. */

@@ -2,7 +2,7 @@ import { levelRanks } from '../base/levels.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { StackView } from '../monitor/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
-import { isWritable } from '../stack/parts.ts';
+import { isWritable } from '../stack/components.ts';
 import type { Report, RowReading } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System, SystemTypes } from '../systems/system.ts';

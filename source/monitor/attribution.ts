@@ -1,7 +1,7 @@
 import type { EventInput, StackEvent } from '../base/events.ts';
 import type { Container } from '../base/topology.ts';
 import type { EngineEvent } from '../engine/types.ts';
-import { runningActionOn } from '../stack/announced.ts';
+import { runningActionOn } from '../stack/announced-actions.ts';
 import { containerLabelOf } from '../stack/container-rules.ts';
 import type { createShutdownTracker } from './engine-times.ts';
 

@@ -82,7 +82,7 @@ const [factWithinMs, codeWithinMs] = [30_000, 1_000];
  * Prepares historical events from before monitoring began: oldest first, with negative IDs, without those already in
  * `events`, and limited to the newest `maxEvents`. `now` is when they were loaded, in epoch ms.
  */
-export function toHistoricalEvents(
+function toHistoricalEvents(
   history: readonly EventInput[],
   events: readonly StackEvent[],
   { now, maxEvents }: { readonly now: number; readonly maxEvents: number },
@@ -105,14 +105,13 @@ function isDuplicate(historical: EventInput, observed: StackEvent): boolean {
 /** `past` is true if a later event on the same topic is already logged, so this one does not change the known state. */
 type UnloggedEvent = { readonly past: boolean; readonly event: EventInput };
 
-export const factsOf = ({ fact, implies = [] }: EventInput): readonly Fact[] =>
-  fact == null ? implies : [fact, ...implies];
+const factsOf = ({ fact, implies = [] }: EventInput): readonly Fact[] => (fact == null ? implies : [fact, ...implies]);
 
 /**
  * Deduplicates events that arrived late, e.g. after a subscription was down. Polling has already logged some of them,
  * in the same order. A missed event that precedes a logged one is given the time of that logged event.
  */
-export function dedupeLateEvents(incoming: readonly EventInput[], log: readonly StackEvent[]): UnloggedEvent[] {
+function dedupeLateEvents(incoming: readonly EventInput[], log: readonly StackEvent[]): UnloggedEvent[] {
   const late = incoming.filter(({ lateSince }) => lateSince !== undefined);
   const loggedByTopic = new Map<string, StackEvent[]>();
   const matches = new Map(late.map((event) => [event, matchOf(event)]));

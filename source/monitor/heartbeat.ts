@@ -2,7 +2,7 @@ import type { EventInput } from '../base/events.ts';
 import type { Member } from '../base/topology.ts';
 import type { DiscoveredStack } from '../engine/types.ts';
 import type { openHeartbeat } from '../heartbeat/heartbeat.ts';
-import type { sendTestWrite } from '../heartbeat/proof.ts';
+import type { sendTestWrite } from '../heartbeat/test-write.ts';
 import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { System } from '../systems/system.ts';

@@ -22,15 +22,15 @@ import { createHeartbeat } from './heartbeat.ts';
 import { createHistory } from './history.ts';
 import { createMemberPollers, isContainerUp } from './members/members.ts';
 import { createTunnelProblemCheck } from './members/tunnel-problem.ts';
+import { mergeDiscovery, withContainerStates } from './merge-discovery.ts';
 import { createPollScheduler } from './poll-scheduler.ts';
 import { createPushReceiver } from './pushes.ts';
-import { createSnapshotHistory } from './recording/past.ts';
+import { createSnapshotHistory } from './recording/snapshot-history.ts';
 import { requestTimesOf } from './request-times.ts';
-import { mergeDiscovery, withContainerStates } from './roster.ts';
+import { createResourceUsageTracker } from './resource-usage.ts';
 import { createStore } from './store.ts';
 import { createStrandedClientTracker } from './stranded.ts';
 import type { Monitor, MonitorOptions } from './types.ts';
-import { createResourceUsageTracker } from './usage-log.ts';
 
 /** A poll round publishes the responses received within this time; a slow or hung member never delays it. */
 const roundMs = 250;

@@ -1,7 +1,7 @@
 import type { EventInput } from '../base/events.ts';
-import type { PushNotification } from '../base/push.ts';
+import type { PushNotification } from '../base/push-notification.ts';
 import type { MemberAccess } from '../engine/types.ts';
-import type { openSystemSubscriptions } from './open-pushes.ts';
+import type { openSystemSubscriptions } from './subscriptions.ts';
 
 /** Loads the code that opens the systems' event subscriptions. Called once there is a member to watch. */
 export type LoadSubscriptions = () => Promise<typeof openSystemSubscriptions>;

@@ -9,7 +9,7 @@ import {
   programsBySession,
 } from '../monitor/clients/names.ts';
 import { createLocalProgramFinder } from '../monitor/clients/programs.ts';
-import type { MemberConnections } from '../systems/kit/connection-parts.ts';
+import type { MemberConnections } from '../systems/kit/connection-strings.ts';
 import type { Session } from '../systems/kit/sessions.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';

@@ -1,5 +1,5 @@
 import type { StackEvent } from '../base/events.ts';
-import { type IncidentSignal, incidentSignalOf } from './incident-signs.ts';
+import { type IncidentSignal, incidentSignalOf } from './incident-signals.ts';
 import type { Incident } from './incidents.ts';
 
 /** Maximum time until polling notices an outage: one interval, one timeout and a margin, in ms. */

@@ -1,14 +1,14 @@
 import type { EventCode, StackComponent, StackEvent } from '../base/events.ts';
-import { isAnnouncedActionOver } from './announced.ts';
+import { isAnnouncedActionOver } from './announced-actions.ts';
+import { componentDependenciesOf, isWriteTarget, systemSupportedBy, writerRoleOf } from './components.ts';
+import { incidentSignalOf } from './incident-signals.ts';
 import {
   addIncidentEvent,
   causeOf,
   closeIncident,
   incidentLookbackMs,
   stripTrailingParentheses,
-} from './incident-parts.ts';
-import { incidentSignalOf } from './incident-signs.ts';
-import { componentDependenciesOf, isWriteTarget, systemSupportedBy, writerRoleOf } from './parts.ts';
+} from './incident-update.ts';
 
 /** A period in which a system was unhealthy, from the first symptom until it is ok again. Times are epoch ms. */
 export type Incident = {

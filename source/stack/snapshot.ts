@@ -1,8 +1,8 @@
 import { type ErrorCode, errorCodeOf, type Problem, StackError } from '../base/errors.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
+import type { ResourceUsageSample } from '../base/probe-results.ts';
 import type { Reading } from '../base/reading.ts';
 import type { ConnectionRoute, Container, DashboardServer, SystemName } from '../base/topology.ts';
-import type { ResourceUsageSample } from '../base/usage.ts';
 import type { HostStatus } from '../engine/types.ts';
 import type { BySystem, MembersBySystem } from '../systems/systems.ts';
 

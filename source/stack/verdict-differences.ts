@@ -2,8 +2,8 @@ import type { StackComponent, StackEvent } from '../base/events.ts';
 import { worstLevelOf } from '../base/levels.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { clustersIn } from './clusters.ts';
+import { isWriteTarget } from './components.ts';
 import type { ChangeEvent } from './differences.ts';
-import { isWriteTarget } from './parts.ts';
 import type { Level, Report } from './report.ts';
 
 const parts: readonly StackComponent[] = ['engine', ...systemNames, 'containers'];

@@ -1,5 +1,5 @@
 import type { EventInput, Fact } from '../base/events.ts';
-import type { PushNotification } from '../base/push.ts';
+import type { PushNotification } from '../base/push-notification.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import type { ChangeEvent } from '../stack/differences.ts';
@@ -10,7 +10,7 @@ import type { SystemOperations } from './kit/actions/operations.ts';
 import type { DoctorCheck } from './kit/check.ts';
 import type { Cluster } from './kit/clusters.ts';
 import type { Probe } from './kit/connection.ts';
-import type { DrillSupport } from './kit/drills/breakable.ts';
+import type { DrillSupport } from './kit/drills/drill-support.ts';
 import type { LedgerStore } from './kit/drills/ledger-store.ts';
 import type { PredictionInput } from './kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, DrillExpectation, DrillTarget, StackState, UndoStep } from './kit/drills/types.ts';

@@ -81,7 +81,7 @@ function normalizeBucket(
 const bars = [...' ▁▂▃▄▅▆▇█'];
 
 /** Draws the means as bars in eighths of a line, for terminals without braille. Zero is drawn as the thinnest bar. */
-export function drawBlockGraph(dots: readonly GraphBucket[], lines: number): readonly string[] {
+function drawBlockGraph(dots: readonly GraphBucket[], lines: number): readonly string[] {
   const eighths = dots.map((dot) => (dot === null ? 0 : Math.max(1, Math.round(dot.mean * lines * 8))));
   return Array.from({ length: lines }, (_, line) => {
     const below = 8 * (lines - 1 - line);
@@ -102,7 +102,7 @@ const bits = [
  * interval, so that short spikes and dips stay visible, and connects to the previous column. Values are fractions of
  * the height.
  */
-export function drawBrailleGraph(dots: readonly GraphBucket[], lines: number): readonly string[] {
+function drawBrailleGraph(dots: readonly GraphBucket[], lines: number): readonly string[] {
   const height = lines * 4;
   const cells = Array.from({ length: lines }, () => new Uint8Array(Math.ceil(dots.length / 2)));
   const rowOf = (share: number): number => Math.round(share * (height - 1));

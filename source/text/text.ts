@@ -1,5 +1,5 @@
 import { clip, displayWidth, sanitizeLine } from '../base/format.ts';
-import { singleWidthPattern } from '../base/narrow.ts';
+import { singleWidthPattern } from '../base/single-width.ts';
 
 /** Joiners are removed because terminals disagree on the width of a joined emoji, but agree on the widths of its parts. */
 const joiners = /\u200b|\u200c|\u200d|\u2060|[\ufe00-\ufe0f]/g;

@@ -1,6 +1,6 @@
 import { displayWidth } from '../base/format.ts';
 import { isUtf8 } from '../base/locale.ts';
-import { type ServiceColour, serviceColours } from './service-hues.ts';
+import { type ServiceColour, serviceColours } from './service-colours.ts';
 
 /**
  * Semantic styles rather than colours. Normal text is unstyled, so that problems stand out on dark and light

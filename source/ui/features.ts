@@ -4,11 +4,11 @@ import { connectionsFeature } from './connections/feature.ts';
 import { doctorFeature } from './doctor/feature.ts';
 import { drillsFeature } from './drills/feature.ts';
 import type { Feature, KeyHandler } from './feature.ts';
+import { historyFeature } from './history/feature.ts';
 import type { Layer, UiState } from './layers.ts';
 import { logsFeature } from './logs/feature.ts';
 import { overviewFeature } from './overview/feature.ts';
 import { paletteFeature } from './palette/feature.ts';
-import { historyFeature } from './past/feature.ts';
 import { sessionsFeature } from './sessions/feature.ts';
 
 /** All features, in dispatch order. `historyFeature` is early so that it can block live-only keys while viewing history. */

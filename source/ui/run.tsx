@@ -6,7 +6,7 @@ import { noUiDependencies, type UiDependencies } from './dependencies.ts';
 import { isDrillRunning } from './drills/state-drills.ts';
 import { type Clock, systemClock } from './frame/use-view.ts';
 import { createFramePacer } from './terminal/frame-pacer.ts';
-import type { NotificationMethod } from './terminal/notices.ts';
+import type { NotificationMethod } from './terminal/notifications.ts';
 import { guardTerminal, hangupExit } from './terminal/terminal.ts';
 
 export type ScreenOptions = {
@@ -105,7 +105,7 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
     );
     terminal.attach(app);
     if (notify !== null) {
-      const { startVerdictNotifications } = await import('./terminal/notices.ts');
+      const { startVerdictNotifications } = await import('./terminal/notifications.ts');
       stopNotifications = startVerdictNotifications(notify, { store: monitor.store, clock, env, write });
     }
   } catch (error) {

@@ -1,4 +1,4 @@
-import { isLogBinding } from '../keys/markdown.ts';
+import { isLogBinding } from '../keys/key-reference.ts';
 import { isStackChangingIntent } from '../keys/resolve.ts';
 import type { KeyBinding, KeyIntent, KeyScope } from '../keys/types.ts';
 import { markedRowKeys } from './actions/state-marks.ts';

@@ -4,7 +4,7 @@ import { createActionPreview } from '../../source/systems/kit/preview.ts';
 import type { Action, ActionController, ActionProgress, ActionRunContext } from '../../source/systems/kit/types.ts';
 import { errorWith } from '../engine/error-with.ts';
 import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
-import { fakeActionDependencies, serviceTarget } from './fake-means.ts';
+import { fakeActionDependencies, serviceTarget } from './fake-dependencies.ts';
 
 /** Sets up an action whose preview names the leader and that runs until it is released or stopped. */
 function setUpAction({ obstacle = null as string | null } = {}) {

@@ -13,7 +13,7 @@ import {
   withContainerFields,
   withMemberStatus,
 } from '../helpers/snapshots.ts';
-import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-means.ts';
+import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-dependencies.ts';
 import { fakePatroni } from './fake-patroni.ts';
 
 const catalogue = await loadActionCatalogue();

@@ -7,7 +7,7 @@ import type { Action } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../engine/containers.ts';
 import { errorWith } from '../engine/error-with.ts';
 import { healthySnapshot, missing, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
-import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-means.ts';
+import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-dependencies.ts';
 
 const all = [...containerActions, ...recreateActions];
 const findAction = (id: string): Action => {

@@ -3,7 +3,7 @@ import { containerActions } from '../../source/actions/container-actions.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { ActionPreview } from '../../source/systems/kit/types.ts';
 import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
-import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-means.ts';
+import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-dependencies.ts';
 
 /** Previews the container action `verb` (stop, pause, restart) on these services. */
 function previewOf(

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type ActionDriver, withActions } from '../helpers/acting.ts';
+import { type ActionDriver, withActions } from '../helpers/action-driver.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { ensureStack } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 // Maintenance on a stack that is in use: each action is started as the UI would, while a plain script writes.
 

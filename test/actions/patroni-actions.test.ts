@@ -3,7 +3,7 @@ import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { Action } from '../../source/systems/kit/types.ts';
 import { healthySnapshot, withChanges, withMemberStatus } from '../helpers/snapshots.ts';
-import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-means.ts';
+import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-dependencies.ts';
 import { fakePatroni } from './fake-patroni.ts';
 
 const catalogue = await loadActionCatalogue();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import { rollingRestartAction } from '../../source/actions/rolling-restart.ts';
-import { stackPauseActions } from '../../source/actions/stack-freeze.ts';
+import { stackPauseActions } from '../../source/actions/stack-pause.ts';
 import { stackUpDownActions } from '../../source/actions/stack-up-down.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
@@ -10,7 +10,7 @@ import type { Action, ActionTarget, ComposeDependencies } from '../../source/sys
 import { containerWith } from '../engine/containers.ts';
 import { errorWith } from '../engine/error-with.ts';
 import { healthySnapshot, missing, noLeader, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
-import { clusterTarget, fakeActionDependencies, stateFromSnapshot } from './fake-means.ts';
+import { clusterTarget, fakeActionDependencies, stateFromSnapshot } from './fake-dependencies.ts';
 
 const rollingRestarts = (await loadSystemOperations()).map(rollingRestartAction);
 const stack: ActionTarget = { name: 'paws', system: null, member: null, container: null };

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type Alert, updateAlerts } from '../../source/alerts/alert.ts';
 import { toAlertMessage } from '../../source/alerts/message.ts';
 import { engineLost, leaderless, noLeader, silent, stopped } from '../helpers/snapshots.ts';
-import { type AlertScenarioStep, simulateAlertMessages, simulateMonitorViews } from './story.ts';
+import { type AlertScenarioStep, simulateAlertMessages, simulateMonitorViews } from './scenario.ts';
 
 const summarize = (...scenes: readonly AlertScenarioStep[]): string[] =>
   simulateAlertMessages(...scenes).map(({ event, level, systems }) => `${event} ${level} ${systems}`);

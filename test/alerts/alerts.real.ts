@@ -1,7 +1,7 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openTerminal } from '../helpers/pty.ts';
 import { ensureStack, eventually, injectFaultForTest, okReport, projectArgs } from '../helpers/stack.ts';
-import { setUpAlertReceiver } from './watched.ts';
+import { setUpAlertReceiver } from './alerting-process.ts';
 
 beforeAll(ensureStack);
 

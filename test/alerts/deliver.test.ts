@@ -10,7 +10,7 @@ import { type AlertReceiver, loadAlertReceiver } from '../../source/alerts/recei
 import { parseProjectFile } from '../../source/engine/project-file.ts';
 import { stopped } from '../helpers/snapshots.ts';
 import { startWebhookReceiver } from './receiver.ts';
-import { sanitizedHostileName, simulateAlertMessages, withHostileName } from './story.ts';
+import { sanitizedHostileName, simulateAlertMessages, withHostileName } from './scenario.ts';
 
 const messages = simulateAlertMessages({ away: 0 }, [6, stopped('redis3'), withHostileName('redis3')], [20]);
 const [opened, closed] = messages as [AlertMessage, AlertMessage];

@@ -4,7 +4,7 @@ import type { AlertMessage } from '../../source/alerts/message.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { setUpSeparateStack } from '../helpers/own-stack.ts';
 import { eventually, injectFaultForTest, okReport, status, waitUntilHealthy } from '../helpers/stack.ts';
-import { setUpAlertReceiver } from './watched.ts';
+import { setUpAlertReceiver } from './alerting-process.ts';
 
 vi.hoisted(() => vi.stubEnv('PAWS_PROJECT', `${process.env.PAWS_PROJECT ?? 'paws'}-notified`));
 vi.setConfig({ testTimeout: 300_000 });

@@ -14,7 +14,7 @@ import { ensureDebianPackages, freePort } from '../helpers/programs.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { stopped } from '../helpers/snapshots.ts';
 import { startWebhookReceiver } from './receiver.ts';
-import { simulateAlertMessages } from './story.ts';
+import { simulateAlertMessages } from './scenario.ts';
 
 const [message] = simulateAlertMessages([6, stopped('redis3')]) as [AlertMessage];
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-proxy-'));

@@ -1,7 +1,7 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import * as format from '../../source/base/format.ts';
-import { singleWidthPattern } from '../../source/base/narrow.ts';
+import { singleWidthPattern } from '../../source/base/single-width.ts';
 
 describe('numbers', () => {
   test.each([

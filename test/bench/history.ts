@@ -1,6 +1,6 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { createHistory } from '../../source/monitor/history.ts';
-import { createSnapshotHistory } from '../../source/monitor/recording/past.ts';
+import { createSnapshotHistory } from '../../source/monitor/recording/snapshot-history.ts';
 import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import { simulatedSnapshot } from '../helpers/simulated.ts';
 import { quantile } from './quantile.ts';

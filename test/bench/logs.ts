@@ -1,10 +1,10 @@
 import { parseArgs } from 'node:util';
 import { removeGenerators } from '../helpers/log-generator.ts';
 import type { PtyTerminal } from '../helpers/pty.ts';
+import { countBufferedLines } from './log-buffered.ts';
 import { measureLogAccuracy } from './log-exact.ts';
 import { type FloodMetrics, measureLogFlood, type Quantiles } from './log-flood.ts';
 import { measureLogHistory } from './log-history.ts';
-import { countBufferedLines } from './log-kept.ts';
 import { composeLogs, pawsTop } from './log-subjects.ts';
 
 /**

@@ -4,7 +4,7 @@ import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import Docker from 'dockerode';
-import { createSite, terminalOn } from '../engine/elsewhere/site.ts';
+import { createSite, terminalOn } from '../engine/remote/site.ts';
 import { generatedLinePattern, startGenerator } from '../helpers/log-generator.ts';
 import type { Machine } from '../helpers/machine.ts';
 import { now } from '../helpers/pty.ts';

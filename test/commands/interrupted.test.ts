@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { standardEngineRoutes, startFakeHttpEngine } from '../engine/http-engine.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 const cli = join(import.meta.dirname, '../../source/cli.ts');
 

@@ -1,7 +1,8 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createRun } from '../../source/engine/run.ts';
 import { patroniConnections, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
-import { withActions } from '../helpers/acting.ts';
+import { withActionDependencies } from '../helpers/action-dependencies.ts';
+import { withActions } from '../helpers/action-driver.ts';
 import { execInService, sql } from '../helpers/drill.ts';
 import {
   containerOf,
@@ -13,7 +14,6 @@ import {
   status,
   waitUntilHealthy,
 } from '../helpers/stack.ts';
-import { withActionDependencies } from '../helpers/stack-means.ts';
 import { fixCommandOf, runInClient, undoAfterTest, waitForFinding, waitForReason } from './advice.ts';
 
 // Reproduces problems reported by users of such stacks, checks the diagnosis, and follows the advice to recovery.

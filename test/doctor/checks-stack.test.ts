@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { stackChecks } from '../../source/doctor/checks.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
-import { stackCases as recorded, recoveredSlowReplica } from './ailments.ts';
-import { proxyCases } from './ailments-proxies.ts';
 import { healthyFacts, recordedMember, recordedStatusOf } from './healthy.ts';
+import { proxyCases } from './proxy-cases.ts';
+import { stackCases as recorded, recoveredSlowReplica } from './stack-cases.ts';
 
 const cases = [...recorded, ...proxyCases];
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { doctorChecks } from '../../source/doctor/checks.ts';
-import { stackCases } from './ailments.ts';
-import { proxyCases } from './ailments-proxies.ts';
-import { machineProblemCases } from './machine-ailments.ts';
+import { machineProblemCases } from './machine-cases.ts';
+import { proxyCases } from './proxy-cases.ts';
+import { stackCases } from './stack-cases.ts';
 
 test('every doctor check has a test case in the stack table or the machine table', () => {
   const shown = [

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createRun } from '../../source/engine/run.ts';
 import { withSystemPath } from '../../source/engine/setup/setup-machine.ts';
-import { readStaleNatRules, removeStaleNatRules } from '../../source/engine/stale-rules.ts';
+import { readStaleNatRules, removeStaleNatRules } from '../../source/engine/stale-nat-rules.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { docker, ensureStack } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

@@ -16,7 +16,7 @@ import {
   withChanges,
   withContainerFields,
 } from '../helpers/snapshots.ts';
-import { healthyMachine, machineProblemCases } from './machine-ailments.ts';
+import { healthyMachine, machineProblemCases } from './machine-cases.ts';
 
 const diagnosisOf = (facts: DoctorFacts): Diagnosis => evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 1_420 });
 const allFindings = machineProblemCases.flatMap(({ facts }) => diagnosisOf(facts).findings);

@@ -9,7 +9,7 @@ import { findDriftedContainers } from '../../source/doctor/facts-engine-images.t
 import type { ComposeProject } from '../../source/engine/compose/compose.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../source/engine/run.ts';
-import { findStaleNatRules } from '../../source/engine/stale-rules.ts';
+import { findStaleNatRules } from '../../source/engine/stale-nat-rules.ts';
 import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
 import { containerWith } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';

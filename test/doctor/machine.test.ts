@@ -10,7 +10,7 @@ import { toContainerDetails } from '../../source/engine/details.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { containerWith } from '../engine/containers.ts';
 import { healthySnapshot, withChanges, withContainerFields } from '../helpers/snapshots.ts';
-import { healthyMachine, machineProblemCases } from './machine-ailments.ts';
+import { healthyMachine, machineProblemCases } from './machine-cases.ts';
 
 const diagnosisOf = (facts: DoctorFacts) => evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 1 });
 

@@ -9,7 +9,7 @@ import { connectEngine } from '../../source/engine/connect.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
-import { runStackDiscovery } from '../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
 
 const project = process.argv[2] ?? 'paws';
 const connect = () => connectEngine({ host: null, env: process.env });

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { applicableDrills, findDrill } from '../../source/drills/choose.ts';
 import * as h from '../helpers/snapshots.ts';
-import { stackStateOf, stackStateWith } from './seen.ts';
+import { stackStateOf, stackStateWith } from './stack-state.ts';
 
 const ids = (drills: readonly { readonly id: string }[]) => drills.map((drill) => drill.id);
 

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { toMonotonicMs, watchInjection } from '../../source/drills/clock.ts';
+import { toMonotonicMs, watchInjection } from '../../source/drills/injection-time.ts';
 import type { EngineEvent } from '../../source/engine/types.ts';
 
 /** A fake engine whose clock is `clockSkewMs` ahead of ours, and whose events the test emits. */

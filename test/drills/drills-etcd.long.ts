@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from 'vitest';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, okReport, waitUntilHealthy } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

@@ -4,7 +4,7 @@ import type { JournalEntry } from '../../source/systems/kit/drills/types.ts';
 import { runCli } from '../helpers/cli.ts';
 import { findDrillLeftovers, journalFiles, markedProcesses, type RunningDrill, startDrill } from '../helpers/drill.ts';
 import { containerOf, ensureStack, eventually, projectArgs, waitUntilHealthy } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

@@ -1,9 +1,9 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, okReport, project } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
-import { expectLeaderReplaced } from './out-of-reach.ts';
-import { longestGap, startIndependentClient } from './outsider.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
+import { longestGap, startIndependentClient } from './independent-client.ts';
+import { expectLeaderReplaced } from './unreachable-leader.ts';
 
 beforeAll(ensureStack);
 

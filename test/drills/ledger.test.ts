@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { createLedger } from '../../source/drills/ledger.ts';
 import type { Ledger } from '../../source/systems/kit/drills/types.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 import { accessTo } from '../systems/fake-server.ts';
 import { acked, type FakeMember, fakeMember, fakeStore, neverAnswers } from './fake-store.ts';
 

@@ -6,7 +6,7 @@ import type { Engine, MemberAccess } from '../../source/engine/types.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { ensureStack, eventually, status } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 type WritableSystem = 'patroni' | 'redis' | 'etcd';
 

@@ -5,7 +5,7 @@ import type { MemberAccess } from '../../source/engine/types.ts';
 import type { Ledger, MeasuredSystem, WriteAttempt } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { ensureImages, eventually } from '../helpers/stack.ts';
-import { type ThrowAwayServer, throwAwayPostgres, throwAwayRedis } from './throw-away-server.ts';
+import { type ThrowAwayServer, throwAwayPostgres, throwAwayRedis } from './disposable-server.ts';
 
 beforeAll(ensureImages);
 

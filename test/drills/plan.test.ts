@@ -15,7 +15,7 @@ import type {
   TargetSelector,
 } from '../../source/systems/kit/drills/types.ts';
 import * as h from '../helpers/snapshots.ts';
-import { drillById, facts, planOf, stackStateOf, stackStateWith, withPatroniSettings } from './seen.ts';
+import { drillById, facts, planOf, stackStateOf, stackStateWith, withPatroniSettings } from './stack-state.ts';
 
 const namesOf = (selector: TargetSelector, state = stackStateWith()) =>
   resolveDrillTargets(selector, state).map((target) => target.name);

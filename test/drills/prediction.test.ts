@@ -17,7 +17,7 @@ import {
   stackStateWith,
   withPatroniSettings,
   withSentinelSettings,
-} from './seen.ts';
+} from './stack-state.ts';
 
 function predicted(
   id: string,

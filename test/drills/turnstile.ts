@@ -6,7 +6,7 @@ import {
 } from '../../source/systems/kit/drills/prediction-steps.ts';
 import type { System } from '../../source/systems/system.ts';
 import { cell } from '../../source/text/plain-table.ts';
-import { undiscoverable } from '../systems/find/unseen.ts';
+import { undiscoverable } from '../systems/find/undiscoverable.ts';
 
 /** A fictional proxy in front of Patroni, with the minimum that a proxy system must implement. */
 export const turnstile: System = {

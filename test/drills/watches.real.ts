@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { toMonotonicMs, watchInjection } from '../../source/drills/clock.ts';
-import { openFailoverWatches } from '../../source/drills/watches.ts';
+import { openFailoverWatches } from '../../source/drills/failover-watches.ts';
+import { toMonotonicMs, watchInjection } from '../../source/drills/injection-time.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
-import { openEtcdGateway } from '../../source/systems/etcd/ask/gateway.ts';
+import { openEtcdGateway } from '../../source/systems/etcd/probes/gateway.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
-import { fetchPatroniScope, readLeaderKey, readLeaderLeaseMs } from '../../source/systems/patroni/ask/leader-key.ts';
+import { fetchPatroniScope, readLeaderKey, readLeaderLeaseMs } from '../../source/systems/patroni/probes/leader-key.ts';
 import { containerOf, docker, ensureStack, status } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 import { collectSignals } from './signals.ts';
 
 let memberAccess: readonly MemberAccess[];

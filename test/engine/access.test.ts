@@ -8,8 +8,8 @@ import { type MemberConfig, readMemberConfig } from '../../source/systems/find/c
 import { resolveContainerEndpoint } from '../../source/systems/find/endpoints.ts';
 import { resolveListenConfig } from '../../source/systems/find/listen-config.ts';
 import { portOf } from '../../source/systems/find/ports.ts';
-import { patroniDiscovery } from '../../source/systems/patroni/find.ts';
-import { parseRedisConf, redisDiscovery } from '../../source/systems/redis/find.ts';
+import { patroniDiscovery } from '../../source/systems/patroni/discovery.ts';
+import { parseRedisConf, redisDiscovery } from '../../source/systems/redis/discovery.ts';
 import { systems } from '../../source/systems/systems.ts';
 import { containerWith } from './containers.ts';
 

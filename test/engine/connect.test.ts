@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectEngine, connectToFirstEngine } from '../../source/engine/connect.ts';
 import { toStackError } from '../../source/engine/request.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 import { errorWith } from './error-with.ts';
 import { closesMidResponse, hangs, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
 

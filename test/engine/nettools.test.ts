@@ -7,7 +7,7 @@ import { composeDir } from '../../source/engine/compose/shipped.ts';
 import { toContainerDetails } from '../../source/engine/details.ts';
 import { ensureNettools } from '../../source/engine/nettools.ts';
 import type { RunSubprocess, SubprocessOptions } from '../../source/engine/run.ts';
-import { chooseStack } from '../../source/systems/find/choose.ts';
+import { chooseStack } from '../../source/systems/find/choose-stack.ts';
 
 const image = 'paws-top/nettools:latest';
 

@@ -9,13 +9,13 @@ import { isSameUser } from '../../source/engine/listeners/same-user.ts';
 import { getSshConnection } from '../../source/engine/ssh/connection.ts';
 import { tunnelTo } from '../../source/engine/tunnel.ts';
 import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
+import { findDashboardServer } from '../../source/systems/find/dashboards.ts';
 import { resolveContainerEndpoint } from '../../source/systems/find/endpoints.ts';
-import { findDashboardServer } from '../../source/systems/find/graphs.ts';
 import { runCli } from '../helpers/cli.ts';
 import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 import { ensureDebianPackages } from '../helpers/programs.ts';
 import { eventually } from '../helpers/stack.ts';
-import { startSshd } from './elsewhere/sshd.ts';
+import { startSshd } from './remote/sshd.ts';
 
 const project = 'private-tunnels';
 const stack = foreignStackForFile(project, {

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { findMemberByAddress } from '../../source/base/members.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
-import { discoverListedMembers } from '../../source/systems/find/listed.ts';
+import { discoverListedMembers } from '../../source/systems/find/listed-members.ts';
 import { errorWith } from './error-with.ts';
 
 const parse = (text: string) =>

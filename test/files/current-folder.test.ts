@@ -8,7 +8,7 @@ import { composeDir } from '../../source/engine/compose/shipped.ts';
 import { readShippedSettings } from '../../source/engine/compose/shipped-settings.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { loadProjectConfig } from '../../source/systems/find/project-config.ts';
-import { runStackDiscovery } from '../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
 import { errorWith } from '../engine/error-with.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { resolveEngineHosts } from '../../source/commands/hosts.ts';
-import { createHealDependencies } from '../../source/commands/stack/healing.ts';
+import { createHealDependencies } from '../../source/commands/stack/heal-dependencies.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
 import type { JournalEntry, UndoStep } from '../../source/systems/kit/drills/types.ts';

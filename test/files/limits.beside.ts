@@ -7,7 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { eventually } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-limits-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -52,7 +52,7 @@ test('the events derived from snapshots, excluding those pushed by members, matc
     const known = fact === null ? '' : ` (${fact.topic}: ${fact.value})`;
     return `${new Date(at).toISOString()} ${level} ${source} ${code} ${subject ?? '–'}: ${text}${known}\n`;
   });
-  await expect(lines.join('')).toMatchFileSnapshot('told.txt');
+  await expect(lines.join('')).toMatchFileSnapshot('derived-events.txt');
 });
 
 test('replaying the snapshots produces the same events as when they were recorded', () => {

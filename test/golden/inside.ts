@@ -16,10 +16,10 @@ import { formatProfilePlan } from '../../source/commands/stack/profile-text.ts';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { evaluateChecks } from '../../source/doctor/doctor.ts';
 import { applicableDrills } from '../../source/drills/choose.ts';
-import type { DrillRunner } from '../../source/drills/drilling.ts';
-import { createDrillController } from '../../source/drills/drills.ts';
+import { createDrillController } from '../../source/drills/controller.ts';
 import { emptyDrillFacts } from '../../source/drills/facts.ts';
 import { planDrill } from '../../source/drills/plan.ts';
+import type { DrillRunner } from '../../source/drills/runner.ts';
 import { type ComposeFile, parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
 import { openRecording } from '../../source/monitor/recording/recording.ts';
@@ -28,10 +28,10 @@ import { type DiffBaseline, eventsBetween } from '../../source/stack/differences
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { JournalEntry, StackState } from '../../source/systems/kit/drills/types.ts';
 import type { Action, ActionTarget, ComposeDependencies } from '../../source/systems/kit/types.ts';
-import { clusterTarget, fakeActionDependencies, serviceTarget } from '../actions/fake-means.ts';
+import { clusterTarget, fakeActionDependencies, serviceTarget } from '../actions/fake-dependencies.ts';
 import { fakePatroni } from '../actions/fake-patroni.ts';
-import { stackCases } from '../doctor/ailments.ts';
-import { healthyMachine, machineProblemCases } from '../doctor/machine-ailments.ts';
+import { healthyMachine, machineProblemCases } from '../doctor/machine-cases.ts';
+import { stackCases } from '../doctor/stack-cases.ts';
 import { fullStack } from '../engine/containers.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
 

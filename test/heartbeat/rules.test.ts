@@ -4,9 +4,9 @@ import type { HeartbeatState } from '../../source/base/heartbeat.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { formatIncident, formatIncidentBrief } from '../../source/stack/incident-text.ts';
 import { incidentsOf } from '../../source/stack/incidents.ts';
+import { matchingCode } from '../helpers/code-matchers.ts';
 import { eventOf } from '../helpers/events.ts';
 import * as h from '../helpers/snapshots.ts';
-import { matchingCode } from '../systems/redis/coded.ts';
 
 const healthy = h.healthySnapshot();
 const reportWithHeartbeat = (

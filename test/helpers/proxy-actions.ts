@@ -5,7 +5,7 @@ import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { ActionDependencies, StackState, SystemUndo } from '../../source/systems/kit/types.ts';
 import type { System } from '../../source/systems/system.ts';
 import { systems } from '../../source/systems/systems.ts';
-import { fakeActionDependencies, stateFromSnapshot } from '../actions/fake-means.ts';
+import { fakeActionDependencies, stateFromSnapshot } from '../actions/fake-dependencies.ts';
 import { fakeEngine } from './fake-engine.ts';
 import { healthySnapshot, now } from './snapshots.ts';
 

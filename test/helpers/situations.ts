@@ -1,12 +1,12 @@
 import type { Problem } from '../../source/base/errors.ts';
-import type { Reading } from '../../source/base/reading.ts';
 import type {
   EtcdProbeResult,
   PatroniProbeResult,
   PostgresProbeResult,
   RedisProbeResult,
   SentinelProbeResult,
-} from '../../source/base/usage.ts';
+} from '../../source/base/probe-results.ts';
+import type { Reading } from '../../source/base/reading.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 
 /** Applies one change to a snapshot and nothing else. Combine modifiers with `withChanges`. */

@@ -1,5 +1,3 @@
-import type { Reading } from '../../source/base/reading.ts';
-import type { Container, ContainerRole } from '../../source/base/topology.ts';
 import type {
   EtcdProbeResult,
   PatroniProbeResult,
@@ -7,7 +5,9 @@ import type {
   PostgresProbeResult,
   RedisProbeResult,
   SentinelProbeResult,
-} from '../../source/base/usage.ts';
+} from '../../source/base/probe-results.ts';
+import type { Reading } from '../../source/base/reading.ts';
+import type { Container, ContainerRole } from '../../source/base/topology.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 
 export * from './situations.ts';

@@ -5,7 +5,7 @@ import Docker from 'dockerode';
 import { expect, inject, onTestFinished } from 'vitest';
 import type { Report } from '../../source/stack/report.ts';
 import { runCli } from './cli.ts';
-import { tryAcquireTestLock } from './turn.ts';
+import { tryAcquireTestLock } from './test-lock.ts';
 
 /** The engine client for tests. It uses DOCKER_HOST, or else Docker's default socket. */
 export const docker = new Docker();

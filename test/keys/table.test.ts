@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
+import { keyBindings } from '../../source/keys/bindings.ts';
 import {
   formatKeysAsMarkdown,
   formatKeysAsText,
   groupBindingsByScope,
   isLogBinding,
-} from '../../source/keys/markdown.ts';
+} from '../../source/keys/key-reference.ts';
 import { mouseHelp } from '../../source/keys/mouse.ts';
-import { keyBindings } from '../../source/keys/table.ts';
 import { type KeyBinding, keyScopes } from '../../source/keys/types.ts';
 
 const all: readonly KeyBinding[] = keyBindings;

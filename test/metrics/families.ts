@@ -1,7 +1,7 @@
 import { createMetricCounters } from '../../source/metrics/counters.ts';
 import type { MetricFamily } from '../../source/metrics/exposition.ts';
 import { stackGaugesOf } from '../../source/metrics/gauges.ts';
-import { type AlertScenarioStep, hostileName, simulateMonitorViews } from '../alerts/story.ts';
+import { type AlertScenarioStep, hostileName, simulateMonitorViews } from '../alerts/scenario.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 
 /** Returns all metric families after the scenes and after 500 drills with distinct names. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { formatMetrics, type MetricFamily } from '../../source/metrics/exposition.ts';
 import { serveMetrics } from '../../source/metrics/server.ts';
-import { type AlertScenarioStep, sanitizedHostileName, withHostileName } from '../alerts/story.ts';
+import { type AlertScenarioStep, sanitizedHostileName, withHostileName } from '../alerts/scenario.ts';
 import { engineLost, healthySnapshot, noLeader, stopped } from '../helpers/snapshots.ts';
 import { metricFamiliesAfter } from './families.ts';
 

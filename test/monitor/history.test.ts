@@ -8,7 +8,7 @@ import { forEachMetricRow, metricKinds, trackedMetrics } from '../../source/moni
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Report } from '../../source/stack/report.ts';
 import { healthySnapshot, silent, withChanges } from '../helpers/snapshots.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 const healthy = assessSnapshot(healthySnapshot());
 const first = healthy.containers[0];

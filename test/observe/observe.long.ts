@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { processIdentityOf } from '../../source/drills/journal/owner.ts';
+import { processIdentityOf } from '../../source/drills/journal/process-identity.ts';
 import { formatMetrics } from '../../source/metrics/exposition.ts';
-import { withHostileName } from '../alerts/story.ts';
+import { withHostileName } from '../alerts/scenario.ts';
 import { runCli } from '../helpers/cli.ts';
 import { openTerminal } from '../helpers/pty.ts';
 import {

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { ensureStack, projectArgs } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const scratch = mkdtempSync(join(tmpdir(), 'paws-top-package-'));

@@ -4,7 +4,7 @@ import { doctorChecks } from '../../source/doctor/checks.ts';
 import { createDoctor, evaluateChecks } from '../../source/doctor/doctor.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
 import type { Diagnosis, Doctor } from '../../source/systems/kit/check.ts';
-import { healthyMachine, machineProblemCases } from '../doctor/machine-ailments.ts';
+import { healthyMachine, machineProblemCases } from '../doctor/machine-cases.ts';
 import { healthySnapshot, now, stopped, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { fakeDrills, progress } from './fake-drills.ts';
 import { openScreen, viewOf } from './screen.ts';

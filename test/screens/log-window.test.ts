@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLogBuffer } from '../../source/logs/buffer.ts';
 import { type LogBuffer, type LogLevel, type LogLineId, logLevels } from '../../source/logs/types.ts';
+import { createFilteredLogView, type LogFilter } from '../../source/ui/logs/filtered-log-view.ts';
 import { logPageOf } from '../../source/ui/logs/log-page.ts';
-import { createFilteredLogView, type LogFilter } from '../../source/ui/logs/log-window.ts';
 
 type LineSpec = {
   readonly source: number;

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
-import { serviceColourOf } from '../../source/text/service-hues.ts';
+import { serviceColourOf } from '../../source/text/service-colours.ts';
 import { createTheme } from '../../source/text/theme.ts';
-import { renderLogFrame, renderLogText } from './drawn-log.ts';
 import { type FakeLine, type FakeLogs, failover, fakeLogs, hostileLines, stackServices } from './fake-logs.ts';
+import { renderLogFrame, renderLogText } from './render-log.ts';
 import { openScreen, type TestScreen } from './screen.ts';
 
 const sizes = [

@@ -14,7 +14,7 @@ import type { SessionMonitor } from '../../source/systems/kit/sessions.ts';
 import type { ActionController } from '../../source/systems/kit/types.ts';
 import type { Clock } from '../../source/ui/frame/use-view.ts';
 import { runScreen } from '../../source/ui/run.tsx';
-import type { NotificationMethod } from '../../source/ui/terminal/notices.ts';
+import type { NotificationMethod } from '../../source/ui/terminal/notifications.ts';
 import { createTerminalEmulator } from '../helpers/emulator.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 

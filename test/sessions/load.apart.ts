@@ -5,13 +5,13 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
-import { findSessionBlockers } from '../../source/systems/patroni/ask/postgres-blockers.ts';
-import { postgresStatusQuery } from '../../source/systems/patroni/ask/postgres-query.ts';
+import { findSessionBlockers } from '../../source/systems/patroni/probes/postgres-blockers.ts';
+import { postgresStatusQuery } from '../../source/systems/patroni/probes/postgres-query.ts';
 import { cpuMeter } from '../bench/processes.ts';
 import { quantile } from '../bench/quantile.ts';
 import { etcdService, foreignStackForFile, patroniFile } from '../helpers/foreign-stack.ts';
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 const project = 'crowd';
 const stack = foreignStackForFile(project, {

@@ -5,11 +5,11 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { validateXML } from 'xmllint-wasm';
 import type { Incident } from '../../source/stack/incidents.ts';
 import type { DrillReport, RecoveryPhases } from '../../source/systems/kit/drills/types.ts';
-import { longestGap, startIndependentClient } from '../drills/outsider.ts';
+import { longestGap, startIndependentClient } from '../drills/independent-client.ts';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { openVerifiedRecording, readRecordingSoFar, startRecording } from '../helpers/recorded.ts';
 import { ensureStack, eventually, okReport } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

@@ -4,7 +4,7 @@ import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { ambiguousClusterMessage, narrowSnapshotToCluster } from '../../source/stack/clusters.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
-import { incidentSignalOf } from '../../source/stack/incident-signs.ts';
+import { incidentSignalOf } from '../../source/stack/incident-signals.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { stopped, withChanges } from '../helpers/situations.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { RedisProbeResult } from '../../source/base/usage.ts';
+import type { RedisProbeResult } from '../../source/base/probe-results.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
 import type { Report } from '../../source/stack/report.ts';

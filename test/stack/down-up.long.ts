@@ -1,10 +1,11 @@
 import { rm } from 'node:fs/promises';
 import { get, request } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { moveLeadership } from '../../source/actions/profile/leave-leadership.ts';
+import { moveLeadership } from '../../source/actions/profile/move-leadership.ts';
 import { secretsFile } from '../../source/engine/compose/secrets.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine } from '../../source/engine/types.ts';
+import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { runCli } from '../helpers/cli.ts';
 import {
   containerOf,
@@ -18,8 +19,7 @@ import {
   status,
 } from '../helpers/stack.ts';
 import { stackEnvironment } from '../helpers/stack-environment.ts';
-import { withActionDependencies } from '../helpers/stack-means.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 /** The environment of a second stack that runs next to the first. */
 const secondStackEnv = stackEnvironment('172.26', 26_000);

@@ -1,6 +1,6 @@
 import { beforeAll, test } from 'vitest';
 import { ensureStack } from '../helpers/stack.ts';
-import { runProfileSequence } from './walk.ts';
+import { runProfileSequence } from './profile-sequence.ts';
 
 beforeAll(ensureStack);
 

@@ -2,11 +2,11 @@ import { spawn } from 'node:child_process';
 import { beforeEach, expect, test } from 'vitest';
 import { readSyncNodeCount } from '../../source/systems/patroni/actions/sync.ts';
 import { openRedisNodes, readReplicaPriority } from '../../source/systems/redis/actions/nodes.ts';
+import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { runCli } from '../helpers/cli.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { docker, ensureStack, eventually, projectArgs, stackLabels } from '../helpers/stack.ts';
-import { withActionDependencies } from '../helpers/stack-means.ts';
 import {
   changeTo,
   isHealthyProfile,
@@ -14,7 +14,7 @@ import {
   runProfileSequence,
   settingsOf,
   waitForSettledSettings,
-} from './walk.ts';
+} from './profile-sequence.ts';
 
 beforeEach(ensureStack); // a test that failed midway leaves another profile running
 

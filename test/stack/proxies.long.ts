@@ -1,13 +1,13 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { openStatsPage } from '../../source/systems/haproxy/statistics.ts';
+import { openStatsPage } from '../../source/systems/haproxy/stats-page.ts';
 import { waitForReason } from '../doctor/advice.ts';
-import { longestGap, startIndependentClient } from '../drills/outsider.ts';
-import { withActions } from '../helpers/acting.ts';
+import { longestGap, startIndependentClient } from '../drills/independent-client.ts';
+import { withActionDependencies } from '../helpers/action-dependencies.ts';
+import { withActions } from '../helpers/action-driver.ts';
 import { runCli } from '../helpers/cli.ts';
 import { execInService, resultOf, runDrillWithReport, sql } from '../helpers/drill.ts';
 import { eventually, injectFaultForTest, okReport, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
-import { withActionDependencies } from '../helpers/stack-means.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 // HAProxy and PgBouncer in front of the database: their effect on clients is reported, and measured in drills.
 

@@ -5,7 +5,7 @@ import { connectEngine } from '../../source/engine/connect.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { patroniConnectionTo, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
-import { openRedisSession } from '../../source/systems/redis/ask/session.ts';
+import { openRedisSession } from '../../source/systems/redis/probes/session.ts';
 import {
   isLeaderKeyDeleted,
   keyChanges,

@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { countdown } from '../../source/base/countdown.ts';
 import { StackError } from '../../source/base/errors.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
-import { openEtcdGrpcProbe } from '../../source/systems/etcd/ask/client.ts';
+import { openEtcdGrpcProbe } from '../../source/systems/etcd/probes/client.ts';
 import type { Probe } from '../../source/systems/kit/connection.ts';
 import { accessTo, closedPort, startServer } from './fake-server.ts';
 

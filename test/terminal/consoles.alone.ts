@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, inject, onTestFinished, test } from 'vites
 import { commandLines } from '../helpers/command-lines.ts';
 import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import { containerOf, ensureStack, eventually, injectFaultForTest, projectArgs } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

@@ -3,7 +3,7 @@ import { readDrillHistory } from '../../source/drills/report/history.ts';
 import { findDrillLeftovers, resultOf, testProcessMarker } from '../helpers/drill.ts';
 import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import { containerOf, ensureStack, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

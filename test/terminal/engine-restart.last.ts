@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { now, openTerminal } from '../helpers/pty.ts';
 import { docker, ensureStack, eventually, projectArgs, waitUntilHealthy } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 import {
   countingScript,
   countLoggedLines,

@@ -4,9 +4,9 @@ import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import type { StackView } from '../../source/monitor/types.ts';
 import type { Report } from '../../source/stack/report.ts';
-import { runStackDiscovery } from '../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
 import { containerOf, ensureStack, eventually, injectFaultForTest, project, status } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 const intervalMs = 1_000;
 

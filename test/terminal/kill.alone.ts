@@ -1,7 +1,7 @@
 import { beforeAll, expect, inject, onTestFinished, test } from 'vitest';
 import { now, openTerminal } from '../helpers/pty.ts';
 import { containerOf, engineEvents, ensureStack, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

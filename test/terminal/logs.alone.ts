@@ -6,7 +6,7 @@ import { generatedLinePattern, startGenerator } from '../helpers/log-generator.t
 import { now } from '../helpers/pty.ts';
 import { selectService } from '../helpers/select-service.ts';
 import { ensureStack } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

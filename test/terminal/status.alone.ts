@@ -10,7 +10,7 @@ import {
   status,
   waitUntilHealthy,
 } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

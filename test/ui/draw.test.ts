@@ -5,7 +5,7 @@ import type { StackView } from '../../source/monitor/types.ts';
 import type { DrillProgress } from '../../source/systems/kit/drills/types.ts';
 import { createTheme } from '../../source/text/theme.ts';
 import { drawScreen } from '../../source/ui/frame/draw.ts';
-import { drawLayers } from '../../source/ui/frame/layered.ts';
+import { drawLayers } from '../../source/ui/frame/draw-layers.ts';
 import { initialState, type Layer, type UiState } from '../../source/ui/layers.ts';
 import { createLogsModel } from '../../source/ui/logs/log.ts';
 import { openLogLayer, withLogMessage } from '../../source/ui/logs/state-logs.ts';

@@ -2,12 +2,12 @@ import { PassThrough, Writable } from 'node:stream';
 import { render, Text, useInput } from 'ink';
 import { createElement } from 'react';
 import { afterAll, expect, test } from 'vitest';
+import { keyBindings } from '../../source/keys/bindings.ts';
 import { chordsOf } from '../../source/keys/chord.ts';
 import { resolveChord } from '../../source/keys/resolve.ts';
-import { keyBindings } from '../../source/keys/table.ts';
 import type { KeyBinding } from '../../source/keys/types.ts';
-import { interceptTerminalReports } from '../../source/ui/listen.ts';
-import { expectWithinMs } from '../helpers/within.ts';
+import { interceptTerminalReports } from '../../source/ui/terminal/intercept-reports.ts';
+import { expectWithinMs } from '../helpers/time-limits.ts';
 
 /** The bytes that a terminal sends for each key (xterm in its normal modes). */
 const sent: Record<string, string> = {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { createTheme } from '../../source/text/theme.ts';
 import { drawScreen } from '../../source/ui/frame/draw.ts';
-import { drawLayers } from '../../source/ui/frame/layered.ts';
+import { drawLayers } from '../../source/ui/frame/draw-layers.ts';
 import type { ScreenModel } from '../../source/ui/frame/screen.ts';
 import { initialState, type Layer, type UiState } from '../../source/ui/layers.ts';
 import { createLogsModel } from '../../source/ui/logs/log.ts';

@@ -2,8 +2,8 @@ import { StackError } from '../../base/errors.ts';
 import { formatBytes, plural } from '../../base/format.ts';
 import { type ComposeFile, profilesOf, servicesInProfile } from '../../engine/compose/compose-file.ts';
 import type { Action, ActionPreview } from '../../systems/kit/types.ts';
-import { readProfilePlanInput } from './facts.ts';
 import { type ProfilePlan, planProfileChange } from './plan.ts';
+import { readProfilePlanInput } from './plan-input.ts';
 import { runProfileChange } from './run.ts';
 
 /** Returns one action for each profile of a compose file, in file order. */

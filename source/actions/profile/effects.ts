@@ -1,10 +1,10 @@
 import { formatBytes, formatList } from '../../base/format.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { roleOfComposeService } from '../../systems/find/survey.ts';
+import { roleOfComposeService } from '../../systems/find/stack-discovery.ts';
 import type { MemberCountChange, PlannedSwitchover } from '../../systems/kit/actions/scale-down.ts';
 import { type SystemWithOperations, sortDependentsFirst } from '../operable-systems.ts';
-import type { ProfilePlanInput } from './facts.ts';
-import type { DepartingContainer } from './leave-remove.ts';
+import type { ProfilePlanInput } from './plan-input.ts';
+import type { DepartingContainer } from './remove-services.ts';
 
 type Change = {
   readonly facts: ProfilePlanInput;

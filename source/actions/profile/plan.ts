@@ -1,17 +1,17 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
+import { inferActiveProfile } from '../../engine/compose/active-profile.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { inferActiveProfile } from '../../engine/compose/compose-roster.ts';
 import type { RowReading } from '../../stack/report.ts';
-import { roleOfComposeService } from '../../systems/find/survey.ts';
+import { roleOfComposeService } from '../../systems/find/stack-discovery.ts';
 import type { PlannedSwitchover, ProfileStep } from '../../systems/kit/actions/scale-down.ts';
 import { containerRow, memberOfTarget } from '../../systems/kit/actions/targets.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
-import { createBlocker, type ProfileBlocker, type ProfilePlanInput, servicesToStart } from './facts.ts';
-import { planLeadershipMoves } from './leave-moves.ts';
-import { type DepartingContainer, removeCommandText, sortInRemovalOrder } from './leave-remove.ts';
+import { createBlocker, type ProfileBlocker, type ProfilePlanInput, servicesToStart } from './plan-input.ts';
+import { planLeadershipMoves } from './plan-switchovers.ts';
+import { type DepartingContainer, removeCommandText, sortInRemovalOrder } from './remove-services.ts';
 
 /**
  * Plans a profile change from the current state: start the missing services, move leadership to members that remain,

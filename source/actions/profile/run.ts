@@ -6,10 +6,10 @@ import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../operable-systems.ts';
-import { moveLeadership } from './leave-leadership.ts';
-import { removeServices } from './leave-remove.ts';
 import { saveMemoryUsage } from './memory.ts';
+import { moveLeadership } from './move-leadership.ts';
 import type { ProfilePlan } from './plan.ts';
+import { removeServices } from './remove-services.ts';
 
 export type ProfileChangeOptions = {
   readonly dependencies: ActionDependencies;

@@ -2,10 +2,10 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { limitYoungGenerationSize } from '../../base/young-generation.ts';
-import type { DrillFile } from '../../drills/chain.ts';
+import type { DrillFile } from '../../drills/drill-file.ts';
 import { setCancellableTimeout } from '../after.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { whenAborted } from '../logs/logs-choice.ts';
+import { whenAborted } from '../logs/logs-sources.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { formatDrillList, runDrills } from './drill.ts';
 import { createTerminalPrompt } from './drill-confirm.ts';
@@ -31,7 +31,7 @@ export async function drillCommand(options: CommandDependencies): Promise<number
   let file: DrillFile | undefined;
   try {
     if (path !== undefined)
-      file = await untilAborted(signal, async () => (await import('../../drills/chain.ts')).openDrillFile(path));
+      file = await untilAborted(signal, async () => (await import('../../drills/drill-file.ts')).openDrillFile(path));
   } catch (error) {
     if (signal.aborted) return 130;
     throw error;

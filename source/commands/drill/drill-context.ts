@@ -1,11 +1,11 @@
 import type { App } from '../../base/app.ts';
 import { findApps } from '../../drills/app/discover-apps.ts';
-import { createDrillRunner, type DrillRunner } from '../../drills/drilling.ts';
+import { createDrillRunner, type DrillRunner } from '../../drills/runner.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import { ensureNettools } from '../../engine/nettools.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { loadProjectConfig } from '../../systems/find/project-config.ts';
-import { runStackDiscovery } from '../../systems/find/survey.ts';
+import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import type { DrillMonitor, StackState } from '../../systems/kit/drills/types.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
 

@@ -1,8 +1,8 @@
 import { applicableDrills } from '../../drills/choose.ts';
-import type { DrillControllerDependencies } from '../../drills/drills.ts';
+import type { DrillControllerDependencies } from '../../drills/controller.ts';
 import { healJournals, isAbandonedEntry } from '../../drills/journal/heal.ts';
 import { openJournal } from '../../drills/journal/journal.ts';
-import { createHealDependencies } from '../stack/healing.ts';
+import { createHealDependencies } from '../stack/heal-dependencies.ts';
 
 /** Builds the dependencies for running drills from the terminal UI. */
 export function createScreenDrillDependencies(

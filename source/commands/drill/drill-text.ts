@@ -7,7 +7,7 @@ import {
   formatPredictedRange,
   formatTimeLimit,
 } from '../../drills/format-durations.ts';
-import { measuredSystems } from '../../drills/measured.ts';
+import { measuredSystems } from '../../drills/measured-systems.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
 import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
 import type { DrillPlan, DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/types.ts';
@@ -22,7 +22,7 @@ import {
   type TextOptions,
   wrapWords,
 } from '../../text/plain-table.ts';
-import { phaseLegend, writeTimelineLegend, writeTimelineLines } from './drill-band.ts';
+import { phaseLegend, writeTimelineLegend, writeTimelineLines } from './write-timeline.ts';
 
 const colours = { passed: 'green', failed: 'red', inconclusive: 'yellow', 'not-run': 'magenta' } as const;
 /** How many lost write ids to print; the JSON and HTML reports contain the first hundred. */

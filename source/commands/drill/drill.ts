@@ -3,12 +3,12 @@ import { type App, parseApps } from '../../base/app.ts';
 import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
 import { redactedAppName } from '../../drills/app/app.ts';
 import { drillCatalogue } from '../../drills/catalogue.ts';
-import type { DrillFile, DrillSequenceStep, WaitCondition } from '../../drills/chain.ts';
 import { applicableDrills, findDrill } from '../../drills/choose.ts';
-import type { DrillRunner } from '../../drills/drilling.ts';
+import type { DrillFile, DrillSequenceStep, WaitCondition } from '../../drills/drill-file.ts';
 import { formatDrillDuration } from '../../drills/format-durations.ts';
 import { pickRandomDrills } from '../../drills/random.ts';
 import { isWritable } from '../../drills/recovery.ts';
+import type { DrillRunner } from '../../drills/runner.ts';
 import { requireValidFiles } from '../../stack/snapshot.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type {

@@ -1,7 +1,7 @@
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { healAtStart } from '../stack/heal.ts';
-import { createHealDependencies } from '../stack/healing.ts';
+import { createHealDependencies } from '../stack/heal-dependencies.ts';
 
 /** Undoes faults left over from an earlier run at startup, unless the UI will offer to do so. Returns those remaining. */
 export async function healLeftoverFaults(

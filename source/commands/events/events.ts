@@ -4,9 +4,9 @@ import { connectEngine } from '../../engine/connect.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
-import { whenAborted } from '../logs/logs-choice.ts';
 import { parseSince } from '../logs/logs-flags.ts';
 import { openPipeOutput } from '../logs/logs-output.ts';
+import { whenAborted } from '../logs/logs-sources.ts';
 import { defaultLookbackMs, loadPastEvents } from './events-backlog.ts';
 import { followEvents, printPastEvents } from './events-print.ts';
 import { createTextEventFormat, jsonEventFormat } from './events-text.ts';
@@ -34,7 +34,7 @@ export async function eventsCommand(dependencies: CommandDependencies): Promise<
   };
   const printEmptyNotice = async (text: string) => (flags.json ? print(text) : stdout.write(`${text}\n`));
   if (flags.from !== undefined) {
-    const { formatRecordedEvents } = await import('./events-from.ts');
+    const { formatRecordedEvents } = await import('./events-recorded.ts');
     const lines = formatRecordedEvents(flags.from, { since: flags.since, format, print });
     void output.write(Buffer.from(lines.join('')));
     if (lines.length === 0) await printEmptyNotice('the recording has no events in that time range');

@@ -7,9 +7,9 @@ import { createStackLogFollower } from '../../logs/follow/following.ts';
 import { compareTimestamps } from '../../logs/merge.ts';
 import type { LogLine, LogTimestamp } from '../../logs/types.ts';
 import { setCancellableTimeout } from '../after.ts';
-import { createLogSourceRegistry, type LogsCommandOptions, resolveLogSelection, whenAborted } from './logs-choice.ts';
 import { createLogErrorReporter } from './logs-errors.ts';
 import { parseSince } from './logs-flags.ts';
+import { createLogSourceRegistry, type LogsCommandOptions, resolveLogSelection, whenAborted } from './logs-sources.ts';
 
 const flushMs = 1_000;
 /** Overlap at the archive's end that is checked for duplicates: stdout and stderr lines can arrive out of sequence. */

@@ -3,9 +3,9 @@ import { createStackLogFollower, type HeadlessLogFollower } from '../../logs/fol
 import { isLogSourceSelected, type LogOrigin } from '../../logs/source-names.ts';
 import type { LogTimestamp } from '../../logs/types.ts';
 import { setCancellableTimeout } from '../after.ts';
-import { reuseFirstConnection } from './logs-choice.ts';
 import { createLogErrorReporter, type LogErrorReporter } from './logs-errors.ts';
 import type { LogPrinter } from './logs-printer.ts';
+import { reuseFirstConnection } from './logs-sources.ts';
 
 export type LiveLogOptions = {
   readonly connect: () => Promise<Engine>;

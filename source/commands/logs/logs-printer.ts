@@ -1,7 +1,7 @@
 import { createLogMerge, type LogMerge, type LogMergeInput, type QueuedLogLine } from '../../logs/merge.ts';
 import type { LogLevel, LogSink } from '../../logs/types.ts';
+import type { LogLineFilter } from './logs-filter.ts';
 import type { PipeOutput } from './logs-output.ts';
-import type { LogLineFilter } from './logs-select.ts';
 import type { LogFormatter } from './logs-text.ts';
 
 export type LogPrinter = {

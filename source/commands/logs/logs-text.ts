@@ -7,9 +7,9 @@ import { parseLogLine } from '../../logs/parse-line.ts';
 import { toSanitizedSpans } from '../../logs/sanitize.ts';
 import { logSourceName } from '../../logs/source-names.ts';
 import type { LogLevel } from '../../logs/types.ts';
-import { serviceColourOf, serviceColours } from '../../text/service-hues.ts';
-import type { LogSourceRegistry } from './logs-choice.ts';
-import { decodeLogLine } from './logs-select.ts';
+import { serviceColourOf, serviceColours } from '../../text/service-colours.ts';
+import { decodeLogLine } from './logs-filter.ts';
+import type { LogSourceRegistry } from './logs-sources.ts';
 
 /** Formats lines for output. The caller owns the returned buffer. */
 export type LogFormatter = (lines: readonly QueuedLogLine[]) => Buffer;

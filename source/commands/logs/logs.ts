@@ -3,18 +3,18 @@ import { openArchive } from '../../logs/archive/archive-read.ts';
 import { createRegexMatcher } from '../../logs/finder/finder-matcher.ts';
 import { nameReplicas } from '../../logs/source-names.ts';
 import { readArchivedLogs } from './logs-archived.ts';
+import { createLevelTracker, createLogFilter } from './logs-filter.ts';
+import { parseSince } from './logs-flags.ts';
+import { readLiveLogs } from './logs-live.ts';
+import { openPipeOutput } from './logs-output.ts';
+import { createLogPrinter } from './logs-printer.ts';
 import {
   createLogSourceRegistry,
   type LogsCommandOptions,
   resolveLogSelection,
   validateServiceNames,
   whenAborted,
-} from './logs-choice.ts';
-import { parseSince } from './logs-flags.ts';
-import { readLiveLogs } from './logs-live.ts';
-import { openPipeOutput } from './logs-output.ts';
-import { createLogPrinter } from './logs-printer.ts';
-import { createLevelTracker, createLogFilter } from './logs-select.ts';
+} from './logs-sources.ts';
 import { createJsonLogFormatter, createTextLogFormatter } from './logs-text.ts';
 
 /**

@@ -7,11 +7,11 @@ import { serveMetrics } from '../../metrics/server.ts';
 import { isFirstPollComplete } from '../../monitor/store.ts';
 import type { Level } from '../../stack/report.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { whenAborted } from '../logs/logs-choice.ts';
+import { whenAborted } from '../logs/logs-sources.ts';
 import { openMonitor } from '../open-monitor.ts';
 import { watchDrillReports } from '../recording/recording-drills.ts';
-import { loadReceivers, runAlertNotifiers } from './notifying.ts';
-import { lockMetricsProcess } from './watcher.ts';
+import { lockMetricsProcess } from './metrics-process.ts';
+import { loadReceivers, runAlertNotifiers } from './notifiers.ts';
 
 /**
  * `paws-top metrics`: monitors without a UI until interrupted, serves Prometheus metrics and sends alerts. An

@@ -3,7 +3,7 @@ import { clip, formatBytes } from '../../base/format.ts';
 import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { whenAborted } from '../logs/logs-choice.ts';
+import { whenAborted } from '../logs/logs-sources.ts';
 import { validateNewRecordingName } from '../recording-path.ts';
 import { formatElapsed } from '../stack/progress.ts';
 import { watchDrillReports } from './recording-drills.ts';

@@ -6,8 +6,8 @@ import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
+import type { LeadershipMover } from './leadership-mover.ts';
 import type { Progress } from './progress.ts';
-import type { LeadershipMover } from './up-move.ts';
 
 /**
  * Before shutdown, moves leadership to the core members (those in every profile) and stops the others, so that any

@@ -14,15 +14,15 @@ import { connectEngine } from '../../engine/connect.ts';
 import { lastLines, type RunSubprocess } from '../../engine/run.ts';
 import { createEngineCliRunners } from '../../engine/setup/setup.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
-import { observabilityProjectLabel, observabilityProjectName } from '../../systems/find/graphs.ts';
+import { observabilityProjectLabel, observabilityProjectName } from '../../systems/find/dashboards.ts';
 import { resolveComposeProject } from '../action-dependencies.ts';
-import { stopMetricsProcess } from '../metrics/watcher.ts';
+import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { rejectSwarmStack } from '../swarm/down.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { moveLeadersToCoreMembers } from './down-switchover.ts';
+import { createLeadershipMover, type LeadershipMover } from './leadership-mover.ts';
 import { createProgress, type Progress } from './progress.ts';
 import type { StackCommandOptions } from './up.ts';
-import { createLeadershipMover, type LeadershipMover } from './up-move.ts';
 
 export type DownOptions = StackCommandOptions & {
   /** Remove the data too. */

@@ -11,7 +11,7 @@ import {
   projectFileName,
   usesCurrentFolder,
 } from '../../systems/find/project-config.ts';
-import { runStackDiscovery } from '../../systems/find/survey.ts';
+import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 
 /** `paws-top init`: writes the discovered services to a project file for the user to correct. */

@@ -1,5 +1,5 @@
-import { isChangeStillSettling, readProfilePlanInput } from '../../actions/profile/facts.ts';
 import { type ProfilePlan, planProfileChange } from '../../actions/profile/plan.ts';
+import { isChangeStillSettling, readProfilePlanInput } from '../../actions/profile/plan-input.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 
 /** Returns the profile plan as soon as nothing blocks it, or the latest plan once `timeoutMs` has elapsed. */

@@ -10,9 +10,9 @@ import { imageStates } from '../../engine/compose/images.ts';
 import { findPortConflicts } from '../../engine/compose/preflight.ts';
 import { secretsFile } from '../../engine/compose/secrets.ts';
 import { lastLines, type RunSubprocess } from '../../engine/run.ts';
-import { observabilityProjectName } from '../../systems/find/graphs.ts';
-import { retryOnce } from '../../systems/kit/until.ts';
-import { startMetricsProcess } from '../metrics/watcher.ts';
+import { observabilityProjectName } from '../../systems/find/dashboards.ts';
+import { retryOnce } from '../../systems/kit/poll.ts';
+import { startMetricsProcess } from '../metrics/metrics-process.ts';
 import { buildStackImages, type UpContext } from './up-prepare.ts';
 import { waitUntilHealthy } from './up-wait.ts';
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { listProjectVolumes } from '../../actions/profile/roster.ts';
+import { listProjectVolumes } from '../../actions/profile/declared-members.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import {
@@ -18,9 +18,9 @@ import { ensureSecrets, type SecretsSource } from '../../engine/compose/secrets.
 import { createRun, type RunSubprocess } from '../../engine/run.ts';
 import type { EngineSetup } from '../../engine/setup/setup.ts';
 import { readMachineInfo, withSystemPath } from '../../engine/setup/setup-machine.ts';
-import { readStaleNatRules, removeStaleNatRules } from '../../engine/stale-rules.ts';
+import { readStaleNatRules, removeStaleNatRules } from '../../engine/stale-nat-rules.ts';
 import { stateDir } from '../../engine/state-dir.ts';
-import { retryOnce } from '../../systems/kit/until.ts';
+import { retryOnce } from '../../systems/kit/poll.ts';
 import type { Progress, ProgressOutput } from './progress.ts';
 
 /** The context of `up` once the engine is available. */

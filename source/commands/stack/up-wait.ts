@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../base/format.ts';
 import { compareByName } from '../../base/topology.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
-import { createLogRedactor } from '../../engine/compose/masker.ts';
+import { createLogRedactor } from '../../engine/compose/log-redactor.ts';
 import { isOneOff, withReplicaNames } from '../../engine/replicas.ts';
 import { lastLines, type RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';

@@ -1,6 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
+import { requireProfile } from '../../engine/compose/active-profile.ts';
 import {
   createComposeRunner,
   openComposeProject,
@@ -8,22 +9,21 @@ import {
   requireSuccess,
 } from '../../engine/compose/compose.ts';
 import { type ComposeService, profilesOf, servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { requireProfile } from '../../engine/compose/compose-roster.ts';
 import { startContainers } from '../../engine/compose/compose-start.ts';
 import { imageStates, pruneReplacedImages } from '../../engine/compose/images.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import { withReplicaNames } from '../../engine/replicas.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { type EngineSetup, ensureEngine } from '../../engine/setup/setup.ts';
-import { retryOnce } from '../../systems/kit/until.ts';
+import { retryOnce } from '../../systems/kit/poll.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { untilAborted } from '../until-aborted.ts';
+import { createLeadershipMover, type LeadershipMover, type OpenActionDependencies } from './leadership-mover.ts';
 import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
-import { findContainersOutsideProfile, removeContainersOutsideProfile } from './up-leave.ts';
-import { createLeadershipMover, type LeadershipMover, type OpenActionDependencies } from './up-move.ts';
-import { createExtraServiceFinder } from './up-needed.ts';
+import { createExtraServiceFinder } from './up-extra-services.ts';
 import { buildStackImages, createEarlyRootfsBuild, runUpPreflight, type UpContext } from './up-prepare.ts';
-import { moveLeadersBeforeRecreate } from './up-renew.ts';
+import { moveLeadersBeforeRecreate } from './up-recreate.ts';
+import { findContainersOutsideProfile, removeContainersOutsideProfile } from './up-remove.ts';
 import { projectContainersOf, type ReadinessCheck, waitUntilHealthy } from './up-wait.ts';
 
 /** The options that `up` and `down` share. */

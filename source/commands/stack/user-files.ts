@@ -16,7 +16,7 @@ export async function loadUserFiles(flags: Flags, command: string | null, env: N
   if (flags.deadMan !== undefined) return;
   if (flags.config !== undefined) {
     if (toleratesInvalidConfig.includes(command) && !flags.wait) return;
-    await (await import('../../engine/listed.ts')).openMembersFileEngine(resolve(flags.config), env);
+    await (await import('../../engine/members-file-engine.ts')).openMembersFileEngine(resolve(flags.config), env);
     return;
   }
   if (flags.composeFile !== undefined || (command !== 'up' && !existsSync('.env'))) return;

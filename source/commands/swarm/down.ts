@@ -1,10 +1,10 @@
-import { listProjectVolumes } from '../../actions/profile/roster.ts';
+import { listProjectVolumes } from '../../actions/profile/declared-members.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural } from '../../base/format.ts';
 import { removeSecrets } from '../../engine/compose/secrets.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { nodeName } from '../../engine/swarm/task.ts';
-import { pollUntil } from '../../systems/kit/until.ts';
+import { pollUntil } from '../../systems/kit/poll.ts';
 import { hasLabel, placementLabels, runOnSwarm, type SwarmContext, type SwarmOptions, stackListArgs } from './nodes.ts';
 
 /** `down --swarm`: removes the stack. A volume can only be removed through the engine of its own node. */

@@ -11,11 +11,11 @@ import type {
   Ledger,
   StackState,
 } from '../../systems/kit/drills/types.ts';
-import { type InjectionWatch, toMonotonicMs, watchInjection } from '../clock.ts';
-import type { DrillSafetyNet } from '../journal/safety.ts';
+import { type InjectionWatch, toMonotonicMs, watchInjection } from '../injection-time.ts';
+import type { DrillSafetyNet } from '../journal/safety-net.ts';
 import type { DrillRecorder } from '../recorder.ts';
 import { canCauseSplitBrain, leaderOf } from '../recovery.ts';
-import { bindRequestFaults, findRequestFault } from '../requests.ts';
+import { bindRequestFaults, findRequestFault } from '../request-faults.ts';
 import { partitionedHostOf } from './fault-host.ts';
 import { needsNetworkHelper } from './fault-network.ts';
 import { type PreparedFault, prepareFault } from './faults.ts';

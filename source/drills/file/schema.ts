@@ -5,8 +5,8 @@ import { unionChosenBy } from '../../engine/files/validate.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { Fault, LimitsBySystem, MeasuredSystem } from '../../systems/kit/drills/types.ts';
 import { drillCatalogue } from '../catalogue.ts';
-import { measuredSystems, proxyWriteSupportOf } from '../measured.ts';
-import { requestFaultNames } from '../requests.ts';
+import { measuredSystems, proxyWriteSupportOf } from '../measured-systems.ts';
+import { requestFaultNames } from '../request-faults.ts';
 import { roleSelectors } from '../targets.ts';
 
 /** A condition that a step can wait for: the verdict is ok, or a system accepts writes. */

@@ -5,7 +5,7 @@ import { stateDir } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { isEntryOnEngine } from './journal.ts';
 import { parseJournalEntry } from './journal-entry.ts';
-import { readDirOrEmpty } from './left-behind.ts';
+import { readDirOrEmpty } from './leftovers.ts';
 
 /**
  * A fault journal entry and the time it ended (`endedAt`, epoch ms; null while active). An entry with nothing to undo

@@ -7,7 +7,7 @@ import { isSystemUndoStep } from '../../systems/kit/drills/fault-kinds.ts';
 import type { JournalEntry, UndoStep } from '../../systems/kit/drills/types.ts';
 import { isEntryOnEngine, type Journal } from './journal.ts';
 import { withLock } from './lock.ts';
-import { isProcessAlive } from './owner.ts';
+import { isProcessAlive } from './process-identity.ts';
 
 /** Applies one undo step. Resolves with a description, or null if there was nothing to do. @throws StackError */
 export type ApplyUndo = (undo: UndoStep, entry: JournalEntry, engine: Engine) => Promise<string | null>;

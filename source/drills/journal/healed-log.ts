@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { appendFile, mkdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { stateDir } from '../../engine/state-dir.ts';
-import { healedLogName } from './left-behind.ts';
+import { healedLogName } from './leftovers.ts';
 
 /** A record of an undo by the watchdog, for the next start to report. `at` is epoch ms. */
 export type HealedRecord = { readonly at: number; readonly project: string; readonly text: string };

@@ -7,7 +7,7 @@ import { projectFileNames } from '../../engine/address.ts';
 import { isSameEngine, stateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { parseJournalEntry } from './journal-entry.ts';
-import { readDirOrEmpty } from './left-behind.ts';
+import { readDirOrEmpty } from './leftovers.ts';
 
 /** The faults that are or may be active. Each has one file, written before the injection and removed after the undo. */
 export type Journal = {

@@ -1,9 +1,9 @@
 import { toProblem } from '../../base/errors.ts';
 import type { Ledger } from '../../systems/kit/drills/types.ts';
 import { ledgerRunIdOf } from '../ledgers.ts';
-import { backendSystemOf } from '../measured.ts';
+import { backendSystemOf } from '../measured-systems.ts';
 import type { DrillRecorder } from '../recorder.ts';
-import type { DrillSafetyNet } from './safety.ts';
+import type { DrillSafetyNet } from './safety-net.ts';
 
 /** Exceeds the duration of any drill apart from its fault. If the process dies sooner, cleanup runs immediately. */
 const cleanupTimeoutMs = 900_000;

@@ -3,7 +3,7 @@ import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { currentProcessIdentity, isProcessAlive, type ProcessIdentity } from './owner.ts';
+import { currentProcessIdentity, isProcessAlive, type ProcessIdentity } from './process-identity.ts';
 
 export type FileLock = { release(): Promise<void> };
 

@@ -6,7 +6,7 @@ import { shareSshLogins } from '../../engine/ssh/connection.ts';
 import { type HealOptions, healJournals } from './heal.ts';
 import { appendHealedRecord } from './healed-log.ts';
 import { openJournal } from './journal.ts';
-import { isProcessAlive, isSameProcess, type ProcessIdentity } from './owner.ts';
+import { isProcessAlive, isSameProcess, type ProcessIdentity } from './process-identity.ts';
 
 /** The arguments that a watchdog receives on its command line. */
 export type WatchdogArguments = { readonly project: string; readonly owner: ProcessIdentity };

@@ -1,6 +1,6 @@
 import type { DrillReport, MeasuredSystem } from '../../systems/kit/drills/types.ts';
 import { formatDrillDuration, median } from '../format-durations.ts';
-import { measuredSystems } from '../measured.ts';
+import { measuredSystems } from '../measured-systems.ts';
 import { type DrillMetric, drillMetrics } from '../repeat.ts';
 
 /** How one metric of a drill's newest run compares with the earlier runs. */

@@ -1,7 +1,7 @@
 import { formatCount, missingValue, plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import { describeLostWrites, formatDrillDuration, formatPredictedRange } from '../format-durations.ts';
-import { writeTargetTitleOf } from '../measured.ts';
+import { writeTargetTitleOf } from '../measured-systems.ts';
 import { drillMetricLabels, drillMetrics, type MetricSpread, summarizeRuns } from '../repeat.ts';
 import { escapeMarkup } from './markup.ts';
 

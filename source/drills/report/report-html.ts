@@ -2,7 +2,7 @@ import { formatCount, plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import { formatAppRecovery, formatRemedies } from '../app/judge.ts';
 import { describeLostWrites, formatDrillDuration } from '../format-durations.ts';
-import { writeTargetTitleOf } from '../measured.ts';
+import { writeTargetTitleOf } from '../measured-systems.ts';
 import { type StepProblem, worstVerdict } from '../repeat.ts';
 import { overloadNotes } from './host-load.ts';
 import { escapeMarkup } from './markup.ts';

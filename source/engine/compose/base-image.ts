@@ -5,7 +5,7 @@ import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
 import { isProcessRunning } from '../is-running.ts';
 import { lastLines, type RunSubprocess, type SubprocessOptions } from '../run.ts';
-import { runSetupAction } from '../setup/setup-act.ts';
+import { runSetupAction } from '../setup/setup-action.ts';
 import { debianMirror } from '../setup/setup-apt.ts';
 import type { MachineInfo } from '../setup/setup-machine.ts';
 import { aptInstall } from '../setup/setup-plan.ts';

@@ -3,7 +3,7 @@ import { engineCandidates, engineSearchContext } from '../address.ts';
 import { findCompose } from '../compose/compose.ts';
 import { createRun, createRunInteractive, type RunInteractive, type RunSubprocess } from '../run.ts';
 import type { Engine } from '../types.ts';
-import { runSetupAction } from './setup-act.ts';
+import { runSetupAction } from './setup-action.ts';
 import { installInstructions } from './setup-advice.ts';
 import { startDaemon } from './setup-daemon.ts';
 import { type MachineInfo, readMachineInfo, withSystemPath } from './setup-machine.ts';

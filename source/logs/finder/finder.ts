@@ -1,4 +1,5 @@
 import type { LogBuffer, LogFinder, LogSearchState, SharedLogMemory } from '../types.ts';
+import { createMatchRangeCache } from './finder-highlights.ts';
 import {
   type RegexSpec,
   type SearchFailure,
@@ -6,11 +7,10 @@ import {
   type SearchWorkspace,
   searchFailureMessages,
 } from './finder-jobs.ts';
-import { createMatchRangeCache } from './finder-marks.ts';
 import { parseSearchPattern } from './finder-pattern.ts';
 import { createSlotQueue } from './finder-queue.ts';
+import { createSlotMatchResults } from './finder-results.ts';
 import { createSearchThread } from './finder-thread.ts';
-import { createSlotMatchResults } from './finder-verdicts.ts';
 
 /** Maximum lines per job. The worker may return early with only some of them tested. */
 const maxLinesPerJob = 32_768;

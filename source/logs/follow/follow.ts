@@ -4,7 +4,7 @@ import type { Engine, LogRange, LogStream } from '../../engine/types.ts';
 import { createLineAssembler } from '../assemble.ts';
 import type { LogSink, LogTimestamp } from '../types.ts';
 import { createLogBookmark, isEarlierTimestamp } from './follow-bookmark.ts';
-import { createDuplicateLineDetector } from './follow-repeats.ts';
+import { createDuplicateLineDetector } from './follow-duplicates.ts';
 
 /** Returns the timestamp of the multi-line entry that a line belongs to; see entries.ts. */
 export type EntryTracker = (text: Uint8Array, at: LogTimestamp) => LogTimestamp;

@@ -2,7 +2,7 @@ import { toProblem } from '../../base/errors.ts';
 import { stripComposeTempPrefix } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
-import { chooseStack } from '../../systems/find/choose.ts';
+import { chooseStack } from '../../systems/find/choose-stack.ts';
 import { createEntryTracker } from '../entries.ts';
 import { isLogSourceSelected, logSourceName, nameReplicas } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';

@@ -2,9 +2,9 @@ import type { StackError } from '../../base/errors.ts';
 import type { MonitorStore, StackView } from '../types.ts';
 import { createRecorderFile } from './recorder-file.ts';
 import { createMetricsRecorder } from './recorder-metrics.ts';
+import { compressJson, createFrameCompressor } from './recording-compression.ts';
 import { encodeRecord, type RecordKind, recordingHeaderLine, recordKinds } from './recording-file.ts';
 import { minuteMs } from './recording-metrics.ts';
-import { compressJson, createFrameCompressor } from './recording-pack.ts';
 import { createSnapshotEncoder } from './snapshot-codec.ts';
 
 export type RecordingMeta = {

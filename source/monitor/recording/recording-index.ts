@@ -2,9 +2,9 @@ import type { StackEvent } from '../../base/events.ts';
 import { formatDuration, plural } from '../../base/format.ts';
 import type { RecordingMeta } from './recorder.ts';
 import { createRecordedClock } from './recording-clock.ts';
+import { decompressJson } from './recording-compression.ts';
 import { type CorruptRange, type RecordingFile, recordKinds } from './recording-file.ts';
 import { minuteMs } from './recording-metrics.ts';
-import { decompressJson } from './recording-pack.ts';
 
 /** A snapshot's location in the file and its time. */
 export type SnapshotIndexEntry = {

@@ -2,7 +2,7 @@ import { assessSnapshot as assess } from '../../stack/assess.ts';
 import type { Report } from '../../stack/report.ts';
 import { createHistory } from '../history.ts';
 import { forEachMetricRow, trackedMetrics } from '../tracked-metrics.ts';
-import type { RecordedSnapshots } from './recording-past.ts';
+import type { RecordedSnapshots } from './recording-snapshots.ts';
 
 export const minuteMs = 60_000;
 

@@ -1,6 +1,6 @@
 import { meanOfSlots } from '../history-rings.ts';
 import { computePerSecondMetrics, estimateMinuteMetrics, type MinuteMetrics, minuteMs } from './recording-metrics.ts';
-import type { RecordedSnapshots } from './recording-past.ts';
+import type { RecordedSnapshots } from './recording-snapshots.ts';
 
 /** Cache sizes in minutes: two days of coarse data (about 10 kB each with 13 members), and per-second data (50 kB each). */
 const maxCoarseMinutes = 2_880;

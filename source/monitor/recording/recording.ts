@@ -1,15 +1,15 @@
 import { StackError } from '../../base/errors.ts';
 import type { EventCode, StackEvent } from '../../base/events.ts';
-import { isAnnouncement } from '../../stack/announced.ts';
+import { isAnnouncement } from '../../stack/announced-actions.ts';
 import { type Incident, incidentsOf } from '../../stack/incidents.ts';
 import type { SnapshotHistory } from '../types.ts';
 import type { RecordingMeta } from './recorder.ts';
+import { decompressJson } from './recording-compression.ts';
 import { openRecordingFile } from './recording-file.ts';
 import { createRecordedHistory, type RecordedHistory } from './recording-history.ts';
 import { indexRecording } from './recording-index.ts';
 import type { MinuteMetrics } from './recording-metrics.ts';
-import { decompressJson } from './recording-pack.ts';
-import { createRecordedSnapshots } from './recording-past.ts';
+import { createRecordedSnapshots } from './recording-snapshots.ts';
 
 export type OpenedRecording = {
   readonly meta: RecordingMeta;

@@ -1,6 +1,6 @@
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { createByteReader, createByteWriter } from './snapshot-bytes.ts';
-import { applyJsonChanges, diffJson, type Json, type SizedJsonTree, toSizedJsonTree } from './snapshot-shape.ts';
+import { applyJsonChanges, diffJson, type Json, type SizedJsonTree, toSizedJsonTree } from './snapshot-diff.ts';
 import { createValueReader, createValueWriter } from './snapshot-values.ts';
 
 /** An encoded snapshot. A keyframe is the full snapshot as JSON; a delta needs every frame since its keyframe. */

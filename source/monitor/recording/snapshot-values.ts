@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from './snapshot-bytes.ts';
-import type { Json } from './snapshot-shape.ts';
+import type { Json } from './snapshot-diff.ts';
 
 /** The value encodings. These numbers are stored in files, so their meanings must never change. */
 const kinds = {

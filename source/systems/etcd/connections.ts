@@ -9,7 +9,7 @@ import {
   type MemberAddress,
   networkAddressesOf,
   type PasswordFormatter,
-} from '../kit/connection-parts.ts';
+} from '../kit/connection-strings.ts';
 import type { ConnectionString } from '../kit/console-types.ts';
 
 export const buildEtcdConnectionStrings: ConnectionStringsBuilder = (connections) => {

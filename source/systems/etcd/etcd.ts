@@ -1,16 +1,16 @@
-import type { EtcdProbeResult } from '../../base/usage.ts';
+import type { EtcdProbeResult } from '../../base/probe-results.ts';
 import type { EtcdReport, EtcdRow } from '../../stack/report.ts';
 import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
 import { diffEtcdReports, interpretEtcdFact } from './changes.ts';
 import { splitEtcdClusters } from './clusters.ts';
+import { etcdDiscovery } from './discovery.ts';
 import type { EtcdFacts } from './doctor/examine.ts';
-import { etcdDiscovery } from './find.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
 import { assessEtcd, type QuorumState } from './rules.ts';
 
 /** The metrics recorded for each member, in the order of their graphs. */
-export const etcdMetrics: readonly RowMetric<EtcdRow>[] = [
+const etcdMetrics: readonly RowMetric<EtcdRow>[] = [
   latencyMetric('etcd'),
   rowMetric('lag', { key: 'etcd-lag', label: 'raft lag', unit: 'count', minScale: 10 }),
   rowMetric('dbBytes', { key: 'etcd-size', label: 'database size', unit: 'bytes', minScale: MiB, autoBaseline: true }),
@@ -40,9 +40,10 @@ export const etcd: System<Etcd> = {
   counters: ['raftIndex', 'appliedIndex'],
   pane: etcdPane,
   peerReports: etcdPeerReports,
-  probes: { etcd: async () => (await import('./ask/probe.ts')).openEtcdProbe },
-  subscribe: async (emit) => (await import('./ask/watch.ts')).watchEtcdLeaderOnDemand(emit),
-  subscribeToFailover: async (connections, emit) => (await import('./ask/watch.ts')).watchEtcdLeader(connections, emit),
+  probes: { etcd: async () => (await import('./probes/probe.ts')).openEtcdProbe },
+  subscribe: async (emit) => (await import('./probes/watch.ts')).watchEtcdLeaderOnDemand(emit),
+  subscribeToFailover: async (connections, emit) =>
+    (await import('./probes/watch.ts')).watchEtcdLeader(connections, emit),
   writes: {
     role: 'leader',
     ledger: async () => (await import('./drills/ledger.ts')).openEtcdLedgerStore,

@@ -3,7 +3,7 @@ import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
 import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
 import { describeToleratedLoss, type SystemOperations } from '../kit/actions/operations.ts';
 import { redundancyWarnings, type ScaleDownRules } from '../kit/actions/scale-down.ts';
-import { containerPortOf } from '../kit/connection-parts.ts';
+import { containerPortOf } from '../kit/connection-strings.ts';
 import { etcdActions } from './actions/actions.ts';
 import { buildEtcdConnectionStrings } from './connections.ts';
 import { etcdLeadership } from './leadership.ts';

@@ -9,8 +9,8 @@ import {
   rowReading,
   withPresence,
 } from '../../base/presence.ts';
+import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../../base/probe-results.ts';
 import { majorityOf, spareVotes } from '../../base/tolerance.ts';
-import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../../base/usage.ts';
 import type { EtcdReport, EtcdRow, Reason, ReasonCode } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 

@@ -20,7 +20,7 @@ import {
   memberAliasesOf,
   type NetworkedContainer,
 } from './aliases.ts';
-import { type ContainerGroup, chooseStack } from './choose.ts';
+import { type ContainerGroup, chooseStack } from './choose-stack.ts';
 import { configWithoutFiles, fallbackOnStackError, pruneConfigCache, readMemberConfig } from './config.ts';
 import { type DiscoveryRules, noCredentials } from './discovery-types.ts';
 import { resolveContainerEndpoint } from './endpoints.ts';
@@ -238,7 +238,7 @@ function missingContainer(name: string, service: string, project: string, role: 
 export type ClusterConfig = ReturnType<NonNullable<DiscoveryRules['cluster']>>;
 
 /** Sets the configured `cluster` and `keptBy` (the members that store its state) where they differ between members. */
-export function assignClusters(
+function assignClusters(
   members: readonly Member[],
   configured: (member: Member) => ClusterConfig | undefined,
 ): readonly Member[] {

@@ -111,9 +111,9 @@ export const withConfiguredLabels = (
   });
 
 export async function listedMembersOf(file: ProjectFile): Promise<DiscoveredStack> {
-  const found = await (await import('./listed.ts')).discoverListedMembers(file);
+  const found = await (await import('./listed-members.ts')).discoverListedMembers(file);
   if (file.systems.patroni === undefined || file.systems.patroni.settings.postgres?.port !== undefined) return found;
-  return (await import('../patroni/ask/postgres-ports.ts')).withPostgresPorts(found);
+  return (await import('../patroni/probes/postgres-ports.ts')).withPostgresPorts(found);
 }
 
 /** Adds the members listed by address. A listed member that was also discovered is queried through its container. */

@@ -6,7 +6,7 @@ import { createPersistentProbe, formatMemberLabel } from '../kit/connection.ts';
 import type { SystemUndo } from '../kit/types.ts';
 import type { ServerName } from './drains.ts';
 import { type AdminState, adminStateOf, type HaproxyServer, hidesAdminState } from './parse-stats.ts';
-import { isStatsPageReadOnlyError, openStatsPage, type StatsPageClient } from './statistics.ts';
+import { isStatsPageReadOnlyError, openStatsPage, type StatsPageClient } from './stats-page.ts';
 
 const timeoutMs = 6_000;
 

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { type ReadFile, readFirstExisting } from '../find/config.ts';
 import type { ServerFiles } from '../find/discovery-types.ts';
-import { maxTimeToMarkUpMs, roleSelectedByHealthCheck } from './checks.ts';
+import { maxTimeToMarkUpMs, roleSelectedByHealthCheck } from './health-checks.ts';
 import { type HaproxyListener, listenersOf } from './listeners.ts';
 import {
   directiveArguments,

@@ -3,14 +3,14 @@ import type { ChangeEvent } from '../../stack/differences.ts';
 import { createDifference, eventFactFields, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
-import { haproxyDiscovery } from './find.ts';
+import { haproxyDiscovery } from './discovery.ts';
 import { haproxyPane } from './pane.ts';
 import type { HaproxyStatus } from './parse-stats.ts';
 import { predictHaproxyDowntime } from './predict.ts';
 import { assessHaproxy, type HaproxyReport, type HaproxyRow } from './rules.ts';
 
 /** Lists changes in the servers to which each backend sends traffic. */
-export const haproxyChanges = (old: HaproxyReport, now: HaproxyReport): readonly ChangeEvent[] =>
+const haproxyChanges = (old: HaproxyReport, now: HaproxyReport): readonly ChangeEvent[] =>
   pairRowsByName(old.members, now.members).flatMap(({ was, is }) =>
     is.routes.flatMap(({ name, to }) => {
       const before = was.routes.find((route) => route.name === name)?.to;
@@ -28,7 +28,7 @@ export const haproxyChanges = (old: HaproxyReport, now: HaproxyReport): readonly
     }),
   );
 
-export const haproxyMetrics: readonly RowMetric<HaproxyRow>[] = [
+const haproxyMetrics: readonly RowMetric<HaproxyRow>[] = [
   rowMetric('sessions', { key: 'haproxy-sessions', label: 'sessions', unit: 'count', minScale: 10 }),
   rowMetric('queued', { key: 'haproxy-queued', label: 'queued sessions', unit: 'count', minScale: 10 }),
   latencyMetric('haproxy'),
@@ -45,10 +45,11 @@ export const haproxy: System<Haproxy> = {
   metrics: haproxyMetrics,
   pane: haproxyPane,
   status: async () => (await import('./status.ts')).haproxyStatusTable,
-  probes: { haproxy: async () => (await import('./statistics.ts')).openHaproxyProbe },
+  probes: { haproxy: async () => (await import('./stats-page.ts')).openHaproxyProbe },
   writes: {
     backend: 'patroni',
-    connections: async (proxies, direct) => (await import('./through.ts')).connectionsThroughHaproxy(proxies, direct),
+    connections: async (proxies, direct) =>
+      (await import('./write-connections.ts')).connectionsThroughHaproxy(proxies, direct),
     predict: predictHaproxyDowntime,
   },
   operations: async () => (await import('./actions.ts')).haproxyOperations,

@@ -155,7 +155,7 @@ export type BackendDatabases = {
 
 type Addressed = { readonly name: string; readonly aliases: readonly string[] };
 
-export function backendDatabasesOf(
+function backendDatabasesOf(
   { servers }: HaproxyBackend,
   { patroni, redis }: Snapshot,
   assessments: DependencyAssessments,

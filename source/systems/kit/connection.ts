@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import type { Endpoint } from '../../engine/types.ts';
-import { withMemberTimeout } from './deadline.ts';
 import { explainAssumedTlsFailure, noEndpointError, socketFailure } from './failures.ts';
+import { withMemberTimeout } from './timeout.ts';
 
 /** A connection that is reused between probes, until it fails or `isDead` reports that it is unusable. */
 export type ProbeConnection = {

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { DoctorFacts } from '../../doctor/facts-types.ts';
-import { createLogRedactor } from '../../engine/compose/masker.ts';
+import { createLogRedactor } from '../../engine/compose/log-redactor.ts';
 import { readFramedOutput } from '../../engine/demux.ts';
 import type { ContainerDetails, Engine, LogRange } from '../../engine/types.ts';
 import type { PatroniRow, RedisRow } from '../../stack/report.ts';

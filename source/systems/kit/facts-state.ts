@@ -2,7 +2,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { DoctorFacts } from '../../doctor/facts-types.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
 import type { RedisFacts } from '../redis/doctor/examine.ts';
-import { redisReplicationSets } from '../redis/sets.ts';
+import { redisReplicationSets } from '../redis/replication-sets.ts';
 import type { ProbeResults } from '../systems.ts';
 import type { CheckProblem } from './check.ts';
 

@@ -1,5 +1,5 @@
 import { toProblem } from '../../base/errors.ts';
-import { withMemberTimeout } from './deadline.ts';
+import { withMemberTimeout } from './timeout.ts';
 
 /** Timeout in ms for one query to one member. The whole doctor run has three seconds. */
 export const doctorQueryTimeoutMs = 1_500;

@@ -1,7 +1,7 @@
 import type { EventInput, Fact } from '../../base/events.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import { maxOrNull } from '../../base/members.ts';
-import type { PatroniHistoryEntry } from '../../base/usage.ts';
+import type { PatroniHistoryEntry } from '../../base/probe-results.ts';
 import type { ChangeEvent } from '../../stack/differences.ts';
 import type { PatroniReport } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';

@@ -16,7 +16,7 @@ import {
   passwordLiteral,
   percentEncoded,
   toStringLiteral,
-} from '../kit/connection-parts.ts';
+} from '../kit/connection-strings.ts';
 import type { ClientName, ConnectionString } from '../kit/console-types.ts';
 import { nodePostgresSnippet } from './node-postgres.ts';
 

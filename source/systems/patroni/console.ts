@@ -3,7 +3,7 @@ import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
 import { extractCommands } from '../find/command.ts';
 import { noCredentials } from '../find/discovery-types.ts';
 import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
-import { containerPortOf } from '../kit/connection-parts.ts';
+import { containerPortOf } from '../kit/connection-strings.ts';
 
 export const psqlConsole: SystemConsole = {
   clients: ['psql'],

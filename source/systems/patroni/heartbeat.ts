@@ -4,9 +4,9 @@ import type {
   OpenHeartbeatConnection,
   OpenWriteTest,
 } from '../kit/heartbeat.ts';
-import type { PostgresClient } from './ask/postgres-client.ts';
 import { dropLegacyTable, openMemberPostgresClient } from './drills/ledger.ts';
 import { createWriteMarkerStore, isPostgresWritable, type MarkerWriteResult, type WriteMarker } from './markers.ts';
+import type { PostgresClient } from './probes/postgres-client.ts';
 
 /** A marker is overwritten in place, so every value must have the same length. */
 const valueDigits = 16;

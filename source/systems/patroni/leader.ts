@@ -1,8 +1,8 @@
 import { formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import { isKnownDown, type MemberWithPresence, type Presence, presenceOf, withPresence } from '../../base/presence.ts';
+import type { PatroniCluster, PatroniProbeResult, PostgresProbeResult } from '../../base/probe-results.ts';
 import { parseSyncNames } from '../../base/tolerance.ts';
-import type { PatroniCluster, PatroniProbeResult, PostgresProbeResult } from '../../base/usage.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
 type PatroniMemberRow = NonNullable<Snapshot['patroni']>[number];

@@ -1,12 +1,12 @@
 import { formatDuration, formatList } from '../../base/format.ts';
 import type { PatroniRow } from '../../stack/report.ts';
-import { takeoverTimeoutMs } from '../kit/actions/hand-over.ts';
 import {
   describeDowntimeEnd,
   describeToleratedLoss,
   type LeadershipOperations,
   type MemberOutage,
 } from '../kit/actions/operations.ts';
+import { takeoverTimeoutMs } from '../kit/actions/switchover.ts';
 import type { StackState } from '../kit/types.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
 import { patroniSettings } from './drills/settings.ts';

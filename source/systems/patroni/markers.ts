@@ -9,7 +9,7 @@
 import { StackError } from '../../base/errors.ts';
 import type { WriteOutcome } from '../kit/drills/ledger-store.ts';
 import { messageOf, systemErrorCodeOf } from '../kit/failures.ts';
-import type { PostgresClient } from './ask/postgres-client.ts';
+import type { PostgresClient } from './probes/postgres-client.ts';
 
 export type WriteMarkerKind = 'heartbeat' | 'ledger';
 export type WriteMarker = { readonly oid: string; readonly text: string };

@@ -1,4 +1,4 @@
-import { type MemberAddress, toStringLiteral } from '../kit/connection-parts.ts';
+import { type MemberAddress, toStringLiteral } from '../kit/connection-strings.ts';
 
 type SnippetOptions = {
   readonly addresses: readonly MemberAddress[];

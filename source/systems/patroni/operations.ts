@@ -1,13 +1,13 @@
 import { formatDuration } from '../../base/format.ts';
 import type { SystemOperations } from '../kit/actions/operations.ts';
 import { backupAction, prepareLeaderDump } from './actions/backup.ts';
-import { editPatroniSettingAction } from './actions/edit.ts';
+import { editPatroniSettingAction } from './actions/edit-setting.ts';
 import { endPostgresSessionAction } from './actions/end-session.ts';
-import { maintenanceModeActions } from './actions/mode.ts';
+import { maintenanceModeActions } from './actions/maintenance-mode.ts';
 import { reinitialiseReplicaAction } from './actions/reinitialise.ts';
 import { patroniRestartActions } from './actions/restart.ts';
 import { checkRestorable, createRestoreAction, restoreAction } from './actions/restore.ts';
-import { patroniSwitchoverAction } from './actions/switch.ts';
+import { patroniSwitchoverAction } from './actions/switchover-action.ts';
 import { postgresConnectionStrings } from './connections.ts';
 import { patronictlConsole, psqlConsole } from './console.ts';
 import { patroniSettings } from './drills/settings.ts';

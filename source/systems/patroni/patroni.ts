@@ -1,11 +1,11 @@
-import type { PatroniProbeResult, PostgresProbeResult } from '../../base/usage.ts';
+import type { PatroniProbeResult, PostgresProbeResult } from '../../base/probe-results.ts';
 import type { PatroniReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
 import type { PatroniConfigUndo } from './actions/config-undo.ts';
 import { interpretPatroniFact, patroniChanges, patroniPastEvents } from './changes.ts';
 import { patroniClusters } from './clusters.ts';
+import { patroniDiscovery } from './discovery.ts';
 import type { PatroniFacts } from './doctor/examine.ts';
-import { patroniDiscovery } from './find.ts';
 import { patroniMetrics } from './metrics.ts';
 import { patroniPane, patroniPeerReports } from './pane.ts';
 import { assessPatroni } from './rules.ts';
@@ -33,15 +33,15 @@ export const patroni: System<Patroni> = {
   pane: patroniPane,
   peerReports: patroniPeerReports,
   probes: {
-    patroni: async () => (await import('./ask/probe.ts')).openPatroniProbe,
-    postgres: async () => (await import('./ask/postgres.ts')).openPostgresProbe,
+    patroni: async () => (await import('./probes/probe.ts')).openPatroniProbe,
+    postgres: async () => (await import('./probes/postgres.ts')).openPostgresProbe,
   },
   clients: async () => (await import('./clients/clients.ts')).postgresClientQueries,
   hasLeaderChanged: (snapshot) => (snapshot.patroni ?? []).some(({ reading }) => (reading.value?.timeline ?? 1) > 1),
   subscribe: async (emit, onWatchEnded) =>
-    (await import('./ask/keep-patroni-keys.ts')).maintainPatroniKeyWatches(emit, onWatchEnded),
+    (await import('./probes/maintain-key-watches.ts')).maintainPatroniKeyWatches(emit, onWatchEnded),
   subscribeToFailover: async (connections, emit) =>
-    (await import('./ask/watch-leader-key.ts')).watchLeaderKey(connections, emit),
+    (await import('./probes/watch-leader-key.ts')).watchLeaderKey(connections, emit),
   // Each member caches the etcd keys, so its reports can lag (patroni/dcs/etcd3.py, KVCache).
   reportingDelay: { ms: 2_000 },
   writes: {

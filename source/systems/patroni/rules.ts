@@ -3,9 +3,9 @@ import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } f
 import { worstLevelOf } from '../../base/levels.ts';
 import { memberReasons, nameWithRole, createReason as reason } from '../../base/member-reasons.ts';
 import { isKnownDown, isStartingOrPending } from '../../base/presence.ts';
+import type { PatroniProbeResult } from '../../base/probe-results.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
 import { parseSyncNames } from '../../base/tolerance.ts';
-import type { PatroniProbeResult } from '../../base/usage.ts';
 import type { Level, PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { QuorumState } from '../etcd/rules.ts';

@@ -3,7 +3,6 @@ import { StackError } from '../../base/errors.ts';
 import { compareByName } from '../../base/topology.ts';
 import type { MemberAccess } from '../../engine/types.ts';
 import type { PatroniReport } from '../../stack/report.ts';
-import { takeoverTimeoutMs } from '../kit/actions/hand-over.ts';
 import {
   type PlannedSwitchover,
   type PreparedSwitchover,
@@ -12,6 +11,7 @@ import {
   type ScaleDownRules,
   type SwitchoverDependencies,
 } from '../kit/actions/scale-down.ts';
+import { takeoverTimeoutMs } from '../kit/actions/switchover.ts';
 import { createPatroniConfigUndo, undoPatroniConfigChange } from './actions/config-undo.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
 import { switchOverWithRetry } from './actions/switchover.ts';

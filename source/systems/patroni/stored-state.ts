@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import type { MemberAccess } from '../../engine/types.ts';
-import { type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../etcd/ask/gateway.ts';
+import { type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../etcd/probes/gateway.ts';
 import {
   type DeclaredMember,
   noRequiredMembers,
@@ -9,10 +9,10 @@ import {
   type RestartContext,
   type RestartRequirements,
   serviceNamesOfMembers,
-} from '../kit/actions/needed.ts';
+} from '../kit/actions/restart-requirements.ts';
 import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull } from '../kit/fields.ts';
-import { pollUntil } from '../kit/until.ts';
-import { parseEtcdJsonValue } from './ask/patroni-keys.ts';
+import { pollUntil } from '../kit/poll.ts';
+import { parseEtcdJsonValue } from './probes/patroni-keys.ts';
 
 export const patroniRestartRequirements: RestartRequirements = {
   async fromRunningMembers(context) {

@@ -1,7 +1,7 @@
 import { createPersistentProbe, formatMemberLabel } from '../kit/connection.ts';
 import { numberOrZero, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import type { ClientQueries, Session } from '../kit/sessions.ts';
-import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
+import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
 import { consoleDatabase } from './parse-status.ts';
 
 export const pgbouncerClientQueries: ClientQueries = {

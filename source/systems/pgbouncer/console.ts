@@ -1,10 +1,10 @@
 import { StackError } from '../../base/errors.ts';
 import type { Endpoint, MemberAccess } from '../../engine/types.ts';
 import { createPersistentProbe, formatMemberLabel, type Probe, type ProbeConnection } from '../kit/connection.ts';
-import { withMemberTimeout } from '../kit/deadline.ts';
 import { noEndpointError, socketFailure } from '../kit/failures.ts';
 import { stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
-import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
+import { withMemberTimeout } from '../kit/timeout.ts';
+import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
 import { consoleDatabase, type PgbouncerStatus, parsePgbouncer } from './parse-status.ts';
 
 /** A connection to the admin console, which accepts only simple queries, one at a time. */

@@ -2,14 +2,14 @@ import type { ChangeEvent } from '../../stack/differences.ts';
 import { createDifference, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
-import { pgbouncerDiscovery } from './find.ts';
+import { pgbouncerDiscovery } from './discovery.ts';
 import { pgbouncerPane } from './pane.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 import { predictPgbouncerDowntime } from './predict.ts';
 import { assessPgbouncer, type PgbouncerReport, type PgbouncerRow } from './rules.ts';
 
 /** Reports the members that were paused or resumed between two reports. */
-export const pgbouncerChanges = (old: PgbouncerReport, now: PgbouncerReport): readonly ChangeEvent[] =>
+const pgbouncerChanges = (old: PgbouncerReport, now: PgbouncerReport): readonly ChangeEvent[] =>
   pairRowsByName(old.members, now.members).flatMap(({ was, is }) => {
     if (was.paused === null || is.paused === null || was.paused === is.paused) return [];
     return is.paused
@@ -17,7 +17,7 @@ export const pgbouncerChanges = (old: PgbouncerReport, now: PgbouncerReport): re
       : [createDifference('pgbouncer.resumed', 'good', `${is.name} resumed`, is.name)];
   });
 
-export const pgbouncerMetrics: readonly RowMetric<PgbouncerRow>[] = [
+const pgbouncerMetrics: readonly RowMetric<PgbouncerRow>[] = [
   rowMetric('clients', { key: 'pgbouncer-clients', label: 'clients', unit: 'count', minScale: 10 }),
   rowMetric('waiting', { key: 'pgbouncer-waiting', label: 'waiting clients', unit: 'count', minScale: 10 }),
   rowMetric('servers', { key: 'pgbouncer-servers', label: 'server connections', unit: 'count', minScale: 10 }),

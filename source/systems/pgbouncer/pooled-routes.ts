@@ -2,13 +2,13 @@ import { StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { Credentials, MemberAccess } from '../../engine/types.ts';
 import { fallbackOnStackError, readMemberConfig } from '../find/config.ts';
-import { withMemberTimeout } from '../kit/deadline.ts';
 import { noEndpointError, socketFailure } from '../kit/failures.ts';
-import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
+import { withMemberTimeout } from '../kit/timeout.ts';
+import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
 import type { RunningMember } from '../system.ts';
 import type { PgbouncerFile } from './configuration.ts';
 import { readPgbouncerStatus } from './console.ts';
-import { pgbouncerDiscovery } from './find.ts';
+import { pgbouncerDiscovery } from './discovery.ts';
 import { loginsOf } from './logins.ts';
 import { consoleDatabase } from './parse-status.ts';
 

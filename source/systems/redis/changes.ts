@@ -4,7 +4,7 @@ import type { ChangeEvent } from '../../stack/differences.ts';
 import type { RedisReport } from '../../stack/report.ts';
 import { createDifference, eventFactFields, pairRowsByName } from '../kit/changes.ts';
 import type { FactInterpretation } from '../system.ts';
-import { newMasterEvent } from './sentinel/facts.ts';
+import { newMasterEvent } from './sentinel/event-builders.ts';
 
 /** Lists the changes of master and of replication links between two reports. */
 export function diffRedisReports(old: RedisReport, now: RedisReport): ChangeEvent[] {

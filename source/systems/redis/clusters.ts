@@ -1,8 +1,8 @@
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
-import type { SentinelMaster } from '../../base/usage.ts';
+import type { SentinelMaster } from '../../base/probe-results.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { type Cluster, firstSortedName, heartbeatForMembers } from '../kit/clusters.ts';
-import { redisReplicationSets } from './sets.ts';
+import { redisReplicationSets } from './replication-sets.ts';
 
 /**
  * Splits the snapshot by master: each cluster gets its servers and its Sentinels' data for that master only. Unassigned

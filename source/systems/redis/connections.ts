@@ -15,7 +15,7 @@ import {
   passwordLiteral,
   percentEncoded,
   toStringLiteral,
-} from '../kit/connection-parts.ts';
+} from '../kit/connection-strings.ts';
 import type { ConnectionString } from '../kit/console-types.ts';
 
 /** Builds connection strings for Redis and for its Sentinels, which clients use to find the master. */

@@ -1,5 +1,5 @@
 import type { SystemConsole } from '../kit/actions/console.ts';
-import { containerPortOf } from '../kit/connection-parts.ts';
+import { containerPortOf } from '../kit/connection-strings.ts';
 
 /** The interactive console for a Redis server or Sentinel. */
 export const redisConsole = (defaultPort: number): SystemConsole => ({

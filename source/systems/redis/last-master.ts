@@ -8,8 +8,8 @@ import {
   type RestartContext,
   type RestartRequirements,
   serviceNamesOfMembers,
-} from '../kit/actions/needed.ts';
-import { pollUntil } from '../kit/until.ts';
+} from '../kit/actions/restart-requirements.ts';
+import { pollUntil } from '../kit/poll.ts';
 import { openRedisNodes, readReplicationStatus } from './actions/nodes.ts';
 
 export const redisRestartRequirements: RestartRequirements = {

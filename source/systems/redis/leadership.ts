@@ -26,7 +26,7 @@ export const redisLeadership: LeadershipOperations = {
     `REPLICAOF ${candidate}   # on ${leader}`,
   ],
   async switchover({ dependencies, log }, { candidate }) {
-    const { beginSwitchover } = await import('./leaving.ts');
+    const { beginSwitchover } = await import('./scale-down.ts');
     await undoLeftoverChanges(dependencies);
     const begun = await beginSwitchover(await dependencies.access(), candidate);
     const { signal } = new AbortController(); // never aborted: a partial switchover is worse than a full one

@@ -4,7 +4,7 @@ import { buildRedisConnectionStrings } from './connections.ts';
 import { redisConsole } from './console.ts';
 import { redisRestartRequirements } from './last-master.ts';
 import { redisLeadership } from './leadership.ts';
-import { redisScaleDownRules } from './leaving.ts';
+import { redisScaleDownRules } from './scale-down.ts';
 
 export const redisOperations: SystemOperations = {
   actions: { above: [redisEndSessionAction] },

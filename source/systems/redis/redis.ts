@@ -1,17 +1,17 @@
-import type { RedisProbeResult } from '../../base/usage.ts';
+import type { RedisProbeResult } from '../../base/probe-results.ts';
 import type { RedisReport, RedisRow } from '../../stack/report.ts';
 import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
 import type { RedisSwitchoverUndo } from './actions/switchover-cleanup.ts';
 import { diffRedisReports, interpretRedisFact } from './changes.ts';
 import { splitRedisClusters } from './clusters.ts';
+import { redisDiscovery } from './discovery.ts';
 import type { RedisFacts } from './doctor/examine.ts';
-import { redisDiscovery } from './find.ts';
 import { redisPane, redisPeerReports } from './pane.ts';
 import { assessRedis } from './rules.ts';
 
 /** The metrics recorded for each Redis member, in graph order. */
-export const redisMetrics: readonly RowMetric<RedisRow>[] = [
+const redisMetrics: readonly RowMetric<RedisRow>[] = [
   rowMetric('opsPerSecond', { key: 'ops', label: 'operations', unit: 'per-second', minScale: 20 }),
   rowMetric('memoryBytes', {
     key: 'redis-memory',
@@ -42,7 +42,7 @@ export const redis: System<Redis> = {
   counters: ['offset'],
   pane: redisPane,
   peerReports: redisPeerReports,
-  probes: { redis: async () => (await import('./ask/probe.ts')).openRedisProbe },
+  probes: { redis: async () => (await import('./probes/probe.ts')).openRedisProbe },
   clients: async () => (await import('./clients/clients.ts')).redisClientQueries,
   hasLeaderChanged: (snapshot) =>
     (snapshot.redis ?? []).some(({ reading }) => reading.value?.replicationIds?.length === 2),

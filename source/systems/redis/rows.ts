@@ -1,6 +1,6 @@
 import { findMemberByAddress } from '../../base/members.ts';
 import { type MemberWithPresence, rowReading } from '../../base/presence.ts';
-import type { RedisProbeResult } from '../../base/usage.ts';
+import type { RedisProbeResult } from '../../base/probe-results.ts';
 import type { RedisRow } from '../../stack/report.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
 

@@ -4,13 +4,13 @@ import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberReasons, nameWithRole } from '../../base/member-reasons.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import { isKnownDown, isStartingOrPending, type MemberWithPresence, withPresence } from '../../base/presence.ts';
+import type { RedisProbeResult } from '../../base/probe-results.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
-import type { RedisProbeResult } from '../../base/usage.ts';
 import type { Reason, ReasonCode, RedisReport } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
+import { redisReplicationSets } from './replication-sets.ts';
 import { buildRedisRow, redisLagOf } from './rows.ts';
 import type { SentinelConsensus } from './sentinel/rules.ts';
-import { redisReplicationSets } from './sets.ts';
 import { assessRedisCluster } from './shards.ts';
 
 type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;

@@ -5,11 +5,11 @@ import type { KeyIntent } from '../../keys/types.ts';
 import { refusedPreview } from '../../systems/kit/preview.ts';
 import type { ActionController } from '../../systems/kit/types.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
-import { markedOrSelectedTargets } from '../detail/subject.ts';
+import { markedOrSelectedTargets } from '../detail/targets.ts';
 import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { type Layer, moveRowSelection, replaceTopLayer, type UiState } from '../layers.ts';
-import { engineUnavailableReason, toActionMenuItem } from './action-offers.ts';
+import { engineUnavailableReason, toActionMenuItem } from './action-menu-items.ts';
 import type { ActionDialog, ActionMenuItem } from './action-types.ts';
 import {
   actionStage,

@@ -1,6 +1,6 @@
 import type { StackView } from '../../monitor/types.ts';
 import type { PaneId } from '../../systems/kit/pane.ts';
-import { targetOfRow } from '../detail/subject.ts';
+import { targetOfRow } from '../detail/targets.ts';
 import { type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
 
 /** The symbol before a marked row; the same as for a marked log line. */

@@ -8,7 +8,7 @@ import type {
 } from '../../systems/kit/console-types.ts';
 import type { ActionTarget } from '../../systems/kit/types.ts';
 import { canActOnRow } from '../actions/state-actions.ts';
-import { selectedRowOf, selectedTarget } from '../detail/subject.ts';
+import { selectedRowOf, selectedTarget } from '../detail/targets.ts';
 import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';
 import { toggleLayer, type UiState } from '../layers.ts';
 import { setClipboard } from '../logs/log-clipboard.ts';

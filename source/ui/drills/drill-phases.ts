@@ -1,5 +1,5 @@
 import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
-import { measuredSystems } from '../../drills/measured.ts';
+import { measuredSystems } from '../../drills/measured-systems.ts';
 import type {
   DowntimePrediction,
   DrillProgress,

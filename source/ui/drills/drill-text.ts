@@ -1,7 +1,7 @@
 import { formatList, plural } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { formatTimeLimit } from '../../drills/format-durations.ts';
-import { findRequestFault } from '../../drills/requests.ts';
+import { findRequestFault } from '../../drills/request-faults.ts';
 import { maxFaultHoldMs } from '../../systems/kit/drills/durations.ts';
 import { faultName, isNetworkDegradation, makesMemberUnavailable } from '../../systems/kit/drills/fault-kinds.ts';
 import type { Drill, DrillPlan, DrillStage, DrillTarget, Fault } from '../../systems/kit/drills/types.ts';

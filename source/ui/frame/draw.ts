@@ -6,17 +6,17 @@ import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts'
 import { sanitizeText, truncateStart, widthOf, wrapText } from '../../text/text.ts';
 import { actionStage } from '../actions/state-actions.ts';
 import { drillStage } from '../drills/state-drills.ts';
+import { blockedIntentReason } from '../history/state-history.ts';
 import { activeFilterText, emptyLayout, type Layer, type ScreenLayout } from '../layers.ts';
 import { minTerminalSize } from '../overview/layout.ts';
 import { drawOverview } from '../overview/overview.ts';
 import { panesOf } from '../overview/panes.ts';
-import { blockedIntentReason } from '../past/state-past.ts';
 import { activeKeyScopes, isIntentEnabled } from '../state-keys.ts';
 import { activityHeader, pendingQuitMessage } from './activity-header.ts';
 import { drawFooter } from './footer.ts';
 import { drawHeader, drawVerdictReasons } from './header.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
-import type { HeaderTimeState } from './time-marks.ts';
+import type { HeaderTimeState } from './time-indicators.ts';
 
 /** Draws the whole terminal: header, verdict reasons, top layer and footer. Returns exactly one line per row. */
 export function drawScreen(model: ScreenModel): RenderedScreen {

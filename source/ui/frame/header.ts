@@ -11,7 +11,7 @@ import { joinSpans, paintLeftAndRight, paintLine, type Spans, span, spansWidth }
 import { sanitizeText } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
 import { withReasonLink } from './links.ts';
-import { type HeaderTimeState, headerClock, historyIndicators, recordingIndicators } from './time-marks.ts';
+import { type HeaderTimeState, headerClock, historyIndicators, recordingIndicators } from './time-indicators.ts';
 
 export type HeaderOptions = {
   readonly columns: number;

@@ -1,7 +1,7 @@
 import type { StackComponent } from '../../base/events.ts';
 import type { StackView } from '../../monitor/types.ts';
+import { isWriteTarget, systemSupportedBy } from '../../stack/components.ts';
 import type { Incident } from '../../stack/incidents.ts';
-import { isWriteTarget, systemSupportedBy } from '../../stack/parts.ts';
 import type { Reason } from '../../stack/report.ts';
 import type { Spans } from '../../text/spans.ts';
 

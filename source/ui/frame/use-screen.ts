@@ -7,9 +7,9 @@ import { availableKeysFor } from '../dependencies.ts';
 import { drillStage } from '../drills/state-drills.ts';
 import type { FeatureContext, FeatureEffects, ScreenEnvironment } from '../feature.ts';
 import { features } from '../features.ts';
+import { displayedHistoryTime, playbackStateOf } from '../history/feature.ts';
+import { withDisplayedTime } from '../history/state-history.ts';
 import { initialState, type ScreenLayout, type UiState } from '../layers.ts';
-import { displayedHistoryTime, playbackStateOf } from '../past/feature.ts';
-import { withDisplayedTime } from '../past/state-past.ts';
 import type { ExitPendingStore } from '../terminal/terminal.ts';
 import { drawScreen } from './draw.ts';
 import type { LazyUiParts, RenderedScreen, ScreenModel } from './screen.ts';
@@ -129,7 +129,7 @@ function layerLoaderEffects({ loaded }: FeatureContext): FeatureEffects {
   let loading: Promise<void> | null = null;
   const load = async (): Promise<void> => {
     try {
-      const { drawLayers } = await import('./layered.ts');
+      const { drawLayers } = await import('./draw-layers.ts');
       loaded.current = { ...loaded.current, drawLayers: drawLayers };
     } finally {
       loading = null;

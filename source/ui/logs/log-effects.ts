@@ -11,7 +11,7 @@ import { createLogsModel } from './log.ts';
 import { fitToClipboard, setClipboard } from './log-clipboard.ts';
 import { defaultLogFilePath, describeSaveError, resolveTypedPath, saveLogLines, snapshotLogLines } from './log-save.ts';
 import type { LogLayout } from './log-types.ts';
-import { selectedEventTime, selectedLogTarget, selectNearestEvent } from './state-log-subject.ts';
+import { selectedEventTime, selectedLogTarget, selectNearestEvent } from './state-log-target.ts';
 import {
   findLogLayer,
   isSameLogLine,

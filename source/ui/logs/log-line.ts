@@ -2,12 +2,12 @@ import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { logSourceName } from '../../logs/source-names.ts';
 import type { LogBuffer, LogLevel, LogSource } from '../../logs/types.ts';
 import { displayWidthOf, fitToColumns } from '../../text/cells.ts';
-import { serviceColourOf } from '../../text/service-hues.ts';
+import { serviceColourOf } from '../../text/service-colours.ts';
 import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, widthOf } from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 import type { LogPainter } from './log-painter.ts';
-import type { TimestampFormatter } from './log-stamp.ts';
+import type { TimestampFormatter } from './log-timestamp.ts';
 
 /** The columns before a line's text: mark, time, service and level, including the spaces between them. */
 export type LogGutter = {

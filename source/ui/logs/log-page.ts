@@ -1,6 +1,6 @@
 import type { LogBuffer } from '../../logs/types.ts';
+import type { FilteredLogView, PositionIterator } from './filtered-log-view.ts';
 import type { LogLayer } from './log-types.ts';
-import type { FilteredLogView, PositionIterator } from './log-window.ts';
 
 /** The visible buffer slots, oldest first, and how many rows of the first line are scrolled off the top. */
 export type LogPage = { readonly slots: readonly number[]; readonly above: number; readonly cursor: number | null };

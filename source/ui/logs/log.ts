@@ -7,14 +7,14 @@ import { sanitizeText } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { emptyLayout } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
+import { createFilteredLogView, type FilteredLogView } from './filtered-log-view.ts';
 import { createLogGutter, drawLogLine } from './log-line.ts';
 import { drawLogFilterMenu, logServiceNames } from './log-menus.ts';
 import { type LogPage, logPageOf } from './log-page.ts';
 import { createLogPainter } from './log-painter.ts';
-import { timestampFormatterFor } from './log-stamp.ts';
+import { timestampFormatterFor } from './log-timestamp.ts';
 import { emptyLogMessages, logStatusLine, logStreamError, logTitleAndPosition } from './log-title.ts';
 import type { LogLayer, LogsModel } from './log-types.ts';
-import { createFilteredLogView, type FilteredLogView } from './log-window.ts';
 
 /** Bundles the logs with the functions that draw them. */
 export const createLogsModel = (logs: LogPipeline): LogsModel => ({

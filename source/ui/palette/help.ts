@@ -1,4 +1,4 @@
-import { formatBindingKeys, groupBindingsByScope } from '../../keys/markdown.ts';
+import { formatBindingKeys, groupBindingsByScope } from '../../keys/key-reference.ts';
 import { mouseHelp } from '../../keys/mouse.ts';
 import { frameInnerSize } from '../../text/box.ts';
 import { createTextFilter } from '../../text/filter.ts';

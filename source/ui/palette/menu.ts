@@ -1,18 +1,18 @@
-import { formatBindingKeys, isLogBinding } from '../../keys/markdown.ts';
-import { keyBindings } from '../../keys/table.ts';
+import { keyBindings } from '../../keys/bindings.ts';
+import { formatBindingKeys, isLogBinding } from '../../keys/key-reference.ts';
 import type { KeyIntent, KeyScope } from '../../keys/types.ts';
 import { fuzzySearch } from '../../text/filter.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { nextSortOrder } from '../../text/table.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
-import { listActionTargetPairs } from '../actions/action-offers.ts';
-import { allContainerTargets } from '../detail/subject.ts';
+import { listActionTargetPairs } from '../actions/action-menu-items.ts';
+import { allContainerTargets } from '../detail/targets.ts';
 import { drawMenu, type Menu } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import { closeTopLayer, type Layer, type ScreenLayout, sortTargetOf } from '../layers.ts';
 import { findLogLayer } from '../logs/state-logs.ts';
 import { paneOf, targetsMissingPane } from '../overview/panes.ts';
-import { sessionTabs } from '../sessions/listings.ts';
+import { sessionTabs } from '../sessions/tabs.ts';
 import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
 
 /** A palette entry: the intent of a key binding, or an action on a target. */

@@ -1,13 +1,13 @@
 import { frameInnerSize } from '../../text/box.ts';
 import { paintLine, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
-import { drawListWithDetails } from '../frame/chooser.ts';
+import { drawListWithDetails } from '../frame/list-with-details.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import { frameStyleFor } from '../overview/layout.ts';
 import { type SessionDetailLayer, type SessionListLayer, sessionViews } from './feature.ts';
-import type { RowDetails } from './listing.ts';
-import { sessionTabs } from './listings.ts';
+import type { RowDetails } from './tab.ts';
+import { sessionTabs } from './tabs.ts';
 
 /** Draws client activity in all databases, one tab at a time, with the selected row's details below. */
 export function drawSessionsScreen(

@@ -8,8 +8,8 @@ import {
   type TerminalHandover,
   uiTerminalModes,
 } from '../connections/terminal-handover.ts';
-import { interceptTerminalReports } from '../listen.ts';
 import type { FramePacer } from './frame-pacer.ts';
+import { interceptTerminalReports } from './intercept-reports.ts';
 
 /** Why the UI exits. `error` is printed after the terminal is restored. `isTerminalGone` means there is no terminal to restore. */
 export type ExitReason = { readonly code: number; readonly error?: unknown; readonly isTerminalGone?: true };

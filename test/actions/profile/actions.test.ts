@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { profileActions } from '../../../source/actions/profile/actions.ts';
 import { parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
-import { stateFromSnapshot } from '../fake-means.ts';
+import { stateFromSnapshot } from '../fake-dependencies.ts';
 
 const file = parseComposeFile(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'), {});
 const actions = file === null ? [] : profileActions(file);

@@ -2,11 +2,15 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadSystemOperations } from '../../../source/actions/operable-systems.ts';
-import { createBlocker, isChangeStillSettling, type ProfilePlanInput } from '../../../source/actions/profile/facts.ts';
 import { planProfileChange } from '../../../source/actions/profile/plan.ts';
+import {
+  createBlocker,
+  isChangeStillSettling,
+  type ProfilePlanInput,
+} from '../../../source/actions/profile/plan-input.ts';
 import { type ComposeFile, parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
-import { stackStateOf } from '../../drills/seen.ts';
+import { stackStateOf } from '../../drills/stack-state.ts';
 import * as h from '../../helpers/snapshots.ts';
 
 const read = (text: string): ComposeFile => {

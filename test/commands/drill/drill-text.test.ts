@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { displayWidth } from '../../../source/base/format.ts';
-import { writeTimelineLines } from '../../../source/commands/drill/drill-band.ts';
 import { formatDrillHistory, formatRepeatedRuns } from '../../../source/commands/drill/drill-runs-text.ts';
 import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
+import { writeTimelineLines } from '../../../source/commands/drill/write-timeline.ts';
 import { combineRuns } from '../../../source/drills/repeat.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';

@@ -10,7 +10,7 @@ import { createMonitor } from '../../../source/monitor/monitor.ts';
 import type { Incident } from '../../../source/stack/incidents.ts';
 import { eventOf } from '../../helpers/events.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 const eventInput = (at: number, text: string, rest: Partial<EventInput> = {}): EventInput => ({
   at,

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { project, startScriptContainer } from '../../logs/follow-containers.ts';
 
 const bash = (script: string) =>

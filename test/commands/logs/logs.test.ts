@@ -9,7 +9,7 @@ import { logsCommand } from '../../../source/commands/logs/logs.ts';
 import { archiveLogs } from '../../../source/commands/logs/logs-archive.ts';
 import type { Engine, LogRange } from '../../../source/engine/types.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { buildLogFrame } from '../../logs/frame.ts';
 
 /** `[ms after the hour, text, stream]` */

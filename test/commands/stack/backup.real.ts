@@ -8,12 +8,12 @@ import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { etcdSnapshotAction } from '../../../source/systems/etcd/actions/snapshot.ts';
 import type { StackState } from '../../../source/systems/kit/types.ts';
+import { withActionDependencies } from '../../helpers/action-dependencies.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { execInService, sql } from '../../helpers/drill.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { containerOf, ensureStack, eventually, projectArgs, status, waitUntilHealthy } from '../../helpers/stack.ts';
-import { withActionDependencies } from '../../helpers/stack-means.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 let folder: string;
 let leader: string;

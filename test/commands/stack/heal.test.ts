@@ -4,7 +4,7 @@ import { StackError } from '../../../source/base/errors.ts';
 import { type HealCommandOptions, healAtStart, healCommand } from '../../../source/commands/stack/heal.ts';
 import { appendHealedRecord } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../../drills/journal-entries.ts';
 import { runCli } from '../../helpers/cli.ts';

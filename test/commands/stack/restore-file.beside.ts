@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
-import { sampleDump } from '../../actions/a-dump.ts';
+import { sampleDump } from '../../actions/sample-dump.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-restore-file-'));
 afterAll(() => rmSync(folder, { recursive: true }));

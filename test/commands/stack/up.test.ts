@@ -6,7 +6,7 @@ import { StackError } from '../../../source/base/errors.ts';
 import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
 import { createProgress } from '../../../source/commands/stack/progress.ts';
 import { type UpOptions, up } from '../../../source/commands/stack/up.ts';
-import { findContainersOutsideProfile } from '../../../source/commands/stack/up-leave.ts';
+import { findContainersOutsideProfile } from '../../../source/commands/stack/up-remove.ts';
 import { serviceProgressRow, waitUntilHealthy } from '../../../source/commands/stack/up-wait.ts';
 import { openComposeProject } from '../../../source/engine/compose/compose.ts';
 import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';

@@ -6,7 +6,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { execInService, runDrillWithReport, startDrill } from '../../helpers/drill.ts';
 import { readRecordingSoFar, startRecording } from '../../helpers/recorded.ts';
 import { containerOf, ensureStack, eventually, okReport } from '../../helpers/stack.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 

@@ -8,7 +8,7 @@ import { checkApp, redactedAppName } from '../../../source/drills/app/app.ts';
 import { describeAppResult, withAppResults } from '../../../source/drills/app/judge.ts';
 import { type AppCheckSample, measureApp } from '../../../source/drills/app/probe.ts';
 import { withRemedies } from '../../../source/drills/app/remedies.ts';
-import { applyDrillLimits, findExceededLimits } from '../../../source/drills/report/expectations.ts';
+import { applyDrillLimits, findExceededLimits } from '../../../source/drills/report/limits.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import { describeStrandedClients } from '../../../source/stack/stranded.ts';

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { findApps } from '../../../source/drills/app/discover-apps.ts';
 import { thisMachine } from '../../../source/engine/machine.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
-import { stateFromSnapshot } from '../../actions/fake-means.ts';
+import { stateFromSnapshot } from '../../actions/fake-dependencies.ts';
 import { container, healthySnapshot } from '../../helpers/snapshots.ts';
 
 /** Starts an application that returns 200 only for these paths, and records the requests it receives. */

@@ -9,7 +9,7 @@ import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { cli } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 const project = 'stranded';
 const drills = Number(process.env.PAWS_DRILLS ?? 2);

@@ -2,15 +2,14 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { hasNetem } from '../../../source/drills/faults/fault-network.ts';
 import { type FaultContext, prepareFault } from '../../../source/drills/faults/faults.ts';
 import { applyUndo } from '../../../source/drills/journal/undo.ts';
-import { bindRequestFaults } from '../../../source/drills/requests.ts';
+import { bindRequestFaults } from '../../../source/drills/request-faults.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { ensureNettools } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
-import { stackStateOf } from '../seen.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 import {
   addressOf,
   ask,
@@ -18,7 +17,8 @@ import {
   openTestConnection,
   removeFaultContainers,
   startFaultContainers,
-} from '../throw-away.ts';
+} from '../fault-containers.ts';
+import { stackStateOf } from '../stack-state.ts';
 
 const project = 'faults';
 const unusedUndoHandlers = {

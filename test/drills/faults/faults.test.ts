@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { SystemName } from '../../../source/base/topology.ts';
 import { type FaultContext, prepareFault } from '../../../source/drills/faults/faults.ts';
-import { bindRequestFaults } from '../../../source/drills/requests.ts';
+import { bindRequestFaults } from '../../../source/drills/request-faults.ts';
 import type { ContainerControl, ContainerDetails } from '../../../source/engine/types.ts';
 import type { DrillTarget, Fault, StackState } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { injectFaults } from '../../../source/drills/faults/inject-faults.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { startSafetyNet } from '../../../source/drills/journal/safety.ts';
+import { startSafetyNet } from '../../../source/drills/journal/safety-net.ts';
 import { createDrillRecorder } from '../../../source/drills/recorder.ts';
 import { buildAbortedReport } from '../../../source/drills/report/results.ts';
 import type { ContainerControl } from '../../../source/engine/types.ts';

@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { createEventAttributor } from '../../../source/drills/journal/attribution.ts';
 import { openFaultLog } from '../../../source/drills/journal/fault-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';

@@ -5,7 +5,7 @@ import { StackError } from '../../../source/base/errors.ts';
 import { type HealOptions, healJournals } from '../../../source/drills/journal/heal.ts';
 import { appendHealedRecord, takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { JournalEntry, UndoStep } from '../../../source/systems/kit/drills/types.ts';

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listAllJournals, openJournal } from '../../../source/drills/journal/journal.ts';
-import { hasJournalLeftovers } from '../../../source/drills/journal/left-behind.ts';
+import { hasJournalLeftovers } from '../../../source/drills/journal/leftovers.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import type { UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type FileLock, tryLock, withLock } from '../../../source/drills/journal/lock.ts';
-import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import { deadOwner, tempStateEnv } from '../journal-entries.ts';
 

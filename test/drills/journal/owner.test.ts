@@ -2,7 +2,11 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { currentProcessIdentity, isProcessAlive, processIdentityOf } from '../../../source/drills/journal/owner.ts';
+import {
+  currentProcessIdentity,
+  isProcessAlive,
+  processIdentityOf,
+} from '../../../source/drills/journal/process-identity.ts';
 import { deadOwner } from '../journal-entries.ts';
 
 test('this process is alive, and a nonexistent process is not', async () => {
@@ -11,7 +15,7 @@ test('this process is alive, and a nonexistent process is not', async () => {
 });
 
 test('a running process is not mistaken for dead when file descriptors run out', async () => {
-  const module = new URL('../../../source/drills/journal/owner.ts', import.meta.url);
+  const module = new URL('../../../source/drills/journal/process-identity.ts', import.meta.url);
   const script = `
     const { isAlive } = await import('${module}');
     const { openSync } = await import('node:fs');

@@ -9,7 +9,7 @@ import { healCommand } from '../../../source/commands/stack/heal.ts';
 import { clearNetworkFaults } from '../../../source/drills/faults/fault-network.ts';
 import { takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { processIdentityOf } from '../../../source/drills/journal/owner.ts';
+import { processIdentityOf } from '../../../source/drills/journal/process-identity.ts';
 import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { helperContainerLabel } from '../../../source/engine/control.ts';
@@ -17,8 +17,8 @@ import { ensureNettools } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { Fault } from '../../../source/systems/kit/drills/types.ts';
 import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
-import type { CrashScenario } from '../doomed.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
+import type { CrashScenario } from '../crashing-drill.ts';
 
 // These tests mostly wait, including for their turn and alongside other tests.
 vi.setConfig({ maxConcurrency: 40, testTimeout: 240_000 });

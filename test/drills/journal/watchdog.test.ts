@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { currentProcessIdentity } from '../../../source/drills/journal/owner.ts';
+import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { runWatchdog, startWatchdog } from '../../../source/drills/journal/watchdog.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';

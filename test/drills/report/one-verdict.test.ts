@@ -6,9 +6,9 @@ import { type DrillRunResults, printDrillResults } from '../../../source/command
 import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
 import { defaultFlags } from '../../../source/commands/flags.ts';
 import { watchDrillReports } from '../../../source/commands/recording/recording-drills.ts';
-import { applyDrillLimits } from '../../../source/drills/report/expectations.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
 import { hostLoadOf, type LoadSample, measureHostLoad } from '../../../source/drills/report/host-load.ts';
+import { applyDrillLimits } from '../../../source/drills/report/limits.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import { createMetricCounters } from '../../../source/metrics/counters.ts';

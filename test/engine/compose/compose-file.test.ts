@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { inferActiveProfile, requireProfile } from '../../../source/engine/compose/active-profile.ts';
 import {
   type ComposeFile,
   parseComposeFile,
   profilesOf,
   servicesInProfile,
 } from '../../../source/engine/compose/compose-file.ts';
-import { inferActiveProfile, requireProfile } from '../../../source/engine/compose/compose-roster.ts';
 import { interpolateVariables } from '../../../source/engine/compose/compose-variables.ts';
 import { errorWith } from '../error-with.ts';
 

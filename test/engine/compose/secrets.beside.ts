@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import { ensureSecrets, secretsFile } from '../../../source/engine/compose/secrets.ts';
 import { containerWith } from '../containers.ts';
-import { passwordsWithSpecialCharacters } from '../odd-passwords.ts';
+import { passwordsWithSpecialCharacters } from '../special-passwords.ts';
 
 test('Compose reads passwords with special characters back unchanged', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-secrets-'));

@@ -8,7 +8,7 @@ import { ensureSecrets, removeSecrets, secretsFile } from '../../../source/engin
 import { writePrivateFile } from '../../../source/engine/state-dir.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
 import { containerWith } from '../containers.ts';
-import { passwordsWithSpecialCharacters } from '../odd-passwords.ts';
+import { passwordsWithSpecialCharacters } from '../special-passwords.ts';
 
 const file = parseComposeFile(
   `

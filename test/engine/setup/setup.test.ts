@@ -14,7 +14,7 @@ import { removeStaleDaemonFiles } from '../../../source/engine/setup/setup-lefto
 import { type MachineInfo, readMachineInfo, withSystemPath } from '../../../source/engine/setup/setup-machine.ts';
 import { planInstall } from '../../../source/engine/setup/setup-plan.ts';
 import type { Engine } from '../../../source/engine/types.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { errorWith } from '../error-with.ts';
 
 const sources = `Types: deb

@@ -3,7 +3,7 @@ import type { Report } from '../../../source/stack/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { type Machine, plainShell } from '../../helpers/machine.ts';
 import { openTerminal } from '../../helpers/pty.ts';
-import { createSite, type Server, type Site } from '../elsewhere/site.ts';
+import { createSite, type Server, type Site } from '../remote/site.ts';
 
 // Node a is the manager and runs the first and third member of each system; node b runs the second.
 let site: Site<'a' | 'b'>;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createSearchThread } from '../../../source/logs/finder/finder-thread.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 const expression = { source: 'x', flags: '' };
 

@@ -3,7 +3,7 @@ import { createLogBuffer } from '../../../source/logs/buffer.ts';
 import { createLogFinder } from '../../../source/logs/finder/finder.ts';
 import { searchFailureMessages } from '../../../source/logs/finder/finder-jobs.ts';
 import type { LogBuffer, LogFinder, SharedLogMemory } from '../../../source/logs/types.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 const open: LogFinder[] = [];
 afterEach(() => {

@@ -10,7 +10,7 @@ import { healthySnapshotAfter, openTestRecording, recorderAt, tempRecordingPath 
 
 test('after SIGKILL, everything except the last second of the recording is readable', { timeout: 20_000 }, async () => {
   const path = tempRecordingPath();
-  const child = spawn(process.execPath, [join(import.meta.dirname, '../../helpers/doomed-recorder.ts'), path], {
+  const child = spawn(process.execPath, [join(import.meta.dirname, '../../helpers/recorder-to-kill.ts'), path], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const ended = once(child, 'exit');

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
+import { matchingCode } from '../../helpers/code-matchers.ts';
 import * as h from '../../helpers/snapshots.ts';
-import { matchingCode } from '../redis/coded.ts';
 
 const assess = (...modifiers: h.Modifier[]) => assessSnapshot(h.withChanges(h.healthySnapshot(), ...modifiers));
 const five = (...modifiers: h.Modifier[]) =>

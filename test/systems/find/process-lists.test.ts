@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
-import { runStackDiscovery } from '../../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
 /** A container with a custom image, which only its process list identifies as Redis. */

@@ -6,11 +6,11 @@ import type { Report } from '../../../source/stack/report.ts';
 import { memberTarget } from '../../../source/systems/kit/actions/targets.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { reinitialiseReplicaAction } from '../../../source/systems/patroni/actions/reinitialise.ts';
+import { withActionDependencies } from '../../helpers/action-dependencies.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';
 import { ensureImages, eventually } from '../../helpers/stack.ts';
-import { withActionDependencies } from '../../helpers/stack-means.ts';
-import { expectWithinMs } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 // Patroni 3.0.2 reports neither its name nor its streaming state. The results must match those for the newest version.
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { cleanLedger, openLedger, openLedgerThroughProxy } from '../../../source/drills/ledgers.ts';
 import type { Engine, MemberAccess } from '../../../source/engine/types.ts';
-import { sendTestWrite } from '../../../source/heartbeat/proof.ts';
+import { sendTestWrite } from '../../../source/heartbeat/test-write.ts';
 import { openPostgresHeartbeat } from '../../../source/systems/patroni/heartbeat.ts';
 import { systems } from '../../../source/systems/systems.ts';
 import { markersSql } from '../../helpers/markers.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { ContainerDetails, Engine, MemberAccess } from '../../../source/engine/types.ts';
-import { pgbouncerDiscovery } from '../../../source/systems/pgbouncer/find.ts';
+import { pgbouncerDiscovery } from '../../../source/systems/pgbouncer/discovery.ts';
 import { findPooledRoutes } from '../../../source/systems/pgbouncer/pooled-routes.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { createProxyOperator } from '../../helpers/proxy-actions.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { planOf, stackStateOf } from '../../drills/seen.ts';
+import { planOf, stackStateOf } from '../../drills/stack-state.ts';
 import { haproxyMember, pgbouncerMember } from '../../helpers/proxies.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { matchingCode } from '../../helpers/code-matchers.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { docker } from '../../helpers/stack.ts';
-import { matchingCode } from './coded.ts';
 
 const project = 'redis-cluster';
 const node = '{ <<: *node }';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { RedisProbeResult, SentinelMaster } from '../../../source/base/usage.ts';
+import type { RedisProbeResult, SentinelMaster } from '../../../source/base/probe-results.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
+import { matchingCode } from '../../helpers/code-matchers.ts';
 import * as h from '../../helpers/snapshots.ts';
-import { matchingCode } from './coded.ts';
 
 const assess = (...modifiers: h.Modifier[]) => assessSnapshot(h.withChanges(h.healthySnapshot(), ...modifiers));
 const minimal = (...modifiers: h.Modifier[]) =>

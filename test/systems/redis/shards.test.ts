@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { RedisCluster } from '../../../source/base/usage.ts';
+import type { RedisCluster } from '../../../source/base/probe-results.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
+import { matchingCode } from '../../helpers/code-matchers.ts';
 import { healthySnapshot, redisAddress, silent, stopped, withChanges } from '../../helpers/snapshots.ts';
-import { matchingCode } from './coded.ts';
 
 test('cluster-mode nodes without assigned slots are reported as a cluster that has not been created', () => {
   const snapshot = healthySnapshot();

@@ -5,11 +5,11 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { SystemName } from '../../../source/base/topology.ts';
 import type { MemberAccess, SslPolicy } from '../../../source/engine/types.ts';
 import { openProbe, type ProbeKind } from '../../../source/monitor/probes.ts';
-import { openEtcdGateway } from '../../../source/systems/etcd/ask/gateway.ts';
+import { openEtcdGateway } from '../../../source/systems/etcd/probes/gateway.ts';
 import { sendPatroniChange } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
+import { errorWithCode } from '../../helpers/code-matchers.ts';
 import { accessTo } from '../fake-server.ts';
-import { errorWithCode } from '../redis/coded.ts';
 
 const own = certificatesFor('db.example');
 const trusted = [own['ca.pem'] ?? ''];

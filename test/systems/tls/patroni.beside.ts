@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import type { MemberAccess } from '../../../source/engine/types.ts';
-import { runStackDiscovery } from '../../../source/systems/find/survey.ts';
+import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { sendPatroniChange } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';

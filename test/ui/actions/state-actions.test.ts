@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { keyBindings } from '../../../source/keys/table.ts';
+import { keyBindings } from '../../../source/keys/bindings.ts';
 import type { KeyBinding } from '../../../source/keys/types.ts';
-import { actionMenuItemsFor, toActionMenuItem } from '../../../source/ui/actions/action-offers.ts';
+import { actionMenuItemsFor, toActionMenuItem } from '../../../source/ui/actions/action-menu-items.ts';
 import { confirmationText, openActionMenu } from '../../../source/ui/actions/state-actions.ts';
 import { emptyLayout, initialState, type Layer, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { reduceUiState } from '../../../source/ui/state.ts';

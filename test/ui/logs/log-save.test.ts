@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createLogBuffer } from '../../../source/logs/buffer.ts';
 import type { LogBuffer, LogSource } from '../../../source/logs/types.ts';
+import { createFilteredLogView } from '../../../source/ui/logs/filtered-log-view.ts';
 import {
   defaultLogFilePath,
   describeSaveError,
@@ -12,7 +13,6 @@ import {
   snapshotLogLines,
 } from '../../../source/ui/logs/log-save.ts';
 import type { LogLayout } from '../../../source/ui/logs/log-types.ts';
-import { createFilteredLogView } from '../../../source/ui/logs/log-window.ts';
 
 process.env.TZ = 'UTC';
 const now = Date.parse('2026-11-23T21:04:11.123Z');

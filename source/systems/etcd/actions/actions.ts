@@ -1,4 +1,4 @@
-import { performSwitchover } from '../../kit/actions/hand-over.ts';
+import { performSwitchover } from '../../kit/actions/switchover.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action } from '../../kit/types.ts';
 import { etcdLeadership } from '../leadership.ts';

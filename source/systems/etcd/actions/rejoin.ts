@@ -1,15 +1,15 @@
 import { StackError } from '../../../base/errors.ts';
-import type { EtcdPeer } from '../../../base/usage.ts';
+import type { EtcdPeer } from '../../../base/probe-results.ts';
 import { optionValue } from '../../find/command.ts';
 import { configWithoutFiles } from '../../find/config.ts';
 import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { memberTarget, respondingMembers } from '../../kit/actions/targets.ts';
-import { storesDataInContainer } from '../../kit/data-inside.ts';
+import { storesDataInContainer } from '../../kit/container-data.ts';
+import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
-import { pollUntil } from '../../kit/until.ts';
-import { parseEtcdMemberList } from '../ask/responses.ts';
-import { etcdDiscovery } from '../find.ts';
+import { etcdDiscovery } from '../discovery.ts';
+import { parseEtcdMemberList } from '../probes/responses.ts';
 import { callEtcd } from './space.ts';
 
 const callTimeoutMs = 5_000;
@@ -30,7 +30,7 @@ type JoinConfig = {
 };
 
 /** Imported lazily, because the action table is loaded before the first frame is rendered. */
-const importCompose = () => import('../../kit/actions/by-compose.ts');
+const importCompose = () => import('../../kit/actions/compose-commands.ts');
 
 /** @throws StackError `precondition` if the configuration cannot be determined or does not allow a rejoin */
 async function loadJoinConfig({

@@ -8,7 +8,7 @@ import { respondingMembers } from '../../kit/actions/targets.ts';
 import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
-import type { EtcdGateway } from '../ask/gateway.ts';
+import type { EtcdGateway } from '../probes/gateway.ts';
 
 /** A member that sends no data for this long is considered hung, in ms. */
 const idleTimeoutMs = 20_000;
@@ -99,7 +99,7 @@ export const etcdSnapshotAction: Action = {
       ({ member: one }) => one.system === 'etcd' && one.name === member,
     );
     if (connection === undefined) throw new StackError('unreachable.no-member', 'cannot reach any etcd member');
-    const { openEtcdGateway } = await import('../ask/gateway.ts');
+    const { openEtcdGateway } = await import('../probes/gateway.ts');
     const gateway = openEtcdGateway(connection);
     try {
       const size = await writeFileAtomically(path, (file) => saveEtcdSnapshot(gateway, file, signal));

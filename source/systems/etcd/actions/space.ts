@@ -5,8 +5,8 @@ import { findMemberAccess, memberTarget, respondingMembers, sortForShutdown } fr
 import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, ActionRunContext, StackState } from '../../kit/types.ts';
-import { openEtcdGateway } from '../ask/gateway.ts';
 import { etcdLeadership } from '../leadership.ts';
+import { openEtcdGateway } from '../probes/gateway.ts';
 
 /** A member rewrites its whole database during defragmentation and serves no requests meanwhile. */
 const defragmentTimeoutMs = 120_000;

@@ -1,5 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
-import type { EtcdPeer } from '../../../base/usage.ts';
+import type { EtcdPeer } from '../../../base/probe-results.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../../engine/types.ts';
 import { extractCommands, optionValue } from '../../find/command.ts';
 import { formatMemberLabel } from '../../kit/connection.ts';
@@ -8,8 +8,8 @@ import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts'
 import { openJsonClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
 import type { ExaminedMember } from '../../system.ts';
-import { openEtcdGateway } from '../ask/gateway.ts';
-import { parseEtcdMemberList } from '../ask/responses.ts';
+import { openEtcdGateway } from '../probes/gateway.ts';
+import { parseEtcdMemberList } from '../probes/responses.ts';
 
 /** With fewer fsyncs than this, a single slow one at startup would determine the 99th percentile. */
 const minFsyncSamples = 100;

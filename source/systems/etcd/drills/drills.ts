@@ -10,7 +10,7 @@ import {
   holdUntilRecovered,
   nameToList,
   nothingToUndo,
-} from '../../kit/drills/breakable.ts';
+} from '../../kit/drills/drill-support.ts';
 import { defaultElectionTimeoutMs, predictEtcdDowntime } from './predict.ts';
 
 /** Long enough for Patroni, with its default loop_wait and retry_timeout, to demote the primary, in ms. */

@@ -10,7 +10,7 @@ import {
 } from '../../kit/drills/ledger-store.ts';
 import { messageOf, socketFailure } from '../../kit/failures.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../ask/gateway.ts';
+import { etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../probes/gateway.ts';
 
 /** Keeps each response of the final read well below 1 MiB. */
 const pageSize = 2000;

@@ -1,9 +1,9 @@
 import { formatList } from '../../../base/format.ts';
 import type { Report } from '../../../stack/report.ts';
-import type { ConnectionStringsBuilder } from '../connection-parts.ts';
+import type { ConnectionStringsBuilder } from '../connection-strings.ts';
 import type { Action, ActionChoice, ActionDependencies, ActionRunContext, StackState } from '../types.ts';
 import type { SystemConsole } from './console.ts';
-import type { RestartRequirements } from './needed.ts';
+import type { RestartRequirements } from './restart-requirements.ts';
 import type { ScaleDownRules } from './scale-down.ts';
 
 /** Describes how a system is operated and how that affects its clients. A system omits the parts it does not support. */

@@ -3,10 +3,10 @@ import { sanitizeLine } from '../../../base/format.ts';
 import { redactSql } from '../../../base/redact/sql.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { stringOrEmpty, stringOrNull } from '../../kit/fields.ts';
+import { pollUntil } from '../../kit/poll.ts';
 import { cancelChoice, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, ActionTarget } from '../../kit/types.ts';
-import { pollUntil } from '../../kit/until.ts';
-import { queryPostgresOnce } from '../ask/query-once.ts';
+import { queryPostgresOnce } from '../probes/query-once.ts';
 import { patroniConnectionTo } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';
 

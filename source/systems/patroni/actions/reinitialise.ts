@@ -1,8 +1,8 @@
 import { waitUntilHealthy } from '../../kit/actions/health.ts';
 import { memberTarget } from '../../kit/actions/targets.ts';
+import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
-import { pollUntil } from '../../kit/until.ts';
 import { patroniLeadership } from '../leadership.ts';
 import { fetchPatroniJson, formatPatroniRequest, patroniConnectionTo, sendPatroniChange } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';

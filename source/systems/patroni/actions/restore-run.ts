@@ -4,10 +4,10 @@ import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, sanitizeLine } from '../../../base/format.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 import { removeRestoreLeftovers } from './restore-cleanup.ts';
-import { createDumpRewriter } from './restore-edit.ts';
 import { type CheckedDump, fileFingerprint, readDumpChunks } from './restore-file.ts';
 import { newRestoreRunId, temporaryRestoreNames } from './restore-names.ts';
 import { type RestoreServer, runPsql } from './restore-psql.ts';
+import { createDumpRewriter } from './restore-rewrite.ts';
 import { minFreeDiskBytes, readFreeDiskBytes, readRestoreServerInfo } from './restore-server.ts';
 import {
   finishRestoreSql,

@@ -2,8 +2,8 @@
 
 import { namesInStatement, quoteSqlIdentifier, quoteSqlLiteral } from './dump-statements.ts';
 import type { DumpDatabase, DumpSummary } from './dump-summary.ts';
-import { utf8AsLatin1 } from './restore-edit.ts';
 import { incompleteRestoreSetting, isTemporaryRestoreName, temporaryRestoreNames } from './restore-names.ts';
+import { utf8AsLatin1 } from './restore-rewrite.ts';
 import type { RestoreServerInfo } from './restore-server.ts';
 
 export type RestorePlan = {

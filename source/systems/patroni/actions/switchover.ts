@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { PatroniProbeResult } from '../../../base/usage.ts';
+import type { PatroniProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { findNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../ask/probe.ts';
+import { findNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';
 import { patroniRejectionError, requestPatroniWithTimeout, withPatroniClient } from './rest.ts';
 

@@ -1,8 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import type { UnknownRecord } from '../../kit/fields.ts';
-import { pollUntil } from '../../kit/until.ts';
-import { findNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../ask/probe.ts';
+import { pollUntil } from '../../kit/poll.ts';
+import { findNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';
 import { fetchPatroniJson, patroniConnections, patroniConnectionTo, sendPatroniChange } from './rest.ts';
 

@@ -5,8 +5,8 @@ import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.t
 import { createProbeError, systemErrorCodeOf } from '../../kit/failures.ts';
 import { stringOrEmpty } from '../../kit/fields.ts';
 import type { Session } from '../../kit/sessions.ts';
-import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
-import { queryPostgresOnce } from '../ask/query-once.ts';
+import { classifyPostgresError, openPostgresClient } from '../probes/postgres-client.ts';
+import { queryPostgresOnce } from '../probes/query-once.ts';
 import { isTruncatedSql } from './sessions.ts';
 
 const fullStatementQuery = `

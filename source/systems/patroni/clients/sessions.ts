@@ -2,7 +2,7 @@ import { redactSql } from '../../../base/redact/sql.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
 import type { Session } from '../../kit/sessions.ts';
-import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
+import { classifyPostgresError, openPostgresClient } from '../probes/postgres-client.ts';
 
 type ActivityRow = {
   readonly [Column in 'id' | 'user' | 'database' | 'application' | 'state' | 'query']: string | null;

@@ -1,10 +1,10 @@
 import { formatBytes, formatDuration, formatList } from '../../../base/format.ts';
-import type { PatroniSettings } from '../../../base/usage.ts';
+import type { PatroniSettings } from '../../../base/probe-results.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { clientBlockingProblems, memberCountOf, probeResultsOf } from '../../kit/facts-state.ts';
 import { isUnknownRecord } from '../../kit/fields.ts';
-import { parsePatroniSettings } from '../ask/settings.ts';
+import { parsePatroniSettings } from '../probes/settings.ts';
 import type { PatroniFacts } from './examine.ts';
 
 const docs = 'https://patroni.readthedocs.io/en/latest';

@@ -8,7 +8,7 @@ import {
   stringOrNull,
 } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
-import { withPostgresClient } from '../ask/query-once.ts';
+import { withPostgresClient } from '../probes/query-once.ts';
 import type { PatroniFacts } from './examine.ts';
 
 type PostgresFacts = NonNullable<PatroniFacts['postgres']>;

@@ -7,8 +7,8 @@ import { isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } fro
 import { openJsonClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
 import type { ExaminedMember, SystemDoctor } from '../../system.ts';
-import { parsePatroniStatus } from '../ask/probe.ts';
-import { patroniDiscovery } from '../find.ts';
+import { patroniDiscovery } from '../discovery.ts';
+import { parsePatroniStatus } from '../probes/probe.ts';
 import { patroniChecks } from './checks.ts';
 import { patroniSlotChecks } from './checks-slots.ts';
 import { patroniStreamChecks } from './checks-streams.ts';

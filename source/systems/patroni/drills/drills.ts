@@ -10,7 +10,7 @@ import {
   holdUntilRecovered,
   nameToList,
   nothingToUndo,
-} from '../../kit/drills/breakable.ts';
+} from '../../kit/drills/drill-support.ts';
 import type { StackState } from '../../kit/drills/types.ts';
 import { isSyncRole } from '../rows.ts';
 import { adaptPatroniDrill } from './adapt.ts';
@@ -145,7 +145,7 @@ export const patroniDrills: DrillSupport = {
   blockers: findDrillObstacles,
   adapt: adaptPatroniDrill,
   preInjectionFacts: async (access) => ({
-    leaseLeftMs: await (await import('../ask/leader-key.ts')).readLeaderLeaseMs(access),
+    leaseLeftMs: await (await import('../probes/leader-key.ts')).readLeaderLeaseMs(access),
   }),
   predict: predictPatroniDowntime,
   stopsByMs: (seen) => maxMsUntilReadOnly(patroniSettings(seen)),

@@ -8,9 +8,9 @@ import {
   ledgerRequestTimeoutMs,
 } from '../../kit/drills/ledger-store.ts';
 import { noEndpointError, systemErrorCodeOf } from '../../kit/failures.ts';
-import { openPostgresClient, type PostgresClient } from '../ask/postgres-client.ts';
-import { withPostgresClient } from '../ask/query-once.ts';
 import { createWriteMarkerStore, isPostgresWritable, maxMarkersPerDelete } from '../markers.ts';
+import { openPostgresClient, type PostgresClient } from '../probes/postgres-client.ts';
+import { withPostgresClient } from '../probes/query-once.ts';
 
 /** Stores each id as a marker, `RUN:ID`, in the database of the given connections. */
 export function openPostgresLedgerStore(access: readonly MemberAccess[], run: string): LedgerStore {

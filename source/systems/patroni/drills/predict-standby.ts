@@ -1,6 +1,6 @@
 import { plural } from '../../../base/format.ts';
+import type { PatroniSettings } from '../../../base/probe-results.ts';
 import { parseSyncNames } from '../../../base/tolerance.ts';
-import type { PatroniSettings } from '../../../base/usage.ts';
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import {
   formatSecondsRange,

@@ -1,6 +1,6 @@
-import type { PatroniSettings } from '../../../base/usage.ts';
+import type { PatroniSettings } from '../../../base/probe-results.ts';
 import type { StackState } from '../../kit/drills/types.ts';
-import { parsePatroniSettings } from '../ask/settings.ts';
+import { parsePatroniSettings } from '../probes/settings.ts';
 
 /** Used when no member reports its settings. */
 const defaults = parsePatroniSettings({}) as PatroniSettings;

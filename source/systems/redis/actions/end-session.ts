@@ -2,9 +2,9 @@ import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { cancelChoice, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, ActionTarget } from '../../kit/types.ts';
-import type { RedisCommand } from '../ask/client.ts';
-import { openRedisSession } from '../ask/session.ts';
 import { parseRedisClientList } from '../clients/sessions.ts';
+import type { RedisCommand } from '../probes/client.ts';
+import { openRedisSession } from '../probes/session.ts';
 
 const timeoutMs = 3_000;
 

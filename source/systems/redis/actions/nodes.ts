@@ -1,12 +1,12 @@
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
+import type { RedisProbeResult } from '../../../base/probe-results.ts';
 import type { Member } from '../../../base/topology.ts';
-import type { RedisProbeResult } from '../../../base/usage.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { arrayOrEmpty, numberOrNull, stringOrEmpty } from '../../kit/fields.ts';
-import { retryOnce } from '../../kit/until.ts';
-import { parseRedisInfo } from '../ask/probe.ts';
-import { openRedisSession, type RedisSession } from '../ask/session.ts';
+import { retryOnce } from '../../kit/poll.ts';
+import { parseRedisInfo } from '../probes/probe.ts';
+import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import { readSoleMasterName } from '../sentinel/failover.ts';
 import { redisReplyToObject } from '../sentinel/probe.ts';
 

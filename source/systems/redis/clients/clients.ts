@@ -1,6 +1,6 @@
 import { arrayOrEmpty } from '../../kit/fields.ts';
 import type { ClientQueries } from '../../kit/sessions.ts';
-import { openRedisSession } from '../ask/session.ts';
+import { openRedisSession } from '../probes/session.ts';
 import { openLargestKeysProbe } from './keys.ts';
 import { openRejectionCountersProbe } from './refusals.ts';
 import { openRedisSessionsProbe, openSlowLogProbe } from './sessions.ts';

@@ -1,6 +1,6 @@
 import type { MemberAccess } from '../../../engine/types.ts';
 import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
-import { openRedisClient, type RedisCommand, translateRedisError } from '../ask/client.ts';
+import { openRedisClient, type RedisCommand, translateRedisError } from '../probes/client.ts';
 
 /** Sends the commands in one write and resolves with their replies. Rejects if any reply is an error. */
 export type SendRedisCommands = (commands: readonly RedisCommand[]) => Promise<readonly unknown[]>;

@@ -2,7 +2,7 @@ import { formatBytes } from '../../../base/format.ts';
 import { numberOrZero } from '../../kit/fields.ts';
 import type { RefusalCounter } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
-import { parseInfoReply } from '../ask/client.ts';
+import { parseInfoReply } from '../probes/client.ts';
 import { createRedisProbe } from './probe.ts';
 
 /** Counts refusals and evictions since the server started or its statistics were reset. Error counts need Redis 6.2. */

@@ -1,8 +1,8 @@
 import type { MemberAccess } from '../../../engine/types.ts';
 import { stringOrEmpty } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
-import { parseInfoReply } from '../ask/client.ts';
-import { openRedisSession } from '../ask/session.ts';
+import { parseInfoReply } from '../probes/client.ts';
+import { openRedisSession } from '../probes/session.ts';
 import { redisReplyToObject } from '../sentinel/probe.ts';
 
 /** The settings to read. None of them is a secret. */

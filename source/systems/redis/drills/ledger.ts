@@ -2,7 +2,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { formatMemberLabel } from '../../kit/connection.ts';
-import { withMemberTimeout } from '../../kit/deadline.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
@@ -12,7 +11,8 @@ import {
   type WriteOutcome,
 } from '../../kit/drills/ledger-store.ts';
 import { createProbeError, messageOf, noEndpointError, socketFailure } from '../../kit/failures.ts';
-import { openRedisClient, type RedisClient, type RedisCommand, translateRedisError } from '../ask/client.ts';
+import { withMemberTimeout } from '../../kit/timeout.ts';
+import { openRedisClient, type RedisClient, type RedisCommand, translateRedisError } from '../probes/client.ts';
 
 /** A deletion reaches the replicas within milliseconds, unless one of them is being promoted. */
 const deletionTimeoutMs = 2_000;

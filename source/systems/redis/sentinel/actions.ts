@@ -4,7 +4,7 @@ import { findMemberAccess, respondingMembers } from '../../kit/actions/targets.t
 import { stringOrEmpty } from '../../kit/fields.ts';
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, StackState } from '../../kit/types.ts';
-import { openRedisSession } from '../ask/session.ts';
+import { openRedisSession } from '../probes/session.ts';
 
 const queryTimeoutMs = 2_000;
 

@@ -3,7 +3,12 @@ import type { ChangeEvent } from '../../../stack/differences.ts';
 import type { SentinelReport } from '../../../stack/report.ts';
 import { createDifference, pairRowsByName } from '../../kit/changes.ts';
 import type { FactInterpretation } from '../../system.ts';
-import { describeSentinelDisagreement, masterAgreementEvent, masterDownFlagEvent, sentinelTiltEvent } from './facts.ts';
+import {
+  describeSentinelDisagreement,
+  masterAgreementEvent,
+  masterDownFlagEvent,
+  sentinelTiltEvent,
+} from './event-builders.ts';
 
 /** Lists changes in the Sentinels' view of the master (identity, s_down, o_down) and in their ability to fail over. */
 export function diffSentinelReports(old: SentinelReport, now: SentinelReport): ChangeEvent[] {

@@ -1,6 +1,11 @@
 import { compareByName } from '../../../base/topology.ts';
-import { type DrillSupport, expectNoDowntime, faultObservationMs, holdFaultFor } from '../../kit/drills/breakable.ts';
-import { sentinelTiltMessage } from './facts.ts';
+import {
+  type DrillSupport,
+  expectNoDowntime,
+  faultObservationMs,
+  holdFaultFor,
+} from '../../kit/drills/drill-support.ts';
+import { sentinelTiltMessage } from './event-builders.ts';
 
 export const sentinelDrills: DrillSupport = {
   roles: {

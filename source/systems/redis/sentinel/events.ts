@@ -1,7 +1,7 @@
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { PushNotification } from '../../../base/push.ts';
+import type { SentinelMaster } from '../../../base/probe-results.ts';
+import type { PushNotification } from '../../../base/push-notification.ts';
 import type { Member } from '../../../base/topology.ts';
-import type { SentinelMaster } from '../../../base/usage.ts';
 import { createDifference } from '../../kit/changes.ts';
 import {
   describeSentinelDisagreement,
@@ -10,7 +10,7 @@ import {
   newMasterEvent,
   type SentinelDownFlag,
   sentinelTiltEvent,
-} from './facts.ts';
+} from './event-builders.ts';
 import { masterEventTexts, splitSentinelMessage } from './messages.ts';
 
 export type SentinelEvent = NonNullable<PushNotification['event']>;

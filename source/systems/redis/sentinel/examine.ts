@@ -1,10 +1,10 @@
 import type { ContainerDetails } from '../../../engine/types.ts';
-import { nullOnFailure } from '../../kit/deadline.ts';
 import { arrayOrEmpty, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
+import { nullOnFailure } from '../../kit/timeout.ts';
 import type { ExaminedMember } from '../../system.ts';
-import { parseInfoReply } from '../ask/client.ts';
-import { openRedisSession, type RedisSession } from '../ask/session.ts';
+import { parseInfoReply } from '../probes/client.ts';
+import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import { redisReplyToObject } from './probe.ts';
 
 type Monitored = SentinelFacts['monitors'][number];

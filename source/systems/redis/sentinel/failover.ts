@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import { openRedisSession, type RedisSession } from '../ask/session.ts';
+import { openRedisSession, type RedisSession } from '../probes/session.ts';
 
 const timeoutMs = 1_000;
 

@@ -1,4 +1,4 @@
-import type { SentinelMaster, SentinelPeer, SentinelProbeResult } from '../../../base/usage.ts';
+import type { SentinelMaster, SentinelPeer, SentinelProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
@@ -9,7 +9,7 @@ import {
   type RedisClient,
   type RedisCommand,
   translateRedisError,
-} from '../ask/client.ts';
+} from '../probes/client.ts';
 
 const quorumCheckIntervalMs = 5000;
 

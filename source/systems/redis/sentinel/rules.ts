@@ -9,8 +9,8 @@ import {
   rowReading,
   withPresence,
 } from '../../../base/presence.ts';
+import type { RedisProbeResult, SentinelProbeResult } from '../../../base/probe-results.ts';
 import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
-import type { RedisProbeResult, SentinelProbeResult } from '../../../base/usage.ts';
 import type { Reason, ReasonCode, SentinelReport, SentinelRow } from '../../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../../stack/snapshot.ts';
 

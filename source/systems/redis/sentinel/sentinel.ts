@@ -1,15 +1,15 @@
-import type { SentinelProbeResult } from '../../../base/usage.ts';
+import type { SentinelProbeResult } from '../../../base/probe-results.ts';
 import type { SentinelReport, SentinelRow } from '../../../stack/report.ts';
 import { latencyMetric, type RowMetric } from '../../kit/metrics.ts';
 import type { System } from '../../system.ts';
 import { splitRedisClusters } from '../clusters.ts';
-import { sentinelDiscovery } from '../find.ts';
+import { sentinelDiscovery } from '../discovery.ts';
 import { sentinelPeerReports } from '../pane.ts';
 import { diffSentinelReports, interpretSentinelFact } from './changes.ts';
 import type { SentinelFacts } from './examine.ts';
 import { assessSentinel, type SentinelConsensus } from './rules.ts';
 
-export const sentinelMetrics: readonly RowMetric<SentinelRow>[] = [latencyMetric('sentinel')];
+const sentinelMetrics: readonly RowMetric<SentinelRow>[] = [latencyMetric('sentinel')];
 
 type Sentinel = {
   probeResults: { sentinel: SentinelProbeResult };

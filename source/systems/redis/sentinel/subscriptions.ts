@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PushNotification } from '../../../base/push.ts';
-import type { SentinelMaster } from '../../../base/usage.ts';
+import type { SentinelMaster } from '../../../base/probe-results.ts';
+import type { PushNotification } from '../../../base/push-notification.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { withMemberTimeout } from '../../kit/deadline.ts';
-import { openRedisClient } from '../ask/client.ts';
+import { withMemberTimeout } from '../../kit/timeout.ts';
+import { openRedisClient } from '../probes/client.ts';
 import { createSentinelEventReader, type SentinelEvent } from './events.ts';
 import { parseSentinelStatus, sentinelStatusCommands } from './probe.ts';
 import { maintainSubscription } from './watch.ts';

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PushNotification } from '../../../base/push.ts';
+import type { PushNotification } from '../../../base/push-notification.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { withMemberTimeout } from '../../kit/deadline.ts';
 import { messageOf } from '../../kit/failures.ts';
-import type { LeaderKeyWatch } from '../../patroni/ask/watch-leader-key.ts';
-import { openRedisClient, type RedisClient } from '../ask/client.ts';
+import { withMemberTimeout } from '../../kit/timeout.ts';
+import type { LeaderKeyWatch } from '../../patroni/probes/watch-leader-key.ts';
+import { openRedisClient, type RedisClient } from '../probes/client.ts';
 import { createSentinelDeduplicator, interpretSentinelMessage } from './messages.ts';
 
 const requestTimeoutMs = 1_000;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { etcdActions } from '../../../../source/systems/etcd/actions/actions.ts';
 import type { Action } from '../../../../source/systems/kit/types.ts';
-import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-means.ts';
+import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-dependencies.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { etcdId, healthySnapshot, withChanges, withMemberStatus } from '../../../helpers/snapshots.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { etcdDisarmAlarmAction } from '../../../../source/systems/etcd/actions/space.ts';
-import { clusterTarget } from '../../../actions/fake-means.ts';
+import { clusterTarget } from '../../../actions/fake-dependencies.ts';
+import { withActionDependencies } from '../../../helpers/action-dependencies.ts';
 import { etcdService, foreignStackForFile } from '../../../helpers/foreign-stack.ts';
-import { withActionDependencies } from '../../../helpers/stack-means.ts';
 
 const project = 'etcd-alarms';
 const stack = foreignStackForFile(project, {

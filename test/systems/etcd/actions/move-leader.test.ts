@@ -3,8 +3,8 @@ import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { moveEtcdLeader } from '../../../../source/systems/etcd/actions/move-leader.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
+import { errorWithCode } from '../../../helpers/code-matchers.ts';
 import { accessTo } from '../../fake-server.ts';
-import { errorWithCode } from '../../redis/coded.ts';
 
 // These ids are too large for a double to represent exactly.
 const ids = ['5507989300309919293', '13527276051533736772', '3905924939070749999'];

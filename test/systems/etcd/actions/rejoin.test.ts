@@ -3,7 +3,7 @@ import type { ComposeFile } from '../../../../source/engine/compose/compose-file
 import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { etcdRejoinAction } from '../../../../source/systems/etcd/actions/rejoin.ts';
 import type { ComposeDependencies } from '../../../../source/systems/kit/types.ts';
-import { fakeActionDependencies, serviceTarget } from '../../../actions/fake-means.ts';
+import { fakeActionDependencies, serviceTarget } from '../../../actions/fake-dependencies.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { containerWith } from '../../../engine/containers.ts';

@@ -3,8 +3,8 @@ import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { saveEtcdSnapshot } from '../../../../source/systems/etcd/actions/snapshot.ts';
-import type { EtcdGateway } from '../../../../source/systems/etcd/ask/gateway.ts';
-import { errorWithCode } from '../../redis/coded.ts';
+import type { EtcdGateway } from '../../../../source/systems/etcd/probes/gateway.ts';
+import { errorWithCode } from '../../../helpers/code-matchers.ts';
 
 const database = randomBytes(100_000);
 const snapshot = Buffer.concat([database, createHash('sha256').update(database).digest()]);

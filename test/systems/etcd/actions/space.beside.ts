@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { withActions } from '../../../helpers/acting.ts';
+import { withActions } from '../../../helpers/action-driver.ts';
 import { runCli } from '../../../helpers/cli.ts';
 import { docker, ensureImages } from '../../../helpers/stack.ts';
 

@@ -7,9 +7,9 @@ import { cancelledMessage } from '../../../../source/systems/kit/preview.ts';
 import type { Action } from '../../../../source/systems/kit/types.ts';
 import { backupAction } from '../../../../source/systems/patroni/actions/backup.ts';
 import { restoreAction } from '../../../../source/systems/patroni/actions/restore.ts';
-import { sampleDump } from '../../../actions/a-dump.ts';
+import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-dependencies.ts';
 import { type FakeProcess, fakeExec, fakePatroniMember } from '../../../actions/fake-exec.ts';
-import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-means.ts';
+import { sampleDump } from '../../../actions/sample-dump.ts';
 import { healthySnapshot } from '../../../helpers/snapshots.ts';
 
 let folder: string;

@@ -7,7 +7,7 @@ import {
 } from '../../../../source/systems/patroni/actions/switchover.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
-import { expectWithinMs } from '../../../helpers/within.ts';
+import { expectWithinMs } from '../../../helpers/time-limits.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
 type PatroniReply = { readonly status: number; readonly text: string };

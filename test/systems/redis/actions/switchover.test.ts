@@ -5,7 +5,7 @@ import {
   createRedisSwitchoverUndo,
 } from '../../../../source/systems/redis/actions/switchover-cleanup.ts';
 import { startFakeSentinelCluster } from '../../../actions/fake-sentinels.ts';
-import { errorWithCode } from '../coded.ts';
+import { errorWithCode } from '../../../helpers/code-matchers.ts';
 
 test('pauses writes from before the failover until the old master is a replica, then restores the priorities', async () => {
   const { access, log, node } = await startFakeSentinelCluster();

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { sentinelActions } from '../../../../source/systems/redis/sentinel/actions.ts';
-import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-means.ts';
+import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-dependencies.ts';
 import { startFakeSentinelCluster } from '../../../actions/fake-sentinels.ts';
+import { errorWithCode } from '../../../helpers/code-matchers.ts';
 import { healthySnapshot } from '../../../helpers/snapshots.ts';
-import { errorWithCode } from '../coded.ts';
 
 const reset = sentinelActions.find(({ id }) => id === 'sentinel.reset');
 

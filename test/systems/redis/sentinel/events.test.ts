@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { SentinelMaster } from '../../../../source/base/usage.ts';
+import type { SentinelMaster } from '../../../../source/base/probe-results.ts';
 import { createSentinelEventReader } from '../../../../source/systems/redis/sentinel/events.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
-import { matchingCode } from '../coded.ts';
+import { matchingCode } from '../../../helpers/code-matchers.ts';
 
 const address = (name: string) => `10.0.0.${name.at(-1)} 6379`;
 const master = (name: string, more: Partial<SentinelMaster> = {}): SentinelMaster => ({

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { requestSentinelFailover } from '../../../../source/systems/redis/sentinel/failover.ts';
+import { errorWithCode } from '../../../helpers/code-matchers.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
-import { errorWithCode } from '../coded.ts';
 
 /** Starts a fake Sentinel that monitors these masters and records the failover requests it receives. */
 async function sentinel(masters: readonly string[], answer: Reply = 'OK') {

@@ -5,10 +5,10 @@ import {
   parseSentinelPeers,
   parseSentinelStatus,
 } from '../../../../source/systems/redis/sentinel/probe.ts';
+import { errorWithCode } from '../../../helpers/code-matchers.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
-import { errorWithCode } from '../coded.ts';
 
 type Recorded = {
   readonly myId: string;

@@ -2,9 +2,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { subscribeToSentinels } from '../../../../source/systems/redis/sentinel/subscriptions.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
+import { eventOfSignal, matchingCode } from '../../../helpers/code-matchers.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';
-import { eventOfSignal, matchingCode } from '../coded.ts';
 
 const redis: readonly MemberAccess[] = threeMembersOf('redis').map((member) => ({ ...accessTo(1), member }));
 const sentinel = (port: number, n: number): MemberAccess => ({

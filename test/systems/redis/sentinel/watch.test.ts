@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { countdown } from '../../../../source/base/countdown.ts';
-import { openFailoverWatches } from '../../../../source/drills/watches.ts';
+import { openFailoverWatches } from '../../../../source/drills/failover-watches.ts';
 import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';

@@ -1,0 +1,102 @@
+import { StackError } from '../../base/errors.ts';
+import { undoLeftoverChanges, withTemporaryChanges } from '../../systems/kit/actions/rollback.ts';
+import type { PlannedSwitchover, PreparedSwitchover } from '../../systems/kit/actions/scale-down.ts';
+import { takeoverTimeoutMs } from '../../systems/kit/actions/switchover.ts';
+import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
+import { loadSystemOperations } from '../operable-systems.ts';
+import { type LeadershipMoves, planLeadershipMoves } from './plan-switchovers.ts';
+
+export type LeadershipMoveContext = {
+  readonly dependencies: ActionDependencies;
+  /** Names of the services that remain. */
+  readonly staying: ReadonlySet<string>;
+  readonly log: (text: string) => void;
+  readonly signal: AbortSignal;
+};
+
+/** Timeout for the remaining members to become ready to take over. */
+const readyTimeoutMs = 60_000;
+const blockerTimeoutMs = 10_000;
+
+/**
+ * Switches over from departing leaders to members that remain. Temporary changes are journaled first and are undone even
+ * on failure. @throws StackError, or the signal's reason when aborted
+ */
+export async function moveLeadership({
+  onStep = () => {},
+  ...context
+}: LeadershipMoveContext & { readonly onStep?: (kind: string) => void }): Promise<readonly PlannedSwitchover[]> {
+  const { dependencies, signal } = context;
+  const { moves, blockers } = await movesOnceReady(context);
+  if (blockers[0] !== undefined) throw new StackError('precondition.cannot-remove-members', blockers[0]);
+  if (moves.length === 0) return [];
+  await undoLeftoverChanges(dependencies);
+  const access = await dependencies.access();
+  const prepared = await Promise.all(moves.map(async (move) => ({ move, ...(await move.begin(access)) })));
+  signal.throwIfAborted();
+  const rest: Promise<unknown>[] = [];
+  try {
+    await withTemporaryChanges(context, 'switchover to the remaining members', prepared, () =>
+      moveAll({ ...context, onStep }, prepared, rest),
+    );
+  } finally {
+    await Promise.allSettled(rest);
+  }
+  return moves;
+}
+
+/** Returns the moves once the leaders are known and the candidates are ready. Waits briefly for blockers to clear. */
+async function movesOnceReady({ dependencies, staying, signal }: LeadershipMoveContext): Promise<LeadershipMoves> {
+  const all = await loadSystemOperations();
+  const planMoves = (now: StackState): LeadershipMoves => planLeadershipMoves(all, now, staying);
+  const isUnblocked = (now: StackState): boolean => planMoves(now).blockers.length === 0;
+  const state = await dependencies
+    .waitUntil(isUnblocked, { timeoutMs: blockerTimeoutMs, what: 'the leaders are known', signal })
+    .catch((error: unknown) => {
+      const last = dependencies.stackState();
+      if (!(error instanceof StackError) || error.kind !== 'timeout' || last === null) throw error;
+      return last;
+    });
+  if (!isUnblocked(state)) return planMoves(state);
+  const isReady = (now: StackState): boolean => isUnblocked(now) && planMoves(now).moves.every((one) => one.ready);
+  const what = 'the remaining members can take over';
+  return planMoves(await dependencies.waitUntil(isReady, { timeoutMs: readyTimeoutMs, what, signal }));
+}
+
+/**
+ * Runs the moves one by one; parts that clients do not notice run concurrently. After a failure, later moves do not
+ * start, and this rejects once the started ones end. `rest` collects work that must settle before any member stops.
+ */
+async function moveAll(
+  context: LeadershipMoveContext & { readonly onStep: (kind: string) => void },
+  prepared: readonly (PreparedSwitchover & { readonly move: PlannedSwitchover })[],
+  rest: Promise<unknown>[],
+): Promise<void> {
+  const { signal } = context;
+  let last: Promise<void> = Promise.resolve();
+  const moving = prepared.map(({ move, run }) => {
+    const before = last;
+    const waitForTurn = () => before.then(() => signal.throwIfAborted());
+    last = run({ ...context, waitForTurn }).then(() => {
+      // Not awaited here: until the temporary changes are undone, acknowledged writes may be lost.
+      const follows = waitForOldLeaderToFollow(context, move);
+      follows.catch(() => {}); // awaited below
+      rest.push(follows);
+    });
+    return last;
+  });
+  const ended = await Promise.allSettled(moving);
+  const failed = ended.find((one) => one.status === 'rejected');
+  if (failed !== undefined) throw failed.reason;
+  await Promise.all(rest);
+}
+
+async function waitForOldLeaderToFollow(
+  { dependencies, log, signal }: LeadershipMoveContext,
+  { from, to, canStopOldLeader }: PlannedSwitchover,
+): Promise<void> {
+  if (canStopOldLeader === undefined) return;
+  const what = `${from} follows ${to}`;
+  await dependencies.waitUntil(canStopOldLeader, { timeoutMs: takeoverTimeoutMs, what, signal });
+  log(what);
+}

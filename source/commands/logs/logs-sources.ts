@@ -1,0 +1,97 @@
+import { StackError } from '../../base/errors.ts';
+import { serviceWithHostSuffix, withoutHostSuffix } from '../../base/topology.ts';
+import type { Engine } from '../../engine/types.ts';
+import { isLogSourceSelected, type LogOrigin, logSourceName, nameReplicas } from '../../logs/source-names.ts';
+import type { LogSource } from '../../logs/types.ts';
+import { chooseStack } from '../../systems/find/choose-stack.ts';
+import type { Flags } from '../flags.ts';
+
+export type LogsCommandOptions = {
+  readonly flags: Flags;
+  /** Empty selects all services. */
+  readonly services: readonly string[];
+  readonly connect: () => Promise<Engine>;
+  readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean };
+  readonly color: boolean;
+  readonly print: (line: string) => void;
+  readonly interrupted: AbortSignal;
+};
+
+/** Connects and resolves the selected services. @throws StackError `usage` for an unknown service, or `no-engine` */
+export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions) {
+  const engine = await connect();
+  const { name, containers } = chooseStack(await engine.list(), flags.project ?? null);
+  const available = nameReplicas(
+    containers.map(({ details: { container } }) => ({
+      container: container.name,
+      service: serviceWithHostSuffix(container) ?? container.name,
+    })),
+  );
+  if (available.length === 0) {
+    const where = flags.project === undefined ? '' : ` in project "${flags.project}"`;
+    throw new StackError('precondition.no-stack', `cannot read logs: no containers found${where}`);
+  }
+  const wanted = validateServiceNames(services, available);
+  return {
+    services: wanted,
+    /** Container names of the selected services. */
+    containers: available.filter((origin) => isLogSourceSelected(origin, wanted)).map(({ container }) => container),
+    project: name,
+    connect: reuseFirstConnection(engine, connect),
+  };
+}
+
+/** Wraps `connect` so that its first call returns an engine that is already connected. */
+export function reuseFirstConnection(engine: Engine, connect: () => Promise<Engine>): () => Promise<Engine> {
+  const unused = [engine];
+  return async () => unused.pop() ?? connect();
+}
+
+export function validateServiceNames(
+  wanted: readonly string[],
+  available: readonly LogOrigin[],
+): readonly string[] | null {
+  const names = [...new Set(available.flatMap((origin) => [origin.service, logSourceName(origin)]))].sort();
+  // A name without `@host` selects that service on every host.
+  const matchingNames = (service: string) =>
+    names.filter((name) => name === service || withoutHostSuffix(name) === service);
+  const unknown = wanted.find((service) => matchingNames(service).length === 0);
+  if (unknown !== undefined)
+    throw new StackError('usage.unknown-service', `unknown service "${unknown}"; available: ${names.join(', ')}`);
+  return wanted.length === 0 ? null : wanted.flatMap(matchingNames);
+}
+
+/** A registry of log sources, numbered by first appearance. */
+export type LogSourceRegistry = {
+  /** Replaced by a new array on every change. */
+  readonly all: readonly LogSource[];
+  get(index: number): LogSource | null;
+  numberOf(origin: LogOrigin): number;
+};
+
+export function createLogSourceRegistry(): LogSourceRegistry {
+  let sources: readonly LogSource[] = [];
+  const numbers = new Map<string, number>();
+  return {
+    get all() {
+      return sources;
+    },
+    get: (index) => sources[index] ?? null,
+    numberOf(origin) {
+      const index = numbers.get(origin.container) ?? sources.length;
+      numbers.set(origin.container, index);
+      // A source becomes a replica when its service is scaled up.
+      if (index === sources.length || sources[index]?.replica !== origin.replica) {
+        sources = sources.toSpliced(index, 1, { ...origin, index });
+      }
+      return index;
+    },
+  };
+}
+
+export function whenAborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}

@@ -1,0 +1,81 @@
+/** Manages the `paws-top metrics` process that Prometheus scrapes. It runs on the host, which has the engine socket. */
+import { spawn } from 'node:child_process';
+import { open, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../base/errors.ts';
+import { lockHolderOf, tryLock } from '../../drills/journal/lock.ts';
+import { isProcessAlive } from '../../drills/journal/process-identity.ts';
+import { stackStateDir, stateDir, withStateDir } from '../../engine/state-dir.ts';
+import type { MonitorStore } from '../../monitor/types.ts';
+
+/** Must match compose/observe/prometheus.yml. */
+const port = 9465;
+/** How long Prometheus may be absent before the watcher exits; long enough for it to be recreated. */
+const orphanedMs = 60_000;
+const timeoutMs = { start: 30_000, stop: 5_000 };
+const pollIntervalMs = 50;
+
+const lockOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackStateDir(env, project), 'watcher');
+
+/** Takes the watcher lock. The returned signal aborts if the observe containers disappear. @throws StackError */
+export async function lockMetricsProcess(
+  store: MonitorStore,
+  env: NodeJS.ProcessEnv,
+  project: string | undefined,
+): Promise<AbortSignal> {
+  if (project === undefined) throw new StackError('usage.missing-flag', 'metrics --observe requires --project');
+  const lock = await tryLock(lockOf(env, project));
+  if ('heldBy' in lock)
+    throw new StackError('precondition.busy', `metrics --observe is already running as process ${lock.heldBy.pid}`);
+  const orphaned = new AbortController();
+  const timer = setTimeout(() => orphaned.abort(), orphanedMs);
+  store.subscribe(() => {
+    if (store.get()?.snapshot.graphs !== undefined) timer.refresh();
+  });
+  return orphaned.signal;
+}
+
+/** Starts the watcher, replacing a running (possibly older) one, and returns its pid. @throws StackError `rejected` */
+export async function startMetricsProcess(options: {
+  readonly env: NodeJS.ProcessEnv;
+  readonly project: string;
+  readonly host: string;
+  readonly address: string;
+}): Promise<number> {
+  const { env, project, host, address } = options;
+  await stopMetricsProcess(env, project);
+  // Version 0.1.0 kept its lock here.
+  await stopHolder(join(stateDir(env, project), 'watcher'));
+  const folder = stackStateDir(env, project);
+  const path = join(folder, 'watcher.log');
+  const log = await withStateDir(folder, () => open(path, 'w', 0o600));
+  const args = ['metrics', '--observe', '--no-heal', '--project', project, '--listen', `${address}:${port}`];
+  const child = spawn(process.execPath, [process.argv[1] ?? '', ...args, '--host', host], {
+    env,
+    detached: true,
+    stdio: ['ignore', log.fd, log.fd],
+  });
+  child.unref();
+  await log.close();
+  const deadline = performance.now() + timeoutMs.start;
+  for (; child.exitCode === null && performance.now() < deadline; await sleep(pollIntervalMs)) {
+    const holder = await lockHolderOf(lockOf(env, project));
+    if (holder !== null) return holder.pid;
+  }
+  child.kill();
+  const output = (await readFile(path, 'utf8')).trim();
+  throw new StackError('rejected.metrics-not-started', `paws-top metrics did not start: ${output}`);
+}
+
+export const stopMetricsProcess = (env: NodeJS.ProcessEnv, project: string): Promise<void> =>
+  stopHolder(lockOf(env, project));
+
+async function stopHolder(lock: string): Promise<void> {
+  const holder = await lockHolderOf(lock);
+  if (holder === null) return;
+  process.kill(holder.pid, 'SIGTERM');
+  for (const end = performance.now() + timeoutMs.stop; await isProcessAlive(holder); await sleep(pollIntervalMs)) {
+    if (performance.now() > end) return void process.kill(holder.pid, 'SIGKILL');
+  }
+}

@@ -1,0 +1,78 @@
+import { runAlertNotifier } from '../../alerts/notifier.ts';
+import type { OutboxOptions } from '../../alerts/outbox.ts';
+import { type AlertReceiver, loadAlertReceiver } from '../../alerts/receivers.ts';
+import { StackError } from '../../base/errors.ts';
+import type { ProjectFile } from '../../engine/project-file.ts';
+import type { Monitor, MonitorStore } from '../../monitor/types.ts';
+import { receiverKinds } from '../flag-table.ts';
+import type { Flags } from '../flags.ts';
+
+type NotifyContext = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };
+type NotifyOptions = NotifyContext &
+  Pick<OutboxOptions, 'log'> & { readonly store: MonitorStore; readonly signal: AbortSignal };
+
+/** Loads the receivers selected with `--notify`. @throws StackError `usage` */
+export function loadReceivers(context: NotifyContext): Promise<readonly AlertReceiver[]> {
+  let file: Promise<ProjectFile | null> | undefined;
+  const fromFile = async (kind: string): Promise<unknown> => {
+    file ??= projectFile(context);
+    return (await file)?.notify?.(kind);
+  };
+  const kinds = receiverKinds.filter((kind) => context.flags.notify.includes(kind));
+  return Promise.all(kinds.map((kind) => loadAlertReceiver(kind, context.env, fromFile)));
+}
+
+async function projectFile({ flags, env }: NotifyContext): Promise<ProjectFile | null> {
+  const [{ connectEngine }, { runStackDiscovery }, { loadProjectConfig }] = await Promise.all([
+    import('../../engine/connect.ts'),
+    import('../../systems/find/stack-discovery.ts'),
+    import('../../systems/find/project-config.ts'),
+  ]);
+  const engine = await connectEngine({ host: flags.host ?? null, env });
+  try {
+    if (engine.membersFile !== undefined) return engine.membersFile;
+    const all = await engine.list();
+    const stack = flags.project ?? (await runStackDiscovery(engine, all, { project: null })).topology.stack;
+    const own = all.filter(({ container }) => container.project === stack);
+    return await loadProjectConfig(own, all);
+  } finally {
+    engine.close();
+  }
+}
+
+/** Runs a notifier for each receiver, concurrently, until aborted. */
+export async function runAlertNotifiers(
+  receivers: readonly AlertReceiver[],
+  { flags, log, ...rest }: NotifyOptions,
+): Promise<void> {
+  const { project = null, cluster = null } = flags;
+  const each = receivers.map((receiver) =>
+    runAlertNotifier(receiver, {
+      ...rest,
+      project,
+      cluster,
+      log: (text, level) => log(`${receiver.kind}: ${text}`, level),
+    }),
+  );
+  await Promise.all(each);
+}
+
+const alertCodes = { info: 'monitor.alert-notice', warning: 'monitor.alert-problem' } as const;
+
+/** Sends alerts while the UI runs and logs deliveries to its timeline. Resolves with a function that stops it. */
+export async function startBackgroundNotifiers(monitor: Monitor, context: NotifyContext): Promise<() => Promise<void>> {
+  const receivers = await loadReceivers(context);
+  const closing = new AbortController();
+  const log: OutboxOptions['log'] = (text, level) =>
+    monitor.addEvent({ at: Date.now(), source: 'paws-top', subject: null, level, code: alertCodes[level], text });
+  const done = runAlertNotifiers(receivers, { ...context, store: monitor.store, signal: closing.signal, log }).catch(
+    (error: unknown) => {
+      if (!(error instanceof StackError)) throw error;
+      log(`cannot send alerts: ${error.message}`, 'warning');
+    },
+  );
+  return () => {
+    closing.abort();
+    return done;
+  };
+}

@@ -1,0 +1,49 @@
+import process from 'node:process';
+import { StackError } from '../../base/errors.ts';
+import { sslVariables } from '../../base/ssl-modes.ts';
+import { warnOnce } from '../../base/warnings.ts';
+import type { HealOptions } from '../../drills/journal/heal.ts';
+import { createUndoHandler } from '../../drills/journal/undo-dispatcher.ts';
+import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
+import { connectEngine } from '../../engine/connect.ts';
+import type { Engine, MemberAccess } from '../../engine/types.ts';
+import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import type { JournalEntry } from '../../systems/kit/drills/types.ts';
+
+/** Returns the dependencies for undoing faults. They connect only when used. */
+export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions, 'connect' | 'applyUndo'> {
+  return {
+    connect: (host) => connectEngine({ host, env }),
+    applyUndo: (undo, entry, engine) =>
+      createUndoHandler(() => withSslFlags(entry, () => discoverMembers(entry, engine)))(undo, entry, engine),
+  };
+}
+
+/** Discovers members with the project file that an entry was written with. The one in the current directory may be unrelated. */
+async function discoverMembers({ project, folder }: JournalEntry, engine: Engine): Promise<readonly MemberAccess[]> {
+  const all = await engine.list();
+  try {
+    return (await runStackDiscovery(engine, all, { project, folder: folder ?? null })).access;
+  } catch (error) {
+    // The shipped stack needs no project file. Elsewhere, a member listed only in the file would seem to be gone.
+    const needsNoFile = all.some(
+      ({ container, labels }) => container.project === project && isShippedStackContainer(labels),
+    );
+    if (!(error instanceof StackError) || error.kind !== 'usage' || !needsNoFile) throw error;
+    const { access } = await runStackDiscovery(engine, all, { project, folder: null });
+    warnOnce(`${error.message}; healing without this file`);
+    return access;
+  }
+}
+
+/** Discovers members with the TLS flags that an entry was written with, unless this process was given its own. */
+async function withSslFlags<T>({ ssl }: JournalEntry, discover: () => Promise<T>): Promise<T> {
+  const names = Object.values(sslVariables);
+  if (ssl === undefined || names.some((name) => process.env[name])) return discover();
+  Object.assign(process.env, { [sslVariables.mode]: ssl.mode ?? '', [sslVariables.rootCert]: ssl.rootCert ?? '' });
+  try {
+    return await discover();
+  } finally {
+    for (const name of names) delete process.env[name];
+  }
+}

@@ -1,0 +1,95 @@
+import { loadSystemOperations } from '../../actions/operable-systems.ts';
+import { moveLeadership } from '../../actions/profile/move-leadership.ts';
+import { planLeadershipMoves } from '../../actions/profile/plan-switchovers.ts';
+import { runProfileChange } from '../../actions/profile/run.ts';
+import { StackError } from '../../base/errors.ts';
+import type { ActionDependencies } from '../../systems/kit/types.ts';
+import { waitForReadyPlan } from './profile-ready.ts';
+import type { Progress } from './progress.ts';
+
+/** Opens the connections needed to change a project's stack. */
+export type OpenActionDependencies = (
+  project: string,
+) => Promise<{ readonly dependencies: ActionDependencies; readonly close: () => unknown }>;
+
+export type LeadershipMover = {
+  /** Moves leadership to the `staying` services if they can take over now. Returns the number of moves. @throws StackError */
+  move(project: string, staying: ReadonlySet<string>): Promise<number>;
+  /** Switches to the profile once the remaining members can take over. @throws StackError with the blocking reason */
+  changeProfile(project: string, profile: string): Promise<void>;
+  /** Resolves once temporary changes are reverted, even if the caller abandoned the operation. Waits at most 15 s. */
+  settled(): Promise<void>;
+};
+
+/** Two polls are enough for a healthy stack, and an unhealthy stack must not block shutdown. */
+const pollTimeoutMs = 5_000;
+/** Covers two leases plus the time that the Sentinels wait for a newly started master. */
+const timeoutMs = 60_000;
+const settleTimeoutMs = 15_000;
+
+/** Creates the helper that moves leadership for a command that may be interrupted at any time. */
+export function createLeadershipMover(options: {
+  readonly openDependencies: OpenActionDependencies;
+  readonly progress: Progress;
+  readonly signal?: AbortSignal | undefined;
+}): LeadershipMover {
+  const { openDependencies, progress, signal = new AbortController().signal } = options;
+  let inFlight: Promise<unknown> = Promise.resolve();
+
+  /** Runs `use` to completion and closes its connections, even if the caller has stopped waiting. */
+  function withDependencies<T>(project: string, use: (means: ActionDependencies) => Promise<T>): Promise<T> {
+    const work = async () => {
+      const { dependencies, close } = await openDependencies(project);
+      try {
+        return await use(dependencies);
+      } finally {
+        await close();
+      }
+    };
+    const working = work();
+    inFlight = working.catch(() => {}); // the caller receives the error through `working`
+    return working;
+  }
+
+  return {
+    move: (project, staying) =>
+      withDependencies(project, async (dependencies) => {
+        const systems = await loadSystemOperations();
+        const findBlocker = () => {
+          const state = dependencies.stackState();
+          if (state === null) return 'the state of the stack is unknown';
+          const { moves, blockers } = planLeadershipMoves(systems, state, staying);
+          const late = moves.find(({ ready }) => !ready);
+          return blockers[0] ?? (late === undefined ? null : `${late.to} cannot take over from ${late.from} yet`);
+        };
+        progress.detail('finding the current leaders');
+        await dependencies
+          .waitUntil(() => findBlocker() === null, {
+            timeoutMs: pollTimeoutMs,
+            what: 'a failover candidate is ready',
+            signal,
+          })
+          .catch((error: unknown) => {
+            if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
+            throw new StackError('precondition.no-candidate', findBlocker() ?? error.message, { cause: error });
+          });
+        return (await moveLeadership({ dependencies, staying, log: progress.note, signal })).length;
+      }),
+    changeProfile: (project, profile) =>
+      withDependencies(project, async (dependencies) => {
+        progress.detail('finding the current leaders');
+        const plan = await waitForReadyPlan(dependencies, profile, { timeoutMs, signal, print: progress.note });
+        signal.throwIfAborted();
+        if (plan.missing.length > 0)
+          throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing.join('\n'));
+        const { note: log, detail: onDetail } = progress;
+        await runProfileChange({ dependencies, plan, signal, log, onDetail, onStep: ({ text }) => onDetail(text) });
+      }),
+    async settled() {
+      const { promise: late, resolve } = Promise.withResolvers<void>();
+      const timer = setTimeout(resolve, settleTimeoutMs);
+      await Promise.race([inFlight, late]);
+      clearTimeout(timer);
+    },
+  };
+}

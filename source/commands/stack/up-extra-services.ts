@@ -1,0 +1,79 @@
+import { loadSystemOperations, type SystemWithOperations } from '../../actions/operable-systems.ts';
+import { listDeclaredMembers, listProjectVolumes } from '../../actions/profile/declared-members.ts';
+import { formatList } from '../../base/format.ts';
+import type { ComposeService } from '../../engine/compose/compose-file.ts';
+import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import type { RequiredMembers } from '../../systems/kit/actions/restart-requirements.ts';
+import { retryOnce } from '../../systems/kit/poll.ts';
+import type { UpContext } from './up-prepare.ts';
+
+/** How long a newly started member may take to respond. */
+const responseTimeoutMs = 20_000;
+
+/** Finds the services outside the profile that must run so that the profile's members can lead with the existing data. */
+export type ExtraServiceFinder = {
+  /** Returns the services needed according to the stored data, before anything starts. */
+  before(): Promise<readonly string[]>;
+  /** Returns the services needed according to the profile's own members, once these are running. */
+  after(): Promise<readonly string[]>;
+};
+
+/** Returns null if no service outside the profile has data. The finder lists only stopped services, and prints the reason. */
+export async function createExtraServiceFinder(
+  prepared: UpContext,
+  services: readonly ComposeService[],
+): Promise<ExtraServiceFinder | null> {
+  const { project, progress, setup, signal } = prepared;
+  const volumes = await listProjectVolumes(setup.cli, project.name);
+  const declaredMembers = listDeclaredMembers(project, services, volumes);
+  const absent = declaredMembers.filter(({ isInProfile, hasData }) => !isInProfile && hasData);
+  if (absent.length === 0) return null;
+  let systemsToQuery: readonly SystemWithOperations[] = (await loadSystemOperations()).filter(({ system }) =>
+    absent.some(({ role }) => role === system),
+  );
+
+  const running = async (): Promise<ReadonlySet<string | null>> => {
+    const ours = (await retryOnce(setup.engine.list)).filter(({ container }) => container.project === project.name);
+    return new Set(ours.filter(({ container }) => container.state === 'running').map((each) => each.container.service));
+  };
+  const buildContext = async () => ({
+    declaredMembers,
+    services: project.file.services,
+    running: await running(),
+    volumes,
+    cli: setup.cli,
+    signal,
+    timeoutMs: responseTimeoutMs,
+  });
+
+  async function announceMissing(needed: RequiredMembers | null): Promise<readonly string[]> {
+    if (needed === null) return [];
+    const runningServices = await running();
+    const missing = needed.services.filter((service) => !runningServices.has(service));
+    if (needed.why !== null && needed.services.length === 0) progress.note(needed.why);
+    if (missing.length > 0) progress.note(`${needed.why}; temporarily starting ${formatList(missing)} as well`);
+    return missing;
+  }
+
+  return {
+    async before() {
+      const context = await buildContext();
+      const answers = await Promise.all(
+        systemsToQuery.map(async (one) => ({
+          one,
+          needed: (await one.restartRequirements?.fromStoredData?.(context)) ?? null,
+        })),
+      );
+      systemsToQuery = answers.flatMap(({ one, needed }) => (needed === null ? [one] : []));
+      return (await Promise.all(answers.map(({ needed }) => announceMissing(needed)))).flat();
+    },
+    async after() {
+      const { access } = await runStackDiscovery(setup.engine, await setup.engine.list(), { project: project.name });
+      const context = { ...(await buildContext()), access };
+      const all = systemsToQuery.map(async ({ restartRequirements }) =>
+        announceMissing((await restartRequirements?.fromRunningMembers(context)) ?? null),
+      );
+      return (await Promise.all(all)).flat();
+    },
+  };
+}

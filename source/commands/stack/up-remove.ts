@@ -1,0 +1,52 @@
+import { type DepartingContainer, removeServices, sortInRemovalOrder } from '../../actions/profile/remove-services.ts';
+import { plural } from '../../base/format.ts';
+import type { ComposeProject } from '../../engine/compose/compose.ts';
+import type { ComposeService } from '../../engine/compose/compose-file.ts';
+import type { ContainerDetails } from '../../engine/types.ts';
+import { recogniseContainerRole } from '../../systems/find/recognise.ts';
+import type { LeadershipMover } from './leadership-mover.ts';
+import type { UpContext } from './up-prepare.ts';
+
+export type ContainerOutsideProfile = DepartingContainer & { readonly isRunning: boolean };
+
+/** Returns the containers of services that are in the Compose file but not in the target profile, in removal order. */
+export function findContainersOutsideProfile(
+  project: Pick<ComposeProject, 'name' | 'file'>,
+  staying: readonly ComposeService[],
+  containers: readonly ContainerDetails[],
+): readonly ContainerOutsideProfile[] {
+  const known = new Set(project.file.services.map(({ name }) => name));
+  const stay = new Set(staying.map(({ name }) => name));
+  const leavers = containers
+    .filter(({ container }) => container.project === project.name)
+    .flatMap((details) => {
+      const { name, service, state } = details.container;
+      if (service === null || !known.has(service) || stay.has(service)) return [];
+      return [
+        { name, service, role: recogniseContainerRole(details), isSynchronous: false, isRunning: state === 'running' },
+      ];
+    });
+  const order = sortInRemovalOrder(leavers);
+  return leavers.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
+}
+
+/**
+ * Moves leadership to the remaining members, then stops and removes the containers outside the profile one by one,
+ * keeping their volumes. Changes nothing if leadership cannot be moved. @throws StackError
+ */
+export async function removeContainersOutsideProfile(
+  options: UpContext & { readonly leaving: readonly ContainerOutsideProfile[]; readonly mover: LeadershipMover },
+): Promise<void> {
+  const { setup, project, profile, progress, leaving, mover, signal } = options;
+  progress.step('remove');
+  const names = leaving.map(({ service }) => service);
+  progress.note(`removing containers that are not in the profile (volumes are kept): ${names.join(', ')}`);
+  if (leaving.some(({ role, isRunning }) => isRunning && role !== null && role !== 'backend')) {
+    await mover.changeProfile(project.name, profile ?? '');
+  } else {
+    let at = 0;
+    const onRemove = (service: string) => progress.detail(`${service} (${++at} of ${leaving.length})`);
+    await removeServices({ cli: setup.cli, containers: leaving, onRemove, signal });
+  }
+  progress.done(`removed ${plural(leaving.length, 'container')}`);
+}

@@ -1,0 +1,98 @@
+import type { App } from '../base/app.ts';
+import { StackError } from '../base/errors.ts';
+import { createStore } from '../monitor/store.ts';
+import type {
+  DrillController,
+  DrillPlan,
+  DrillProgress,
+  JournalEntry,
+  StackState,
+} from '../systems/kit/drills/types.ts';
+import type { DrillRunner } from './runner.ts';
+
+/** The lazily loaded dependencies for planning and running drills. */
+export type DrillControllerDependencies = {
+  readonly runner: DrillRunner;
+  readonly plans: (state: StackState) => readonly DrillPlan[];
+  /** Returns the applications to health-check during a drill. */
+  readonly apps: () => Promise<readonly App[]>;
+  /** Undoes the faults in the journal, and returns messages that describe what was done. */
+  readonly heal: () => Promise<readonly string[]>;
+  /** Returns the journal entries that no live process is responsible for. */
+  readonly abandonedEntries: () => Promise<readonly JournalEntry[]>;
+};
+
+/** Creates the TUI's drill controller. Its dependencies are loaded and connected once, on first use. */
+export function createDrillController(options: {
+  readonly open: () => Promise<DrillControllerDependencies>;
+  /** The journal entries that earlier runs left behind, as found at startup. */
+  readonly abandonedEntries: readonly JournalEntry[];
+  readonly perSecond: number;
+}): DrillController {
+  let dependencies: DrillControllerDependencies | null = null;
+  let opening: Promise<DrillControllerDependencies> | null = null;
+  let abandonedEntries = options.abandonedEntries;
+  let apps: readonly App[] = [];
+  let appNames: readonly string[] = [];
+  const progress = createStore<DrillProgress>();
+  let running: { readonly stop: AbortController; readonly ended: Promise<unknown> } | null = null;
+
+  const open = async (): Promise<DrillControllerDependencies> => {
+    opening ??= options.open();
+    try {
+      dependencies = await opening;
+      return dependencies;
+    } catch (error) {
+      opening = null;
+      throw error;
+    }
+  };
+  const refreshFacts = async ({ runner, abandonedEntries: leftBehind }: DrillControllerDependencies): Promise<void> => {
+    abandonedEntries = await leftBehind();
+    // Skip this during a drill: its own faults are in the journal, and no other drill could start anyway.
+    if (running !== null) return;
+    await runner.refresh(false);
+    // Not awaited, because it may have to build an image.
+    runner.refresh(true).catch(() => {});
+  };
+
+  return {
+    plans: (state) => dependencies?.plans(state) ?? null,
+    async refresh() {
+      const opened = await open();
+      await refreshFacts(opened);
+      const [found, { redactedAppName }] = await Promise.all([opened.apps(), import('./app/app.ts')]);
+      apps = found;
+      appNames = found.map(redactedAppName);
+    },
+    progress,
+    appNames: () => appNames,
+    start(plan) {
+      if (running !== null)
+        throw new StackError('precondition.busy', `${progress.get()?.plan.drill.id ?? 'a drill'} is still running`);
+      if (dependencies === null) throw new StackError('precondition.not-ready', 'drills are still loading; try again');
+      const stop = new AbortController();
+      const runOptions = { apps, perSecond: options.perSecond, onProgress: progress.publish, signal: stop.signal };
+      const ended = dependencies.runner.run(plan, runOptions).finally(() => {
+        running = null;
+      });
+      running = { stop, ended };
+      ended.catch(() => {}); // `stop` rethrows the error
+    },
+    async stop() {
+      running?.stop.abort();
+      await running?.ended;
+    },
+    dismiss: () => {
+      // A finished drill may still be writing its report to disk.
+      if (running === null || progress.get()?.stage === 'done') progress.publish(null);
+    },
+    journal: () => abandonedEntries,
+    async heal() {
+      const opened = await open();
+      const messages = await opened.heal();
+      await refreshFacts(opened);
+      return messages;
+    },
+  };
+}

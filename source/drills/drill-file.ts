@@ -1,0 +1,253 @@
+import { basename, extname } from 'node:path';
+import type { App } from '../base/app.ts';
+import { type ErrorCode, StackError } from '../base/errors.ts';
+import { didYouMeanSuffix } from '../base/nearest.ts';
+import { parseUserDocument, quote, type YamlPath } from '../engine/files/document.ts';
+import { validate } from '../engine/files/validate.ts';
+import { readText } from '../engine/text-file.ts';
+import { systemNames } from '../systems/by-system.ts';
+import type {
+  Drill,
+  DrillExpectation,
+  DrillLimits,
+  Fault,
+  FaultInjection,
+  LimitsBySystem,
+  MeasuredSystem,
+  StackState,
+  TargetSelector,
+} from '../systems/kit/drills/types.ts';
+import { buildExpectation, drillCatalogue } from './catalogue.ts';
+import { findDrill } from './choose.ts';
+import { emptyDrillFacts } from './facts.ts';
+import { type DrillFileFault, type DrillFileStep, drillFileSchema, type WaitCondition } from './file/schema.ts';
+import { measuredSystemOf, measuredSystems, membersOf } from './measured-systems.ts';
+import { adaptDrillToStack } from './plan.ts';
+import { findRequestFault } from './request-faults.ts';
+import { resolveRoleSelector, roleSelectors, systemOfMemberName } from './targets.ts';
+
+export type { WaitCondition };
+
+/** `drill` is a built-in id, an id with a member (`slow-network:redis2`), or a drill defined in the file. */
+export type DrillSequenceStep =
+  | { readonly kind: 'drill'; readonly drill: string | Drill; readonly limits: LimitsBySystem }
+  | { readonly kind: 'wait'; readonly ms: number }
+  | { readonly kind: 'until'; readonly condition: WaitCondition; readonly withinMs: number };
+
+export type DrillSequence = {
+  readonly name: string;
+  readonly steps: readonly DrillSequenceStep[];
+  readonly apps: readonly App[];
+};
+
+/** The stack that a drill file will run on. `hasApps` is true if flags or the project file configure an application. */
+export type DrillFileContext = { readonly stackState: StackState; readonly hasApps: boolean };
+
+/** `fail` takes a path relative to the step or fault being read. */
+type ParseContext = {
+  readonly stack: DrillFileContext | undefined;
+  fail(path: YamlPath, problem: string, code?: ErrorCode): never;
+};
+
+type BreakEntry = Extract<DrillFileStep, { break: unknown }>;
+
+const defaultWithinMs = 60_000;
+
+/**
+ * Parses a drill file. With `stack`, also validates each step against the stack, so that a mistake in a late step is
+ * reported before any fault is injected. Without `stack`, the result only serves to validate the file.
+ * @throws StackError `usage` with the file, the line and the problem
+ */
+export function parseDrillFile(text: string, path: string, stack?: DrillFileContext): DrillSequence {
+  // Treat no-break spaces (common in text copied from web pages) as spaces. Safe, as drill files hold no passwords.
+  const document = parseUserDocument(text.replaceAll('\u00A0', ' '), path);
+  const [duplicate] = document.duplicates;
+  if (duplicate !== undefined) throw new StackError('usage.duplicate-key', duplicate);
+  const file = validate(drillFileSchema, document);
+  const name = file.name ?? basename(path, extname(path));
+  const apps = file.app ?? [];
+  const context = { stack: stack && { ...stack, hasApps: stack.hasApps || apps.length > 0 }, fail: document.fail };
+  const steps = file.steps.map((entry, index) => stepOf(entry, name, index + 1, childContext(context, 'steps', index)));
+  if (!steps.some(({ kind }) => kind === 'drill')) document.fail([], 'at least one step must be a drill or a break');
+  return { name, steps, apps };
+}
+
+const childContext = ({ stack, fail }: ParseContext, ...parent: YamlPath): ParseContext => ({
+  stack,
+  fail: (path, problem, code) => fail([...parent, ...path], problem, code),
+});
+
+function stepOf(entry: DrillFileStep, chain: string, number: number, context: ParseContext): DrillSequenceStep {
+  const { stack, fail } = context;
+  if ('wait' in entry) return { kind: 'wait', ms: entry.wait };
+  if ('until' in entry) {
+    const system = entry.until.replace(/\.writable$/, '');
+    if (stack !== undefined && system !== 'ok' && membersOf(stack.stackState.snapshot, system).length === 0) {
+      fail(['until'], `cannot wait for ${entry.until}: the stack has no ${system}`);
+    }
+    return { kind: 'until', condition: entry.until, withinMs: entry.within ?? defaultWithinMs };
+  }
+  const limits = entry.expect ?? {};
+  const drill = 'drill' in entry ? idOf(entry.drill, context) : customDrill(entry, chain, number, context);
+  if (stack !== undefined) checkLimits(drill, limits, stack, context);
+  return { kind: 'drill', drill, limits };
+}
+
+function idOf(typed: string, { fail }: ParseContext): string {
+  const [name = '', ...member] = typed.split(':');
+  const known = drillCatalogue.map(({ id }) => id);
+  if (!known.includes(name.toLowerCase()))
+    fail(['drill'], `unknown drill ${quote(name)}${didYouMeanSuffix(name, known)}`, 'usage.unknown-drill');
+  return [name.toLowerCase(), ...member].join(':');
+}
+
+/** Rejects limits on anything the step does not measure, since they would always fail, and only after the fault. */
+function checkLimits(
+  step: string | Drill,
+  limits: LimitsBySystem,
+  stack: DrillFileContext,
+  { fail }: ParseContext,
+): void {
+  const { stackState, hasApps } = stack;
+  let drill: Drill;
+  try {
+    drill = typeof step === 'string' ? findDrill(step, stackState) : step;
+  } catch (error) {
+    if (error instanceof StackError) fail(['drill'], error.message, error.code);
+    throw error;
+  }
+  const measured = Object.keys(adaptDrillToStack(drill, stackState, emptyDrillFacts).expects);
+  for (const system of measuredSystems().filter((each) => each in limits && !measured.includes(each))) {
+    const reason =
+      membersOf(stackState.snapshot, system).length === 0
+        ? `the stack has no ${system}`
+        : `${drill.id} measures only ${Object.keys(drill.expects).join(', ')}`;
+    fail(['expect', system], `"expect" has limits for ${system}, but ${reason}`, 'usage.limit-not-measured');
+  }
+  if (limits.app !== undefined && !hasApps) {
+    const problem = '"expect" has limits for app, but no application is configured; add "app:" or use --app';
+    fail(['expect', 'app'], problem, 'usage.limit-not-measured');
+  }
+}
+
+/** Builds the drill for a step that defines its own fault or list of faults. */
+function customDrill(entry: BreakEntry, chain: string, number: number, context: ParseContext): Drill {
+  const breaks =
+    'target' in entry
+      ? [breakOf({ ...entry, fault: entry.break }, context)]
+      : entry.break.map((fault, index) => breakOf(fault, childContext(context, 'break', index)));
+  const limits = entry.expect ?? {};
+  const byRole = breaks.flatMap(({ target }) =>
+    typeof target === 'string' ? [measuredSystemOf(resolveRoleSelector(target).system)] : [],
+  );
+  const explicit = measuredSystems().filter((system) => system in limits || byRole.includes(system));
+  const state = context.stack?.stackState;
+  const byMember = breaks.flatMap(({ target }) =>
+    typeof target === 'string' || state === undefined
+      ? []
+      : [measuredSystemOf(systemOfMemberName(target.member, state) ?? '')],
+  );
+  const measured = explicit.length > 0 ? explicit : measuredSystems().filter((system) => byMember.includes(system));
+  if (measured.length === 0 && state !== undefined) {
+    context.fail(['break'], 'cannot determine which system to measure for this target; name one under "expect"');
+  }
+  const beyondTolerance = entry['beyond-tolerance'] ?? false;
+  const hold = entry.hold ?? (breaks.some(({ fault }) => findRequestFault(fault.kind) === null) ? 'recovered' : 'none');
+  return {
+    id: `${slug(chain)}-${number}`,
+    label: `step ${number}`,
+    does: `Step ${number} of "${chain}": ${breaks.map(describeBreak).join(', ')}.`,
+    breaks,
+    expects: Object.fromEntries(
+      measured.map((system) => [system, expectationOf(system, limits[system] ?? {}, beyondTolerance)]),
+    ),
+    hold: typeof hold === 'number' ? { ms: hold } : hold,
+    beyondTolerance,
+  };
+}
+
+const describeBreak = ({ fault, target, afterMs }: FaultInjection): string =>
+  `${fault.kind} of ${typeof target === 'string' ? target : target.member}${afterMs === undefined ? '' : ` after ${afterMs / 1000} s`}`;
+
+const optionsByFault: Readonly<Partial<Record<Fault['kind'], readonly (keyof DrillFileFault)[]>>> = {
+  partition: ['from'],
+  delay: ['delay', 'jitter'],
+  loss: ['percent'],
+  rate: ['kbit'],
+};
+
+function breakOf(entry: DrillFileFault, context: ParseContext): FaultInjection {
+  const allowed = optionsByFault[entry.fault] ?? [];
+  const hint = allowed.length === 0 ? '' : ` (valid: ${allowed.join(', ')})`;
+  for (const key of Object.values(optionsByFault).flatMap((keys) => keys ?? [])) {
+    if (entry[key] === undefined || allowed.includes(key)) continue;
+    context.fail([key], `"${key}" is not an option of the ${entry.fault} fault${hint}`, 'usage.unknown-key');
+  }
+  const target = targetOf(entry.target, context);
+  return { fault: faultOf(entry, context), target, ...(entry.after ? { afterMs: entry.after } : {}) };
+}
+
+function faultOf(entry: DrillFileFault, { fail }: ParseContext): Fault {
+  const required = (key: 'delay' | 'percent' | 'kbit'): number =>
+    entry[key] ?? fail([], `"${key}" is missing`, 'usage.missing-key');
+  const { fault: kind } = entry;
+  switch (kind) {
+    case 'partition':
+      return { kind, from: entry.from ?? 'all' };
+    case 'delay':
+      return { kind, ms: required('delay'), jitterMs: entry.jitter ?? 0 };
+    case 'loss':
+      return { kind, percent: required('percent') };
+    case 'rate':
+      return { kind, kbit: required('kbit') };
+    default:
+      return { kind };
+  }
+}
+
+/** Parses a role, else a member name. Member names can contain dots too, such as `10.0.0.1` or Swarm's `shop_db.1`. */
+function targetOf(target: string, { stack, fail }: ParseContext): TargetSelector {
+  const role = roleSelectors().find((selector) => selector === target.toLowerCase());
+  if (role !== undefined) return role;
+  if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(target))) {
+    fail(['target'], `unknown role ${quote(target)}${didYouMeanSuffix(target, roleSelectors())}`, 'usage.unknown-role');
+  }
+  if (stack !== undefined && systemOfMemberName(target, stack.stackState) === null) {
+    const members = systemNames.flatMap((system) =>
+      membersOf(stack.stackState.snapshot, system).map(({ name }) => name),
+    );
+    const hint = didYouMeanSuffix(target, [...members, ...roleSelectors()]);
+    fail(['target'], `unknown member ${quote(target)}${hint}`, 'usage.unknown-member');
+  }
+  return { member: target };
+}
+
+/** Uses the recovery target from the file, else the system's default. Any member may be the leader afterwards. */
+function expectationOf(
+  system: MeasuredSystem,
+  { writableMs, lost }: DrillLimits,
+  beyondTolerance: boolean,
+): DrillExpectation {
+  const defaults = buildExpectation(system, {
+    change: 'either',
+    loss: lost === 0 ? 'none' : 'as-configured',
+    outage: beyondTolerance ? 'until-healed' : 'expected',
+  });
+  return { ...defaults, targetMs: writableMs ?? defaults.targetMs };
+}
+
+const slug = (name: string): string =>
+  name
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, '-')
+    .replace(/^-+|-+$/g, '') || 'chain';
+
+/** Resolves a drill file against a stack. @throws StackError `usage` if a step does not fit the stack */
+export type DrillFile = (stack: DrillFileContext) => DrillSequence;
+
+/** Reads and validates a drill file, without needing a stack. @throws StackError `usage` */
+export async function openDrillFile(path: string): Promise<DrillFile> {
+  const text = await readText(path);
+  parseDrillFile(text, path);
+  return (stack) => parseDrillFile(text, path, stack);
+}

@@ -1,0 +1,87 @@
+import { StackError } from '../../base/errors.ts';
+import type { Engine } from '../../engine/types.ts';
+import type { DrillContext, DrillPlan, JournalEntry } from '../../systems/kit/drills/types.ts';
+import type { DrillRecorder } from '../recorder.ts';
+import { healJournals } from './heal.ts';
+import type { Journal } from './journal.ts';
+import { currentProcessIdentity, isProcessAlive, processIdentityOf } from './process-identity.ts';
+import { createUndoHandler } from './undo-dispatcher.ts';
+import { startWatchdog } from './watchdog.ts';
+
+/** One drill's journal entries, guarded by a watchdog process. */
+export type DrillSafetyNet = {
+  /** Journals a fault and ensures that the watchdog is running. @throws StackError, in which case do not inject the fault */
+  readonly recordFault: (what: string, undo: JournalEntry['undo'], forMs: number) => Promise<string>;
+  /** Like `note`, but for the ledgers' test data. The entry stays until `removeEntry`. */
+  readonly recordLedgerCleanup: (undo: JournalEntry['undo'], forMs: number) => Promise<string>;
+  /**
+   * Undoes every fault journaled so far; false if another process had already undone one. With `unanswered` (the
+   * engine did not confirm an injection), waits for the fault first. @throws StackError if an undo fails
+   */
+  readonly heal: (how?: { readonly unanswered?: boolean }) => Promise<boolean>;
+  /** Removes the ledgers' entry after they have been cleaned up. */
+  readonly removeEntry: (id: string) => Promise<void>;
+};
+
+export async function startSafetyNet(options: {
+  readonly plan: DrillPlan;
+  readonly context: DrillContext;
+  readonly journal: Journal;
+  /** The command line that starts this program as the watchdog. */
+  readonly watchdogArgv: readonly string[];
+  readonly run: string;
+  readonly recorder: DrillRecorder;
+}): Promise<DrillSafetyNet> {
+  const { plan, context, journal, run, recorder } = options;
+  const owner = await currentProcessIdentity();
+  const start = async () => {
+    const args = { project: context.project, owner };
+    return processIdentityOf((await startWatchdog({ args, argv: options.watchdogArgv, env: context.env })).pid);
+  };
+  let watchdog = await start();
+  let written = 0;
+  const faults = new Set<string>();
+  let isUnanswered = false;
+  // The drill still needs the engine after healing, so `close` is a no-op.
+  const engine: Engine = { ...context.engine, close: () => {} };
+
+  const nextId = () => `${run}-${++written}`;
+  async function write(id: string, what: string, undo: JournalEntry['undo'], forMs: number): Promise<string> {
+    const now = Date.now();
+    const origin = { project: context.project, host: context.host, engine: engine.address, drill: plan.drill.id };
+    await journal.write({ schema: 1, id, ...origin, what, createdAt: now, deadlineAt: now + forMs, undo, owner });
+    // Restart the watchdog if it has died, for example from an OOM kill.
+    if (watchdog === null || !(await isProcessAlive(watchdog))) watchdog = await start();
+    return id;
+  }
+
+  return {
+    recordFault(what, undo, forMs) {
+      const id = nextId();
+      faults.add(id); // first, in case the write fails halfway
+      return write(id, what, undo, forMs);
+    },
+    recordLedgerCleanup: (undo, forMs) => write(nextId(), 'test writes', undo, forMs),
+    async heal({ unanswered = false } = {}) {
+      isUnanswered ||= unanswered; // also applies to retries
+      const { entries, unreadable } = await journal.list();
+      const broken = [...faults].find((id) => unreadable.some((message) => message.includes(`${id}.json`)));
+      if (broken !== undefined) throw new StackError('precondition.journal-unreadable', unreadable.join('; '));
+      const presentIds = new Set(entries.map(({ id }) => id));
+      const isIntact = [...faults].every((id) => presentIds.has(id));
+      await healJournals({
+        env: context.env,
+        journals: [journal],
+        selection: ({ id }) => faults.has(id),
+        connect: async () => engine,
+        applyUndo: createUndoHandler(context.survey),
+        now: Date.now,
+        print: (message) => recorder.note('paws-top', message),
+        unanswered: isUnanswered,
+      });
+      faults.clear();
+      return isIntact;
+    },
+    removeEntry: (id) => journal.remove(id),
+  };
+}

@@ -1,0 +1,84 @@
+import { StackError } from '../../base/errors.ts';
+import type { Snapshot } from '../../stack/snapshot.ts';
+import { countUntil } from '../time-steps.ts';
+import type { SnapshotHistory } from '../types.ts';
+import { shiftSnapshotTimes } from './recording-clock.ts';
+import { createFrameDecompressor } from './recording-compression.ts';
+import type { RecordingFile } from './recording-file.ts';
+import type { SnapshotIndexEntry } from './recording-index.ts';
+import { createSnapshotDecoder } from './snapshot-codec.ts';
+
+/** Size of the LRU cache of decoded minutes. Each takes about 3 MB with 13 members. */
+const maxCachedMinutes = 3;
+
+export type RecordedSnapshots = SnapshotHistory & {
+  /** Yields the snapshots in (from, to], oldest first. */
+  between(from: number, to: number): Iterable<Snapshot>;
+  /** Returns the times of the keyframes in (from, to]. There is about one per minute. */
+  keysBetween(from: number, to: number): readonly number[];
+};
+
+/** Reads snapshots from a recording, decoding each one's minute from its keyframe only as far as needed. */
+export function createRecordedSnapshots(
+  file: RecordingFile,
+  indexEntries: readonly SnapshotIndexEntry[],
+): RecordedSnapshots {
+  const minutes = new Map<number, (nth: number) => Snapshot>();
+  const [first, last] = [indexEntries[0], indexEntries.at(-1)];
+
+  const countAt = (at: number): number => countUntil(indexEntries, at, (entry) => entry.at);
+
+  function minuteFrom(key: number): (nth: number) => Snapshot {
+    const minute = minutes.get(key) ?? openMinute(file, indexEntries, key);
+    minutes.delete(key);
+    minutes.set(key, minute);
+    const oldest = minutes.keys().next().value;
+    if (minutes.size > maxCachedMinutes && oldest !== undefined) minutes.delete(oldest);
+    return minute;
+  }
+
+  function nth(index: number): Snapshot {
+    let key = index;
+    while (indexEntries[key]?.key === false) key -= 1;
+    return minuteFrom(key)(index - key);
+  }
+
+  return {
+    range: first === undefined || last === undefined ? null : { from: first.at, to: last.at },
+    snapshotAt(at) {
+      const count = countAt(at);
+      return count === 0 ? null : nth(count - 1);
+    },
+    adjacentTime(at, by) {
+      if (by === 1) return indexEntries[countAt(at)]?.at ?? null;
+      let index = countAt(at) - 1;
+      while (indexEntries[index]?.at === at) index -= 1;
+      return indexEntries[index]?.at ?? null;
+    },
+    *between(from, to) {
+      for (let index = countAt(from); index < countAt(to); index++) yield nth(index);
+    },
+    keysBetween: (from, to) => indexEntries.slice(countAt(from), countAt(to)).flatMap(({ key, at }) => (key ? at : [])),
+  };
+}
+
+/** Returns a function that decodes the nth snapshot after the keyframe at index `first`. */
+function openMinute(file: RecordingFile, indexEntries: readonly SnapshotIndexEntry[], first: number) {
+  const decoded: Snapshot[] = [];
+  const unpack = createFrameDecompressor();
+  const decoder = createSnapshotDecoder();
+  return (nth: number): Snapshot => {
+    for (let index = decoded.length; index <= nth; index++) {
+      const entry = indexEntries[first + index];
+      if (entry === undefined) throw new Error('snapshot index out of range');
+      const packed = file.payload(entry);
+      try {
+        decoded.push(shiftSnapshotTimes(decoder.decode(unpack(entry.key, packed)), entry.shiftMs));
+      } catch (cause) {
+        const message = `the snapshot recorded at ${new Date(entry.at).toISOString()} is corrupt; choose another time`;
+        throw new StackError('garbage.corrupt-snapshot', message, { cause });
+      }
+    }
+    return decoded[nth] as Snapshot;
+  };
+}

@@ -1,0 +1,130 @@
+import type { Report } from '../../stack/report.ts';
+import type { Snapshot } from '../../stack/snapshot.ts';
+import { systemNames } from '../../systems/by-system.ts';
+import type { SnapshotHistory } from '../types.ts';
+import { diffJson } from './snapshot-diff.ts';
+import { createSnapshotGroup, type SnapshotGroup } from './snapshot-group.ts';
+
+const minute = 60_000;
+
+/** The retention tiers: snapshot interval, duration of a group (compressed as a unit) and retention time. */
+const retentionTiers = [
+  { everyMs: 0, groupMs: minute, keptMs: 10 * minute },
+  { everyMs: 10_000, groupMs: 10 * minute, keptMs: 120 * minute },
+  { everyMs: minute, groupMs: 60 * minute, keptMs: 1_440 * minute },
+] as const;
+/** Maximum extra snapshots per group for verdict changes, so that a flapping verdict cannot exhaust memory. */
+const maxChangesPerGroup = 60;
+
+type RetentionTier = (typeof retentionTiers)[number];
+
+/**
+ * A bounded snapshot history: every snapshot for ten minutes, one per ten seconds for two hours, one per minute for a
+ * day, plus those where a verdict changed. Every tier is filled from the start, so ageing only needs to drop old data.
+ */
+export function createSnapshotHistory(): SnapshotHistory & {
+  keep(snapshot: Snapshot, report: Report): void;
+  bytes(): number;
+} {
+  const tierStores = retentionTiers.map(createTierStore);
+  let last: Snapshot | null = null;
+  let verdicts = '';
+  let opened: { readonly group: SnapshotGroup; readonly snapshot: (index: number) => Snapshot } | null = null;
+
+  /** Whether only the time differs from the last snapshot, as happens when an event is published between polls. */
+  function isRepeated(snapshot: Snapshot): boolean {
+    if (last === null || snapshot.at < last.at || snapshot.at - last.at > snapshot.intervalMs / 2) return false;
+    const changes = diffJson(last, snapshot);
+    return changes.length <= (snapshot.at === last.at ? 0 : 1);
+  }
+
+  return {
+    get range() {
+      const from = Math.min(...tierStores.map((tier) => tier.first()));
+      return last === null || from > last.at ? null : { from, to: last.at };
+    },
+    keep(snapshot, report) {
+      if (isRepeated(snapshot)) return;
+      if (last !== null && snapshot.at < last.at) {
+        // The clock was set back: drop the snapshots now in the future, or they would interleave with new ones.
+        for (const tier of tierStores) tier.cut(snapshot.at);
+        opened = null;
+      }
+      const now = verdictsOf(report);
+      for (const tier of tierStores) tier.keep(snapshot, last !== null && now !== verdicts);
+      verdicts = now;
+      last = snapshot;
+    },
+    snapshotAt(at) {
+      const found = tierStores.map((tier) => tier.before(at, true)).filter((location) => location !== null);
+      const [best] = found.sort((a, b) => b.at - a.at);
+      if (best === undefined) return null;
+      if (opened?.group !== best.group) opened = { group: best.group, snapshot: best.group.open() };
+      return opened.snapshot(best.index);
+    },
+    adjacentTime(at, by) {
+      const found = tierStores.map((tier) => (by === 1 ? tier.after(at) : (tier.before(at, false)?.at ?? null)));
+      const times = found.filter((time) => time !== null);
+      if (times.length === 0) return null;
+      return by === 1 ? Math.min(...times) : Math.max(...times);
+    },
+    bytes: () => tierStores.reduce((sum, tier) => sum + tier.bytes(), 0),
+  };
+}
+
+const verdictsOf = (report: Report): string =>
+  [report.verdict.level, ...systemNames.map((system) => report[system]?.verdict)].join();
+
+type SnapshotLocation = { readonly group: SnapshotGroup; readonly index: number; readonly at: number };
+
+/** Stores the snapshots of one retention tier, oldest first. */
+function createTierStore({ everyMs, groupMs, keptMs }: RetentionTier) {
+  let groups: SnapshotGroup[] = [];
+  /** The open group, and the number of the time interval it covers. */
+  let current: { readonly group: SnapshotGroup; readonly number: number; changes: number } | null = null;
+  let lastAt = Number.NEGATIVE_INFINITY;
+
+  function groupFor(at: number): NonNullable<typeof current> {
+    const number = Math.floor(at / groupMs);
+    if (current?.number === number) return current;
+    current?.group.close();
+    current = { group: createSnapshotGroup(), number, changes: 0 };
+    groups = [...groups.filter(({ times }) => (times.at(-1) ?? 0) >= at - keptMs), current.group];
+    return current;
+  }
+
+  return {
+    keep(snapshot: Snapshot, isChange: boolean): void {
+      const isDue = everyMs === 0 || Math.floor(snapshot.at / everyMs) !== Math.floor(lastAt / everyMs);
+      if (!isDue && !isChange) return;
+      const into = groupFor(snapshot.at);
+      if (!isDue) {
+        if (into.changes >= maxChangesPerGroup) return;
+        into.changes += 1;
+      }
+      into.group.add(snapshot);
+      lastAt = snapshot.at;
+    },
+    /** Finds the last snapshot taken before `at`, or exactly at it if `orAt` is set. */
+    before(at: number, orAt: boolean): SnapshotLocation | null {
+      for (let nth = groups.length - 1; nth >= 0; nth -= 1) {
+        const group = groups[nth] as SnapshotGroup;
+        const index = group.times.findLastIndex((time) => time < at || (orAt && time === at));
+        if (index >= 0) return { group, index, at: group.times[index] as number };
+      }
+      return null;
+    },
+    after(at: number): number | null {
+      const group = groups.find(({ times }) => (times.at(-1) ?? at) > at);
+      return group?.times.find((time) => time > at) ?? null;
+    },
+    first: (): number => groups[0]?.times[0] ?? Number.POSITIVE_INFINITY,
+    cut(at: number): void {
+      for (const group of groups) if ((group.times.at(-1) ?? at) > at) group.truncate(at);
+      groups = groups.filter(({ times }) => times.length > 0);
+      if (lastAt > at) current = null;
+      lastAt = Math.min(lastAt, at);
+    },
+    bytes: (): number => groups.reduce((sum, group) => sum + group.bytes(), 0),
+  };
+}

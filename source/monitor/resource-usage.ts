@@ -1,0 +1,49 @@
+import { toProblem } from '../base/errors.ts';
+import type { ResourceUsageSample } from '../base/probe-results.ts';
+import { emptyReading, type ProbeHistory, type Reading, toReading } from '../base/reading.ts';
+import type { Container } from '../base/topology.ts';
+import type { ContainerDetails, Engine, UsageSampler } from '../engine/types.ts';
+
+/** Keeps the latest resource usage of each container, and samples only the requested ones. */
+export function createResourceUsageTracker(now: () => number) {
+  const histories = new Map<string, ProbeHistory<ResourceUsageSample>>();
+  let sampler: { engine: Engine; sampler: UsageSampler } | null = null;
+  let sampledAt = Number.NEGATIVE_INFINITY;
+  const everyMs = (): number => sampler?.sampler.intervalMs ?? 0;
+  /** A container counts as new until it has two samples, which rates require. */
+  const isNew = ({ container }: ContainerDetails): boolean => {
+    const known = histories.get(container.id);
+    return known === undefined || (known.problem === null && known.value?.cpuPercent === null);
+  };
+
+  return {
+    async sample(engine: Engine, details: readonly ContainerDetails[], wanted: (name: string) => boolean) {
+      if (sampler?.engine !== engine) sampler = { engine, sampler: engine.usage() };
+      const running = details.filter(({ container }) => container.state === 'running' && wanted(container.name));
+      if (performance.now() - sampledAt < 0.9 * everyMs() && !running.some(isNew)) return;
+      sampledAt = performance.now();
+      const started = now();
+      const sampled = await sampler.sampler.sample(running.map(({ container, pid }) => ({ id: container.id, pid })));
+      for (const { container } of running) {
+        const found = sampled.get(container.id);
+        if (found === undefined) continue;
+        const before = histories.get(container.id);
+        histories.set(
+          container.id,
+          found instanceof Error
+            ? { value: before?.value ?? null, at: before?.at ?? null, tookMs: null, problem: toProblem(found) }
+            : { value: found, at: now(), tookMs: now() - started, problem: null },
+        );
+      }
+    },
+    /** An off-screen container is not sampled, so its last reading ages and becomes stale. */
+    read(container: Container, at: number, intervalMs: number): Reading<ResourceUsageSample> {
+      const known = histories.get(container.id);
+      if (known === undefined) return emptyReading;
+      return toReading(known, at, intervalMs + everyMs(), container.state === 'running');
+    },
+    keepOnly(ids: ReadonlySet<string>): void {
+      for (const id of histories.keys()) if (!ids.has(id)) histories.delete(id);
+    },
+  };
+}

@@ -1,0 +1,51 @@
+import type { PushNotification } from '../base/push-notification.ts';
+import type { MemberAccess } from '../engine/types.ts';
+import type { EventSubscription, System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
+
+/** Keeps each system's event subscriptions open on the current members. No events are emitted after `close`. */
+export type SystemSubscriptions = {
+  follow(access: readonly MemberAccess[]): void;
+  /** Prompts the systems that do not push their own changes to check for any now. */
+  checkNow(): void;
+  close(): void;
+};
+
+/** Opens each system's subscriptions when its first member is discovered. */
+export function openSystemSubscriptions(onPush: (push: PushNotification) => void): SystemSubscriptions {
+  let closed = false;
+  let access: readonly MemberAccess[] = [];
+  const subscriptions = new Map<string, Promise<EventSubscription>>();
+  const opened = new Set<EventSubscription>();
+  const checkNow = (): void => {
+    for (const subscription of opened) subscription.pollFaster?.();
+  };
+  const emit = (push: PushNotification): void => {
+    if (!closed) onPush(push);
+  };
+
+  async function load(keep: NonNullable<System['subscribe']>): Promise<EventSubscription> {
+    const subscription = await keep(emit, checkNow);
+    opened.add(subscription);
+    if (closed) subscription.close();
+    else subscription.follow(access);
+    return subscription;
+  }
+
+  return {
+    follow(found) {
+      access = found;
+      for (const [name, { subscribe }] of Object.entries<System>(systems)) {
+        const known = subscriptions.get(name);
+        if (known !== undefined) void known.then((subscription) => subscription.follow(access));
+        else if (subscribe !== undefined && found.some(({ member }) => member.system === name))
+          subscriptions.set(name, load(subscribe));
+      }
+    },
+    checkNow,
+    close() {
+      closed = true;
+      for (const subscription of subscriptions.values()) void subscription.then(({ close }) => close());
+    },
+  };
+}

@@ -1,0 +1,112 @@
+import type { StackEvent } from '../base/events.ts';
+import { hasExternalElector } from './components.ts';
+import { withOutageStart } from './incident-outage.ts';
+import type { IncidentSignal } from './incident-signals.ts';
+import type { Incident } from './incidents.ts';
+
+/** An event that is reported late can move the start of an incident back by at most this much, in ms. */
+export const incidentLookbackMs = 5_000;
+/** An event this long after an incident's start can still be its cause, because stopping a container takes time, in ms. */
+const lateCauseMs = 10_000;
+/** A cause in the system itself, this soon after the start, replaces a cause attributed to a dependency, in ms. */
+const ownCauseMs = 2_000;
+
+const maxEvents = 500;
+const maxMembers = 50;
+
+/** Returns the incident with one more event applied. `floor` is the earliest allowed start of the incident, in epoch ms. */
+export function addIncidentEvent(
+  incident: Incident,
+  event: StackEvent,
+  signal: IncidentSignal,
+  floor: number,
+  log: readonly StackEvent[],
+): Incident {
+  const began = beganAt(incident, event, signal, floor);
+  const updated = {
+    ...withStart(incident, began),
+    events: incident.events.length < maxEvents ? [...incident.events, event.id] : incident.events,
+    affected: withMember(incident.affected, signal.member),
+    ...(signal.isTestWrite && signal.acceptsWrites === false ? { hasFailedWrite: true as const } : {}),
+    ...(event.lostMs === undefined ? {} : { lostMs: Math.max(incident.lostMs ?? 0, event.lostMs) }),
+  };
+  const caused = signal.cause && isBetterCause(incident, event, began < incident.from) ? causeOf(event) : updated.cause;
+  const next = updateOutage(withElectionPhases({ ...updated, cause: caused }, event.at, signal), event.at, signal);
+  const mayDateOutage = signal.cause || signal.detected || signal.acceptsWrites === false;
+  return mayDateOutage && incident.events.length < maxEvents ? withOutageStart(next, log) : next;
+}
+
+/** Closes an incident. A system that accepts writes and had no outage counts as writable throughout. */
+export function closeIncident(incident: Incident, at: number): Incident {
+  const to = Math.max(incident.from, at);
+  const ended = incident.outageSince === null ? incident : endOutage(incident, incident.outageSince, to);
+  const { phases, outageMs, system } = ended;
+  const writableMs = outageMs === 0 ? 0 : phases.writableMs;
+  // If no elector (such as a Sentinel) reported the election, use the time at which the system became writable again.
+  const electedMs = phases.electedMs ?? (hasExternalElector(system) && outageMs !== 0 ? writableMs : null);
+  return { ...ended, to, phases: { ...phases, electedMs, writableMs, redundantMs: to - incident.from } };
+}
+
+export const causeOf = ({ code, text, by }: StackEvent): NonNullable<Incident['cause']> => ({
+  code,
+  text: by?.startsWith('action') ? `planned: ${stripTrailingParentheses(text)}` : stripTrailingParentheses(text),
+  by,
+});
+
+/** Strips a trailing parenthesis: `patroni1 killed (exit 137)` → `patroni1 killed`. */
+export const stripTrailingParentheses = (text: string): string => text.replace(/ \([^()]*\)$/, '');
+
+function beganAt({ from }: Incident, { at }: StackEvent, { isProblem }: IncidentSignal, floor: number): number {
+  return isProblem && at < from && from - at <= incidentLookbackMs ? Math.max(floor, at) : from;
+}
+
+function withStart(incident: Incident, from: number): Incident {
+  const by = incident.from - from;
+  if (by === 0) return incident;
+  const phases = Object.entries(incident.phases).map(([phase, ms]) => [phase, ms === null ? null : ms + by]);
+  return { ...incident, from, phases: Object.fromEntries(phases) };
+}
+
+function isBetterCause({ cause, from }: Incident, { at }: StackEvent, earlier: boolean): boolean {
+  if (cause === null) return at - from <= lateCauseMs;
+  return earlier || (cause.system !== undefined && at - from <= ownCauseMs);
+}
+
+function withMember(names: readonly string[], member: string | null): readonly string[] {
+  return member === null || names.includes(member) || names.length >= maxMembers ? names : [...names, member];
+}
+
+function withElectionPhases(incident: Incident, at: number, { detected, elected }: IncidentSignal): Incident {
+  if (!detected && !elected) return incident;
+  const { phases, from } = incident;
+  const ms = Math.max(0, at - from);
+  const detectedMs = phases.detectedMs ?? (detected ? ms : null);
+  const electedMs = phases.electedMs ?? (elected ? ms : null);
+  return { ...incident, phases: { ...phases, detectedMs, electedMs } };
+}
+
+/** Starts the outage when the system stops accepting writes, and ends it when the system accepts them again. */
+function updateOutage(incident: Incident, at: number, signal: IncidentSignal): Incident {
+  const { outageSince, outageMs, from } = incident;
+  if (signal.acceptsWrites === null || outageMs === null) return incident;
+  if (signal.acceptsWrites) {
+    return outageSince === null || (incident.hasFailedWrite && !signal.isTestWrite)
+      ? incident
+      : endOutage(incident, outageSince, at);
+  }
+  // This detection is about the old master; a new master may have taken over already, so do not start a second outage.
+  if (outageSince !== null || (signal.detected && outageMs > 0)) return incident;
+  return { ...incident, outageSince: Math.max(from, at) };
+}
+
+function endOutage(incident: Incident, since: number, at: number): Incident {
+  const { outageMs, phases, from } = incident;
+  const end = Math.max(since, at);
+  const longest = end - since >= (outageMs ?? 0);
+  return {
+    ...incident,
+    outageSince: null,
+    outageMs: longest ? end - since : outageMs,
+    phases: longest ? { ...phases, writableMs: end - from } : phases,
+  };
+}

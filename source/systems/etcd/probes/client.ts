@@ -1,0 +1,150 @@
+import { noop } from 'cockatiel';
+import { Etcd3, GRPCDeadlineExceededError, GRPCGenericError } from 'etcd3';
+import type { StackError } from '../../../base/errors.ts';
+import type { EtcdPeer, EtcdProbeResult } from '../../../base/probe-results.ts';
+import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe, type ProbeConnection } from '../../kit/connection.ts';
+import {
+  createProbeError,
+  messageOf,
+  missingPasswordError,
+  socketFailure,
+  systemErrorCodeOf,
+} from '../../kit/failures.ts';
+import { nullOnFailure } from '../../kit/timeout.ts';
+import { checkTcpConnect, type ManagedGrpcChannel, openGrpcChannel } from './channel.ts';
+import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
+
+/** Token refresh interval. etcd's auth tokens expire after 5 minutes. */
+const tokenRefreshMs = 240_000;
+
+/** Opens a gRPC probe, for etcd members that require TLS or credentials or have no JSON gateway. */
+export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdProbeResult> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  let roster: readonly EtcdPeer[] | null = null;
+  let memberListFetchedAt = Number.NEGATIVE_INFINITY;
+
+  return createPersistentProbe({
+    subject,
+    endpoint: access.endpoint,
+    timeoutMs,
+    open: (endpoint) => openClient(endpoint, access),
+    async query(connection) {
+      const startedAt = performance.now();
+      // The server-side deadline is later than our timeout, which closes the connection and excludes process stalls.
+      const deadline = Date.now() + 4 * timeoutMs;
+      const fail = (error: unknown): never => {
+        const cause = connection.handshakeError();
+        throw systemErrorCodeOf(cause) === '' ? error : socketFailure(subject, cause);
+      };
+      const client = await connection.ready(deadline).catch(fail);
+      const status = await client.maintenance.status({ deadline }).catch(fail);
+      if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
+        // Request this after the status, because etcd3 closes the connection if it fails, as it does on a learner.
+        const list = client.cluster.memberList({ linearizable: false }, { deadline });
+        const answer = await nullOnFailure(list, Math.max(10, 0.8 * timeoutMs - (performance.now() - startedAt)));
+        if (answer === null) connection.invalidate();
+        roster = answer === null ? roster : parseEtcdMemberList(answer);
+        memberListFetchedAt = performance.now();
+      }
+      return { ...parseEtcdStatus(status, subject), roster };
+    },
+    classifyError: (error) => explain(error, subject),
+  });
+}
+
+type Client = ProbeConnection & {
+  ready(deadline: number): Promise<Etcd3>;
+  /** Marks the connection as unusable, so that the next probe reconnects. */
+  invalidate(): void;
+  handshakeError(): unknown;
+};
+
+/** Connects on the first call to `ready`. With credentials, it authenticates before sending any other request. */
+function openClient(endpoint: Endpoint, { tls, credentials: { username, password } }: MemberAccess): Client {
+  const closing = new AbortController();
+  let managedChannel: ManagedGrpcChannel | null = null;
+  let client: Etcd3 | null = null;
+  let isInvalid = false;
+  let token: { readonly text: string | null; readonly at: number } | null = null;
+
+  return {
+    async ready(deadline) {
+      if (client === null) {
+        await checkTcpConnect(endpoint, closing.signal);
+        closing.signal.throwIfAborted();
+        managedChannel = openGrpcChannel(endpoint, tls);
+        client = openEtcd3(endpoint, managedChannel, () => token?.text ?? null);
+      }
+      if (username !== null && password !== null && (token === null || performance.now() - token.at > tokenRefreshMs)) {
+        token = null;
+        const text = await authenticate(client, username, password, deadline);
+        token = { text, at: performance.now() };
+      }
+      return client;
+    },
+    invalidate() {
+      isInvalid = true;
+    },
+    handshakeError: () => managedChannel?.handshakeError() ?? null,
+    isDead: () => isInvalid || (managedChannel?.isDead() ?? false),
+    close() {
+      closing.abort();
+      client?.close();
+      managedChannel?.close();
+    },
+  };
+}
+
+/**
+ * Returns an auth token, or null if authentication is disabled. We avoid etcd3's own `auth` option, because it opens a
+ * separate connection that is never closed and retries forever once a token has expired.
+ */
+async function authenticate(client: Etcd3, name: string, password: string, deadline: number): Promise<string | null> {
+  try {
+    return (await client.auth.authenticate({ name, password }, { deadline })).token;
+  } catch (error) {
+    if (/authentication is not enabled/.test(messageOf(error))) return null;
+    throw error;
+  }
+}
+
+/** Creates an etcd3 client for one member, without retries or the circuit breaker, which would hide an outage. */
+function openEtcd3(endpoint: Endpoint, { channel }: ManagedGrpcChannel, token: () => string | null): Etcd3 {
+  return new Etcd3({
+    hosts: `${endpoint.host}:${endpoint.port}`,
+    faultHandling: { host: () => noop, global: noop },
+    grpcOptions: { channelOverride: channel, interceptors: [sendToken(token)] },
+  });
+}
+
+type Headers = { set(name: string, value: string): void };
+type Call = { start(headers: Headers, listener: unknown): void };
+
+const sendToken =
+  (token: () => string | null) =>
+  (options: unknown, next: (options: unknown) => Call): Call => {
+    const call = next(options);
+    const start = call.start.bind(call);
+    call.start = (headers, listener) => {
+      const text = token();
+      if (text !== null) headers.set('token', text);
+      start(headers, listener);
+    };
+    return call;
+  };
+
+/** Classifies a gRPC error by its message and class, which are all that etcd3 preserves. */
+function explain(error: unknown, subject: string): StackError | null {
+  const text = messageOf(error);
+  if (error instanceof GRPCDeadlineExceededError) return createProbeError('timeout', subject, error);
+  if (/user name is empty/.test(text)) return missingPasswordError(subject, error);
+  if (/auth|permission denied/i.test(text)) return createProbeError('unauthorized', subject, error);
+  if (/ECONNREFUSED/.test(text)) return createProbeError('refused', subject, error);
+  if (/ECONNRESET|EPIPE|Connection dropped|Failed to connect|closed|GOAWAY/i.test(text))
+    return createProbeError('closed', subject, error);
+  if (/etcdserver:/.test(text)) return createProbeError('rejected', subject, error, text);
+  if (/SSL|TLS|Protocol error/.test(text)) return createProbeError('garbage', subject, error);
+  if (error instanceof GRPCGenericError) return createProbeError('garbage', subject, error, text);
+  return null;
+}

@@ -1,0 +1,74 @@
+import { StackError } from '../../../base/errors.ts';
+import type { EtcdPeer, EtcdProbeResult } from '../../../base/probe-results.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
+import { openJsonClient } from '../../kit/http.ts';
+import { nullOnFailure } from '../../kit/timeout.ts';
+import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus, toGatewayError } from './responses.ts';
+
+/**
+ * Polls a member's status, and its member list every 5 s. Both are local reads that work without a quorum, unlike the
+ * alarm API, so alarms come from the status. The JSON gateway (on by default) needs half the CPU time of gRPC and 18 MB
+ * less memory; gRPC is used if the gateway is disabled or if credentials or TLS are required.
+ */
+export function openEtcdProbe(access: MemberAccess, deadlineMs: number): Probe<EtcdProbeResult> {
+  const plain = !access.tls && access.credentials.password === null;
+  let probe: Probe<EtcdProbeResult> | null = plain ? openGatewayProbe(access, deadlineMs) : null;
+  let usesGateway = plain;
+  let closed = false;
+
+  const openGrpcProbe = async (): Promise<Probe<EtcdProbeResult>> => {
+    const { openEtcdGrpcProbe } = await import('./client.ts');
+    const opened = openEtcdGrpcProbe(access, deadlineMs);
+    if (closed) opened.close();
+    return opened;
+  };
+  return {
+    async query() {
+      probe ??= await openGrpcProbe();
+      try {
+        return await probe.query();
+      } catch (error) {
+        // With a separate HTTP port (`--listen-client-http-urls`), etcd serves only gRPC on this port.
+        const needsGrpc =
+          error instanceof StackError && (error.code === 'rejected.no-gateway' || error.kind === 'garbage');
+        if (!needsGrpc || !usesGateway) throw error;
+        usesGateway = false;
+        probe.close();
+        probe = await openGrpcProbe();
+        return probe.query();
+      }
+    },
+    close() {
+      closed = true;
+      probe?.close();
+    },
+  };
+}
+
+function openGatewayProbe(access: MemberAccess, deadlineMs: number): Probe<EtcdProbeResult> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  let roster: readonly EtcdPeer[] | null = null;
+  let memberListFetchedAt = Number.NEGATIVE_INFINITY;
+
+  return createPersistentProbe({
+    subject,
+    endpoint: access.endpoint,
+    timeoutMs: deadlineMs,
+    open: (endpoint) => openJsonClient(endpoint, false, subject),
+    async query(client) {
+      const startedAt = performance.now();
+      const { status, body } = await client.post('/v3/maintenance/status', {});
+      if (status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
+      if (status !== 200) throw toGatewayError(body, subject);
+      if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
+        const timeoutMs = Math.max(10, Math.floor(0.8 * deadlineMs - (performance.now() - startedAt)));
+        const list = client.post('/v3/cluster/member/list', { linearizable: false }, AbortSignal.timeout(timeoutMs));
+        const answer = await nullOnFailure(list, timeoutMs);
+        roster = answer?.status === 200 ? parseEtcdMemberList(answer.body) : answer === null ? roster : null;
+        memberListFetchedAt = performance.now();
+      }
+      return { ...parseEtcdStatus(body, subject), roster };
+    },
+  });
+}

@@ -1,0 +1,65 @@
+import type { StackError } from '../../../base/errors.ts';
+import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../../../base/probe-results.ts';
+import { createProbeError, missingPasswordError } from '../../kit/failures.ts';
+import { arrayOrEmpty, isUnknownRecord, numberOrZero, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
+
+/** Refresh interval of the member list, which rarely changes. A learner rejects the request. */
+export const memberListIntervalMs = 5000;
+
+/** Parses Maintenance.Status from gRPC or from JSON, which omits zero values. 64-bit integers arrive as decimal strings. */
+export function parseEtcdStatus(body: unknown, subject = 'etcd'): EtcdProbeResult {
+  const status = recordOrEmpty(body);
+  const memberId = stringOrEmpty(recordOrEmpty(status.header).member_id);
+  if (!/^\d+$/.test(memberId)) throw createProbeError('garbage', subject, undefined, 'the status has no member ID');
+  const leader = stringOrEmpty(status.leader);
+  return {
+    memberId: hexId(memberId),
+    leaderId: /^[1-9]\d*$/.test(leader) ? hexId(leader) : null,
+    term: numberOrZero(status.raftTerm),
+    raftIndex: numberOrZero(status.raftIndex),
+    appliedIndex: numberOrZero(status.raftAppliedIndex) || null,
+    dbBytes: numberOrZero(status.dbSize),
+    dbInUseBytes: numberOrZero(status.dbSizeInUse) || null,
+    learner: status.isLearner === true,
+    version: stringOrEmpty(status.version),
+    alarms: alarmsOf(arrayOrEmpty(status.errors).map(stringOrEmpty)),
+    roster: null,
+  };
+}
+
+/**
+ * Status errors hold every alarm of the cluster as `memberID:N alarm:NOSPACE ` (etcd v3rpc/maintenance.go, Status). That is
+ * protobuf's text format, which omits an id of 0 and varies its spaces on purpose (protobuf-go, internal/encoding/text/encode.go).
+ */
+function alarmsOf(errors: readonly string[]): readonly EtcdAlarm[] {
+  return errors.flatMap((text) => {
+    const [, memberId = '0', alarm] = /^(?:memberID:\s*(\d+)\s+)?alarm:\s*(\w+)/.exec(text.trim()) ?? [];
+    return alarm === undefined ? [] : [{ memberId: hexId(memberId), alarm }];
+  });
+}
+
+/** Parses Cluster.MemberList from gRPC or JSON. */
+export function parseEtcdMemberList(body: unknown): readonly EtcdPeer[] {
+  return arrayOrEmpty(recordOrEmpty(body).members)
+    .filter(isUnknownRecord)
+    .map((member) => ({
+      memberId: hexId(stringOrEmpty(member.ID)),
+      name: stringOrEmpty(member.name),
+      learner: member.isLearner === true,
+      clientUrls: arrayOrEmpty(member.clientURLs).map(stringOrEmpty),
+      peerUrls: arrayOrEmpty(member.peerURLs).map(stringOrEmpty),
+    }));
+}
+
+/** Returns the gateway's error text, which is in `error` up to etcd 3.5 and in `message` in later versions. */
+export const gatewayErrorText = (body: unknown): string =>
+  stringOrEmpty(recordOrEmpty(body).error) || stringOrEmpty(recordOrEmpty(body).message);
+
+export function toGatewayError(body: unknown, subject: string): StackError {
+  const text = gatewayErrorText(body);
+  return /user name is empty/.test(text)
+    ? missingPasswordError(subject)
+    : createProbeError('rejected', subject, undefined, text);
+}
+
+const hexId = (decimal: string): string => BigInt(decimal).toString(16);

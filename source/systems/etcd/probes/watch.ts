@@ -1,0 +1,171 @@
+import { mostFrequent } from '../../../base/members.ts';
+import type { PushNotification } from '../../../base/push-notification.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import type { LeaderKeyWatch } from '../../patroni/probes/watch-leader-key.ts';
+import { type EtcdGateway, openEtcdGateway } from './gateway.ts';
+import { parseEtcdStatus } from './responses.ts';
+
+const pollIntervalMs = 100;
+const pollTimeoutMs = 300;
+const firstTimeoutMs = 1_500;
+
+type Event = NonNullable<PushNotification['event']>;
+type EventParts = Partial<Event> & Required<Pick<Event, 'code'>>;
+
+/** One member's status response; ids are hex. */
+export type EtcdLeaderResponse = { readonly memberId: string; readonly leaderId: string | null; readonly term: number };
+
+/**
+ * Polls each etcd member for its leader every 100 ms, because etcd does not push leader changes. Each member has its
+ * own connection and a 300 ms timeout, so a hung member delays no other. Resolves once each has responded or failed.
+ */
+export async function watchEtcdLeader(
+  access: readonly MemberAccess[],
+  emit: (push: PushNotification) => void,
+): Promise<LeaderKeyWatch> {
+  const etcd = etcdOf(access);
+  const reader = createEtcdElectionTracker(namesOf(etcd), emit);
+  const polls = etcd.map((connection) => poll(openEtcdGateway(connection), connection.member.name, reader));
+  await Promise.all(polls.map(({ first }) => first));
+  return {
+    close() {
+      for (const { close } of polls) close();
+    },
+  };
+}
+
+const etcdOf = (access: readonly MemberAccess[]): readonly MemberAccess[] =>
+  access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
+const namesOf = (access: readonly MemberAccess[]): readonly string[] => access.map(({ member }) => member.name);
+
+const fastPollDurationMs = 5_000;
+
+/**
+ * A cheaper `watchEtcdLeader` for continuous monitoring: it polls fast only for 5 s after `pollFaster` signals a possible change,
+ * and once when the members change. The regular one-second poll covers the time in between.
+ */
+export function watchEtcdLeaderOnDemand(emit: (push: PushNotification) => void) {
+  let etcd: readonly MemberAccess[] = [];
+  let read: StatusReader | null = null;
+  let polls: readonly { readonly first: Promise<void>; close(): void }[] = [];
+  let timer: NodeJS.Timeout | null = null;
+  const stopPolling = (): void => {
+    if (timer !== null) clearTimeout(timer);
+    timer = null;
+    for (const { close } of polls) close();
+    polls = [];
+  };
+  const pollFaster = (forMs = fastPollDurationMs): void => {
+    if (timer !== null) clearTimeout(timer);
+    timer = setTimeout(stopPolling, forMs);
+    const reader = read;
+    if (polls.length > 0 || reader === null) return;
+    polls = etcd.map((connection) => poll(openEtcdGateway(connection), connection.member.name, reader));
+  };
+  return {
+    pollFaster,
+    follow(access: readonly MemberAccess[]): void {
+      const found = etcdOf(access);
+      if (JSON.stringify(found) === JSON.stringify(etcd)) return;
+      const same = namesOf(found).join() === namesOf(etcd).join();
+      etcd = found;
+      stopPolling();
+      if (!same || read === null) read = createEtcdElectionTracker(namesOf(etcd), emit);
+      pollFaster(pollIntervalMs);
+    },
+    close: stopPolling,
+  };
+}
+
+type StatusReader = ReturnType<typeof createEtcdElectionTracker>;
+
+function poll(gateway: EtcdGateway, name: string, read: StatusReader) {
+  let busy = false;
+  let timeoutMs = firstTimeoutMs;
+  const pollOnce = async (): Promise<void> => {
+    if (busy) return;
+    busy = true;
+    try {
+      const status = await gateway.call('/v3/maintenance/status', {}, timeoutMs);
+      read(name, parseEtcdStatus(status, name), performance.now());
+    } catch {
+      read(name, null, performance.now()); // no response is not a vote: the other members decide
+    } finally {
+      busy = false;
+      timeoutMs = pollTimeoutMs;
+    }
+  };
+  const timer = setInterval(() => void pollOnce(), pollIntervalMs);
+  return {
+    first: pollOnce(),
+    close() {
+      clearInterval(timer);
+      gateway.close();
+    },
+  };
+}
+
+/**
+ * Turns status responses into signals. `detected`: a responding member has no leader or a different one. `elected`: a
+ * majority of all members agree on a leader in a later term. A member that does not respond counts for no leader.
+ */
+export function createEtcdElectionTracker(names: readonly string[], emit: (push: PushNotification) => void) {
+  const latest = new Map<string, EtcdLeaderResponse | null>();
+  const nameById = new Map<string, string>();
+  const needed = Math.floor(names.length / 2) + 1;
+  let agreed: { readonly leaderId: string; readonly term: number } | null = null;
+  let detected = false;
+  const nameOf = (id: string) => nameById.get(id) ?? id;
+
+  return (name: string, answer: EtcdLeaderResponse | null, at: number): void => {
+    const before = latest.get(name) ?? null;
+    latest.set(name, answer);
+    if (answer !== null) nameById.set(answer.memberId, name);
+    const signal = (kind: PushNotification['kind'], text: string, source: string, event: EventParts | null) =>
+      emit({
+        kind,
+        system: 'etcd',
+        at,
+        source,
+        text,
+        event: event === null ? null : { source: 'etcd', by: source, subject: source, level: 'info', text, ...event },
+        ...(kind === 'elected' && agreed ? { leader: nameOf(agreed.leaderId) } : {}),
+      });
+
+    if (answer !== null && agreed !== null && answer.term >= agreed.term && answer.leaderId !== agreed.leaderId) {
+      const isLost = answer.leaderId === null;
+      const leader = answer.leaderId === answer.memberId ? 'itself' : nameOf(answer.leaderId ?? '');
+      const text = isLost ? 'has no leader' : `reports ${leader} as leader`;
+      const [code, level] = isLost
+        ? (['etcd.member-no-leader', 'warning'] as const)
+        : (['etcd.member-new-leader', 'info'] as const);
+      const noticed = { code, text: `${name} ${text}`, level, mark: 'detected' } as const;
+      if (!detected) signal('detected', `${text} (was ${nameOf(agreed.leaderId)})`, name, noticed);
+      else if (before?.leaderId !== answer.leaderId) signal('note', text, name, null);
+      detected = true;
+    } else if (detected && agreed && answer?.leaderId === agreed.leaderId && before?.leaderId !== answer.leaderId) {
+      detected = false;
+      const text = `reports ${nameOf(agreed.leaderId)} as leader again`;
+      signal('note', text, name, { code: 'etcd.member-leader-restored', text: `${name} ${text}` });
+    }
+    const answers = [...latest.values()].filter((value) => value !== null);
+    const top = mostFrequent(answers.map(({ leaderId, term }) => (leaderId === null ? null : `${term} ${leaderId}`)));
+    if (top === null || top.votes < needed) return;
+    const [term = '0', leaderId = ''] = top.value.split(' ');
+    const now = { leaderId, term: Number(term) };
+    if (agreed !== null && now.term <= agreed.term) return;
+    const was = agreed;
+    agreed = now;
+    detected = false;
+    if (was === null) return;
+    const leader = nameOf(leaderId);
+    signal('elected', `${leader} is the leader in term ${term}`, 'etcd', {
+      code: 'etcd.leader-changed',
+      by: name,
+      subject: leader,
+      text: `${leader} is now leader · term ${was.term}→${term}`,
+      fact: { topic: 'etcd.leader', value: `${leader} term ${term}` },
+      mark: 'elected',
+    });
+  };
+}

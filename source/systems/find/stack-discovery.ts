@@ -1,0 +1,160 @@
+import { systemLabel } from '../../base/topology.ts';
+import { inferActiveProfile } from '../../engine/compose/active-profile.ts';
+import {
+  type ComposeFile,
+  type ComposeService,
+  needsComposeToResolve,
+  parseComposeFile,
+} from '../../engine/compose/compose-file.ts';
+import { type ComposeFiles, composeFilesFromLabels, readComposeFiles } from '../../engine/compose/compose-files.ts';
+import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
+import type { ProjectFile } from '../../engine/project-file.ts';
+import type { ContainerDetails, DiscoveredStack, Engine } from '../../engine/types.ts';
+import { chooseStack } from './choose-stack.ts';
+import { fallbackOnStackError } from './config.ts';
+import { findDashboardServer } from './dashboards.ts';
+import { discoverTopology, type ExpectedServices } from './discovery.ts';
+import { hasPendingMembers, processRecheckMs, withProcessLists } from './process-lists.ts';
+import {
+  listedMembersOf,
+  loadProjectConfig,
+  warnOfUnknownServices,
+  withConfiguredLabels,
+  withListedMembers,
+} from './project-config.ts';
+import { recogniseContainerRole } from './recognise.ts';
+import { withRegisteredMembers } from './registered-members.ts';
+
+type SurveyOptions = {
+  readonly project: string | null;
+  /** Do not wait for files that only Compose can parse; request another survey instead. */
+  readonly skipSlowCompose?: boolean;
+  /** Replaces the current directory, as in `loadProjectConfig`. */
+  readonly folder?: string | null;
+};
+
+/** Runs discovery, taking the expected services from the containers' compose files if those are readable. */
+export async function runStackDiscovery(
+  engine: Engine,
+  listed: readonly ContainerDetails[],
+  { project: wanted, skipSlowCompose = false, folder }: SurveyOptions,
+): Promise<DiscoveredStack> {
+  if (engine.membersFile !== undefined) return listedMembersOf(engine.membersFile);
+  const inspected = await withProcessLists(engine, listed, wanted);
+  const chosen = chooseStack(inspected, wanted);
+  const watched = chosen.containers.map((entry) => entry.details);
+  // If no stack was recognised, a project file may still define one.
+  const projectFile = await loadProjectConfig(
+    watched.length > 0 || wanted !== null ? watched : inspected,
+    inspected,
+    folder,
+  );
+  const details = projectFile === null ? inspected : withConfiguredLabels(projectFile, inspected);
+  // Labels from the project file must not change which stack is chosen.
+  const project = projectFile === null || chosen.name === '' ? wanted : chosen.name;
+  const { containers } = projectFile === null ? chosen : chooseStack(details, project);
+  const own = containers.map((entry) => entry.details);
+  // Skip this with several hosts, because each has its own compose file.
+  const composeLoad = engine.hosts === undefined ? await loadComposeFor(own) : null;
+  const known = composeLoad?.known ?? (skipSlowCompose ? undefined : await composeLoad?.parsed);
+  const isComposePending = composeLoad !== null && known === undefined;
+  if (projectFile !== null && own.length > 0 && !isComposePending) {
+    warnOfUnknownServices(projectFile, own, known?.file.services.map(({ name }) => name) ?? []);
+  }
+  const options = {
+    project,
+    projectFile: projectFile,
+    expectedServices: known ? expectedServicesFrom(known, own, projectFile) : null,
+  };
+  const discovered = await discoverTopology(engine, details, options);
+  const named = await withRegisteredMembers(own, discovered.access);
+  const found = named === null ? discovered : await discoverTopology(engine, named, options);
+  const rediscoverAfterMs = isComposePending ? composeRetryMs : hasPendingMembers(own) ? processRecheckMs : null;
+  const shipped = own.some(({ labels }) => isShippedStackContainer(labels));
+  const all = projectFile === null ? found : await withListedMembers(found, projectFile);
+  const topology = {
+    ...all.topology,
+    ...(shipped ? await findDashboardServer(engine, listed, all.topology.stack) : {}),
+  };
+  return {
+    ...all,
+    topology,
+    ...(rediscoverAfterMs === null ? {} : { rediscoverAfterMs }),
+    ...(shipped ? { shipped: true } : {}),
+  };
+}
+
+/** Compose takes about 100 ms to parse a project. */
+const composeRetryMs = 300;
+
+type ParsedCompose = { readonly file: ComposeFile; readonly active: readonly string[] };
+
+function expectedServicesFrom(
+  { file, active }: ParsedCompose,
+  containers: readonly ContainerDetails[],
+  projectFile: ProjectFile | null,
+): ExpectedServices {
+  const existing = containers.flatMap(({ container }) => container.service ?? []);
+  const { profile, expected } = inferActiveProfile(file, existing, active);
+  const labelsOf = ({ name, labels }: ComposeService) => {
+    const system = projectFile?.services[name]?.system;
+    return system == null ? labels : { ...labels, [systemLabel]: system };
+  };
+  const roles = expected.map((one) => ({
+    service: one.name,
+    role: roleOfComposeService({ ...one, labels: labelsOf(one) }),
+  }));
+  return { profile, expected: roles };
+}
+
+/** `known` is set once parsed. It is null if the files are unreadable; then only observed services are expected. */
+type ComposeLoad = { known?: ParsedCompose | null; readonly parsed: Promise<ParsedCompose | null> };
+const composeLoads = new Map<string, Promise<ComposeLoad>>();
+
+/** Reads the compose files once per config hash, because later edits do not affect the containers that already exist. */
+async function loadComposeFor(containers: readonly ContainerDetails[]): Promise<ComposeLoad | null> {
+  const fromCompose = containers.find(({ labels }) => composeFilesFromLabels(labels) !== null);
+  const files = fromCompose && composeFilesFromLabels(fromCompose.labels);
+  if (!files) return null;
+  const hashes = containers.map(({ labels }) => labels['com.docker.compose.config-hash']);
+  const key = JSON.stringify([files, ...new Set(hashes.toSorted())]);
+  const reading = composeLoads.get(key) ?? loadCompose(files, fromCompose.container.project);
+  composeLoads.set(key, reading);
+  return reading;
+}
+
+async function loadCompose(files: ComposeFiles, project: string | null): Promise<ComposeLoad> {
+  const unreadable = { known: null, parsed: Promise.resolve(null) };
+  try {
+    const { texts, defaults } = await readComposeFiles(files, process.env);
+    const active = (defaults.COMPOSE_PROFILES ?? '').split(',').filter(Boolean);
+    const [text = '', ...more] = texts;
+    if (!texts.some(needsComposeToResolve)) {
+      const file = parseComposeFile(text, { ...defaults, ...process.env }, more);
+      return file === null ? unreadable : { known: { file, active }, parsed: Promise.resolve({ file, active }) };
+    }
+    const parsed = import('../../engine/compose/compose.ts')
+      .then(({ openComposeProject }) => openComposeProject({ project, composeFile: files, env: process.env }))
+      .then(({ file }) => ({ file, active }), fallbackOnStackError(null));
+    const reading: ComposeLoad = { parsed };
+    void parsed.then((known) => {
+      reading.known = known;
+    });
+    return reading;
+  } catch (error) {
+    // The files are on another machine, deleted or invalid. The doctor reports those problems.
+    return fallbackOnStackError(unreadable)(error);
+  }
+}
+
+/** Identifies the role of a Compose service, whether or not it has a container. */
+export function roleOfComposeService({
+  name,
+  image,
+  argv,
+  environment,
+  labels,
+  ports,
+}: ComposeService): ReturnType<typeof recogniseContainerRole> {
+  return recogniseContainerRole({ argv, env: environment, labels, ports, container: { image: image ?? name } });
+}

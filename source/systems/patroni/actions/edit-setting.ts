@@ -1,0 +1,170 @@
+import { StackError } from '../../../base/errors.ts';
+import { formatList } from '../../../base/format.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import type { UnknownRecord } from '../../kit/fields.ts';
+import { pollUntil } from '../../kit/poll.ts';
+import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
+import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../../kit/types.ts';
+import { patroniSettings } from '../drills/settings.ts';
+import { type PostgresParameter, readPostgresParameter, validateParameterValue } from './parameter.ts';
+import { fetchPatroniJson, formatPatroniRequest, patroniConnections, sendPatroniChange } from './rest.ts';
+import {
+  currentSettingValue,
+  parameterNameOf,
+  parseSetting,
+  redactSettingValue,
+  type SettingChange,
+  settingDiffOf,
+  timingWarnings,
+  toConfigPatch,
+} from './setting.ts';
+
+const requestTimeoutMs = 10_000;
+/** Each member applies a change in its next HA cycle (loop_wait). This timeout also allows for a longer loop_wait. */
+const applyTimeoutMs = 45_000;
+
+export const editPatroniSettingAction: Action = {
+  id: 'patroni.edit',
+  label: 'Edit setting',
+  description: 'Changes a Patroni or PostgreSQL setting for the whole cluster, and shows the diff first.',
+  scope: 'cluster',
+  system: 'patroni',
+  danger: 'disrupts',
+  acceptsMultiple: false,
+  prompt: {
+    label: 'Setting and value',
+    hint: 'max_connections = 60   work_mem = 4MB   ttl = 30   log_checkpoints =',
+    initial: '',
+  },
+  unavailable: (_target, { report }) =>
+    report.patroni?.members.some(({ reading }) => reading === 'ok') ? null : 'no Patroni member answers',
+  preview,
+  run,
+};
+
+async function preview({ input, stackState, dependencies }: ActionContext): Promise<ActionPreview> {
+  const leader = stackState.report.patroni?.leader ?? null;
+  const [access] = patroniConnections(await dependencies.access(), leader);
+  let setting: SettingChange;
+  try {
+    setting = parseSetting(input);
+  } catch (error) {
+    if (error instanceof StackError && error.kind === 'usage') return refusedPreview(error.message);
+    throw error;
+  }
+  const config = await fetchPatroniJson(access, '/config');
+  const diff = settingDiffOf(config, setting);
+  if (diff.length === 0) return refusedPreview(`${setting.path.at(-1)} already has that value`);
+  const name = parameterNameOf(setting);
+  const parameter = name === null ? null : await tryReadParameter(access, name);
+  if (name !== null && parameter === null) return refusedPreview(`unknown PostgreSQL setting "${name}"`);
+  if (parameter !== null && parameter !== 'unknown' && setting.value !== null) {
+    const reason = validateParameterValue(parameter, setting.value);
+    if (reason !== null) return refusedPreview(reason);
+  }
+  const redacted = { ...setting, value: redactSettingValue(setting.value) };
+  return createActionPreview({
+    effects: [...describeEffects(setting, parameter, config), ...timingWarnings(config, setting)],
+    commands: [formatPatroniRequest('PATCH', '/config', toConfigPatch(setting))],
+    redactedCommands: [formatPatroniRequest('PATCH', '/config', toConfigPatch(redacted))],
+    diff,
+    choices: [{ id: 'go', label: 'apply' }],
+  });
+}
+
+/** Returns `unknown` if Postgres cannot be queried, and null if it has no such parameter. */
+const tryReadParameter = (access: MemberAccess, name: string): Promise<PostgresParameter | 'unknown' | null> =>
+  readPostgresParameter(access, name).catch((error: unknown) => {
+    if (error instanceof StackError) return 'unknown';
+    throw error;
+  });
+
+function describeEffects(
+  setting: SettingChange,
+  parameter: PostgresParameter | 'unknown' | null,
+  config: UnknownRecord,
+): readonly string[] {
+  if (parameter === null) {
+    const resetNote = setting.value === null ? 'The setting returns to its default. ' : '';
+    const disablesSync =
+      setting.path.at(-1) === 'synchronous_mode' && (setting.value === false || setting.value === null);
+    return [
+      `${resetNote}Each Patroni member applies the change in its next cycle.`,
+      ...(disablesSync ? ['Without synchronous mode, a failover may lose acknowledged writes.'] : []),
+    ];
+  }
+  if (parameter === 'unknown')
+    return ['PostgreSQL could not be queried, so it is unknown whether the value is valid and requires a restart.'];
+  const { name, displayValue, context } = parameter;
+  const now =
+    currentSettingValue(config, setting) === undefined ? [`${name} is currently ${displayValue} (the default).`] : [];
+  const needs =
+    context === 'postmaster'
+      ? 'The change requires a restart of every member: use "Restart pending" afterwards.'
+      : 'Each member applies the change in its next cycle, without a restart.';
+  return [...now, needs];
+}
+
+async function run(running: ActionRunContext): Promise<string> {
+  const { input, dependencies, stackState, log } = running;
+  const setting = parseSetting(input);
+  const connections = patroniConnections(await dependencies.access(), stackState.report.patroni?.leader ?? null);
+  const answering = new Set(
+    (stackState.report.patroni?.members ?? []).filter(({ reading }) => reading === 'ok').map(({ name }) => name),
+  );
+  const responsive = connections.filter(({ member }) => answering.has(member.name));
+  const name = parameterNameOf(setting);
+  const before = await Promise.all(responsive.map((access) => readBaseline(access, name)));
+  const body = toConfigPatch(setting);
+  await sendPatroniChange(connections[0], { method: 'PATCH', path: '/config', body }, requestTimeoutMs);
+  log(`${connections[0].member.name} accepted the change`);
+  const settleSeconds = 2 * (patroniSettings(stackState).loopWaitMs / 1_000) + 2;
+  const states = await Promise.all(
+    responsive.map(async (access, index) => {
+      const state = await waitUntilApplied(running, access, name, before[index] ?? unknownBaseline, settleSeconds);
+      log(`${access.member.name}: ${state}`);
+      return { member: access.member.name, state };
+    }),
+  );
+  const waiting = states.filter(({ state }) => state === pendingRestartText).map(({ member }) => member);
+  const summary = `${setting.path.at(-1)} is ${redactSettingValue(setting.value) ?? 'unset'}`;
+  if (waiting.length === 0) return `${summary} on ${formatList(states.map(({ member }) => member))}`;
+  return `${summary}; ${formatList(waiting)} ${waiting.length === 1 ? 'requires' : 'require'} a restart`;
+}
+
+const pendingRestartText = 'restart pending';
+
+/** A member's state before the change: its `dcs_last_seen` (seconds, by its own clock) and the parameter's value. */
+type MemberBaseline = { readonly lastSeen: number; readonly displayValue: string | null };
+const unknownBaseline: MemberBaseline = { lastSeen: 0, displayValue: null };
+
+async function readBaseline(access: MemberAccess, name: string | null): Promise<MemberBaseline> {
+  const shown = name === null ? null : await readPostgresParameter(access, name).catch(() => null);
+  const { dcs_last_seen: lastSeen } = await fetchPatroniJson(access, '/patroni').catch((): UnknownRecord => ({}));
+  return { lastSeen: Number(lastSeen ?? 0), displayValue: shown?.displayValue ?? null };
+}
+
+/**
+ * Waits until the member has applied the change, and describes the result. It is applied when the value changes, a
+ * restart is pending, or `settleSeconds` have passed (the value may have been the same). @throws StackError `timeout`
+ */
+function waitUntilApplied(
+  { signal }: ActionRunContext,
+  access: MemberAccess,
+  name: string | null,
+  before: MemberBaseline,
+  settleSeconds: number,
+): Promise<string> {
+  const check = async (): Promise<string | null> => {
+    signal.throwIfAborted();
+    const status = await fetchPatroniJson(access, '/patroni');
+    const elapsedSeconds = Number(status.dcs_last_seen ?? 0) - before.lastSeen;
+    if (name === null) return elapsedSeconds > 0 ? 'applied' : null;
+    if (status.pending_restart === true && elapsedSeconds > 0) return pendingRestartText;
+    const parameter = await readPostgresParameter(access, name);
+    const changed = parameter !== null && parameter.displayValue !== before.displayValue;
+    if (!changed && elapsedSeconds < settleSeconds) return null;
+    return parameter === null ? 'applied' : `${parameter.name} is ${redactSettingValue(parameter.displayValue)}`;
+  };
+  return pollUntil(check, { intervalMs: 300, timeoutMs: applyTimeoutMs, what: `${access.member.name} has applied it` });
+}

@@ -1,0 +1,56 @@
+import { formatList, roleName } from '../../../base/format.ts';
+import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
+import { performSwitchover } from '../../kit/actions/switchover.ts';
+import { memberTarget } from '../../kit/actions/targets.ts';
+import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
+import type { Action, StackState } from '../../kit/types.ts';
+import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
+import { formatPatroniRequest } from './rest.ts';
+
+export const patroniSwitchoverAction: Action = {
+  id: 'patroni.switchover',
+  label: 'Switch over',
+  description: 'Makes a member of your choice the leader, without data loss.',
+  scope: 'cluster',
+  system: 'patroni',
+  danger: 'disrupts',
+  acceptsMultiple: false,
+  prompt: null,
+  unavailable(_target, seen) {
+    if (seen.report.patroni?.leader == null) return 'Patroni has no leader';
+    return patroniLeadership.candidates(seen, []).length > 0 ? null : 'there is no failover candidate';
+  },
+  async preview({ stackState }) {
+    const leader = stackState.report.patroni?.leader ?? null;
+    const candidates = patroniLeadership.candidates(stackState, []);
+    if (leader === null || candidates.length === 0) return refusedPreview('there is no failover candidate');
+    const others = ineligibleReplicas(candidates, stackState);
+    return createActionPreview({
+      effects: [
+        `${leader} steps down: writes stop for about 1.5 s, and clients of ${leader} are disconnected.`,
+        ...(others.length === 0
+          ? []
+          : [`Patroni promotes only a sync standby, so ${formatList(others)} cannot be chosen.`]),
+      ],
+      commands: candidates.map((candidate) => formatPatroniRequest('POST', '/switchover', { leader, candidate })),
+      choices: candidates.map((name) => ({ id: name, label: `to ${name} (${roleName(roleOf(name, stackState))})` })),
+    });
+  },
+  async run(running) {
+    const { choice, stackState, dependencies } = running;
+    const oldLeader = (dependencies.stackState() ?? stackState).report.patroni?.leader ?? null;
+    const since = Date.now();
+    await performSwitchover(running, patroniLeadership, { to: choice });
+    if (oldLeader !== null) await waitUntilHealthy(running, memberTarget('patroni', oldLeader, stackState), since);
+    await waitUntilSystemStable(running, 'patroni', { before: stackState, since, isStable: isReplicationRestored });
+    return `${choice} is now the leader, and ${oldLeader} is a replica`;
+  },
+};
+
+const roleOf = (name: string, { report }: StackState): string | null =>
+  report.patroni?.members.find((row) => row.name === name)?.role ?? null;
+
+const ineligibleReplicas = (candidates: readonly string[], { report }: StackState): readonly string[] =>
+  (report.patroni?.members ?? [])
+    .filter(({ name, state }) => state === 'streaming' && !candidates.includes(name) && name !== report.patroni?.leader)
+    .map(({ name }) => name);

@@ -1,0 +1,179 @@
+import { countdown } from '../../../base/countdown.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
+import type {
+  PatroniCluster,
+  PatroniHistoryEntry,
+  PatroniProbeResult,
+  PatroniSettings,
+} from '../../../base/probe-results.ts';
+import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
+import type { Member } from '../../../base/topology.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
+import { createProbeError } from '../../kit/failures.ts';
+import {
+  arrayOrEmpty,
+  isUnknownRecord,
+  numberOrNull,
+  numberOrZero,
+  recordOrEmpty,
+  stringOrEmpty,
+  stringOrNull,
+  timeOrNull,
+  type UnknownRecord,
+} from '../../kit/fields.ts';
+import { openJsonClient } from '../../kit/http.ts';
+import { parsePatroniSettings } from './settings.ts';
+
+const slowEveryMs = 10_000;
+/** Fetch `/cluster` only on every third poll. Requests are costly: Patroni is Python and closes the connection each time. */
+const clusterEvery = 3;
+/** Without a DCS, `/cluster` and `/history` may hang, each blocking one of Patroni's five threads (patroni/api.py). */
+const backoffAfterHangMs = 5000;
+
+/**
+ * Polls one Patroni node. Fetches its status every time, its cluster view on every third poll or when its status
+ * changes, and the history and settings every 10 s or when the timeline changes. Missing settings (during bootstrap)
+ * are requested on every poll, because without them "no sync standby yet" looks like "asynchronous".
+ * Rejects with a StackError only if the status request fails; the other requests never cause a timeout. `cluster` is
+ * null if its request failed, and for 5 s after an optional request hung.
+ */
+export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe<PatroniProbeResult> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  let history: readonly PatroniHistoryEntry[] | null = null;
+  let settings: PatroniSettings | null = null;
+  let historyTimeline: number | null = null;
+  let nextSlowAt = 0;
+  let cluster: PatroniCluster | null = null;
+  let previousStatusKey = '';
+  let name = '';
+  let pollCount = 0;
+  let backoffUntil = 0;
+
+  return createPersistentProbe({
+    subject,
+    endpoint: access.endpoint,
+    timeoutMs,
+    open: (endpoint) => openJsonClient(endpoint, access.tls, subject),
+    async query(client) {
+      const startedAt = performance.now();
+      /** Makes an optional request within the remaining time. Returns the body, or null. */
+      const getOptional = async (path: string): Promise<unknown> => {
+        const left = Math.floor(0.9 * timeoutMs * timeoutMultiplier() - (performance.now() - startedAt));
+        if (left < 10 || performance.now() < backoffUntil) return null;
+        const hung = new AbortController();
+        const stop = countdown(left, () => hung.abort());
+        try {
+          return (await client.get(path, hung.signal)).body;
+        } catch {
+          if (hung.signal.aborted) backoffUntil = performance.now() + backoffAfterHangMs;
+          return null;
+        } finally {
+          stop();
+        }
+      };
+      // `/health` returns the same body as `/patroni`, but does not retry its query after 1 s (patroni/api.py).
+      const due = pollCount++ % clusterEvery === 0 || cluster === null || startedAt < backoffUntil;
+      const [own, fresh] = await Promise.all([client.get('/health'), due ? getOptional('/cluster') : null]);
+      const status = parsePatroniStatus(own.body, subject);
+      const statusKey = `${status.role} ${status.state} ${status.timeline} ${status.clusterUnlocked} ${status.syncStandby}`;
+      if (due) cluster = parsePatroniCluster(fresh);
+      else if (statusKey !== previousStatusKey) cluster = parsePatroniCluster(await getOptional('/cluster'));
+      previousStatusKey = statusKey;
+      name = status.name || findNameInCluster(cluster, access.member) || name;
+      const slow = performance.now() >= nextSlowAt || historyTimeline !== status.timeline;
+      if (slow || settings === null) {
+        const [lines, config] = await Promise.all([slow ? getOptional('/history') : null, getOptional('/config')]);
+        if (lines !== null) history = parsePatroniHistory(lines);
+        if (config !== null) settings = parsePatroniSettings(config, status.version);
+        if (slow)
+          nextSlowAt = performance.now() + (lines === null || config === null ? backoffAfterHangMs : slowEveryMs);
+        historyTimeline = status.timeline;
+      }
+      return { ...status, name, cluster, history, settings };
+    },
+  });
+}
+
+/** Parses the body of `/patroni` or of a health check (whose status may be 503). Throws if state or version is missing. */
+export function parsePatroniStatus(body: unknown, subject = 'patroni'): PatroniProbeResult {
+  const own = recordOrEmpty(body);
+  const patroni = recordOrEmpty(own.patroni);
+  if (typeof own.state !== 'string' || typeof patroni.version !== 'string')
+    throw createProbeError('garbage', subject, undefined, 'the JSON is not a Patroni status');
+  const xlog = recordOrEmpty(own.xlog);
+  const lastSeen = numberOrNull(own.dcs_last_seen);
+  return {
+    name: stringOrEmpty(patroni.name),
+    scope: stringOrEmpty(patroni.scope),
+    version: patroni.version,
+    role: stringOrEmpty(own.role),
+    state: own.state,
+    timeline: numberOrNull(own.timeline) || null,
+    receivedLsn: numberOrNull(xlog.received_location ?? xlog.location),
+    replayedLsn: numberOrNull(xlog.replayed_location ?? xlog.location),
+    replicationState: stringOrNull(own.replication_state),
+    syncStandby: own.sync_standby === true,
+    quorumStandby: own.quorum_standby === true,
+    pendingRestart: own.pending_restart === true,
+    paused: own.pause === true,
+    clusterUnlocked: own.cluster_unlocked === true,
+    failsafe: own.failsafe_mode_is_active === true,
+    dcsLastSeen: lastSeen === null || lastSeen === 0 ? null : lastSeen * 1000,
+    tags: recordOrEmpty(own.tags),
+    streams: arrayOrEmpty(own.replication).filter(isUnknownRecord).map(parseStream),
+    cluster: null,
+    history: null,
+    settings: null,
+  };
+}
+
+const parseStream = (stream: UnknownRecord): PatroniProbeResult['streams'][number] => ({
+  name: stringOrEmpty(stream.application_name),
+  state: stringOrEmpty(stream.state),
+  syncState: stringOrEmpty(stream.sync_state),
+  address: stringOrNull(stream.client_addr),
+});
+
+/** Parses the body of `/cluster`. Returns null if it has no member list, as when the DCS is unreachable. */
+export function parsePatroniCluster(body: unknown): PatroniCluster | null {
+  if (!isUnknownRecord(body) || !Array.isArray(body.members)) return null;
+  const planned = body.scheduled_switchover;
+  return {
+    members: body.members.filter(isUnknownRecord).map((member) => ({
+      name: stringOrEmpty(member.name),
+      // Patroni 3.x may report `master` where 4.x reports `leader`.
+      role: member.role === 'master' ? 'leader' : stringOrEmpty(member.role),
+      state: stringOrEmpty(member.state),
+      host: stringOrNull(member.host),
+      timeline: numberOrNull(member.timeline),
+      lagBytes: numberOrNull(member.lag),
+    })),
+    paused: body.pause === true,
+    scheduledSwitchover: isUnknownRecord(planned)
+      ? { at: stringOrEmpty(planned.at), from: stringOrEmpty(planned.from), to: stringOrNull(planned.to) }
+      : null,
+  };
+}
+
+/** Looks up a member's Patroni name in the cluster view; before 3.2.0 a node does not report it. Returns '' if not found. */
+export function findNameInCluster(cluster: PatroniCluster | null, member: Member): string {
+  const rows = cluster?.members ?? [];
+  const row =
+    rows.find(({ name }) => findMemberByAddress([member], name)) ??
+    rows.find(({ host }) => findMemberByAddress([member], host));
+  return row?.name ?? '';
+}
+
+/** Parses the body of `/history`: rows of `[timeline, lsn, reason, timestamp?, new_leader?]`, oldest first. */
+export function parsePatroniHistory(body: unknown): readonly PatroniHistoryEntry[] {
+  return arrayOrEmpty(body)
+    .map(arrayOrEmpty)
+    .filter((line) => typeof line[0] === 'number')
+    .map(([timeline, , reason, at, newLeader]) => ({
+      timeline: numberOrZero(timeline),
+      reason: stringOrEmpty(reason),
+      at: timeOrNull(at),
+      newLeader: stringOrNull(newLeader),
+    }));
+}

@@ -1,0 +1,47 @@
+import type { PatroniSettings } from '../../../base/probe-results.ts';
+import { isUnknownRecord, numberOrNull, recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
+import { isOlderVersion } from '../../kit/version.ts';
+
+/**
+ * Parses the body of `/config`, which holds only explicit settings. Returns null if it is not an object (502: the DCS
+ * has no config). With `version`, returns the timings that this Patroni version actually uses.
+ */
+export function parsePatroniSettings(body: unknown, version: string | null = null): PatroniSettings | null {
+  if (!isUnknownRecord(body)) return null;
+  const slots = Object.keys(recordOrEmpty(body.slots));
+  const timings = timingsOf(body);
+  const [ttl, loopWait, retryTimeout] =
+    version === null || isOlderVersion(version, '3.2.0') ? timings : adjustTimings(timings);
+  return {
+    synchronousMode: body.synchronous_mode === 'quorum' ? 'quorum' : isOn(body.synchronous_mode) ? 'on' : 'off',
+    ...(isOn(body.synchronous_mode_strict) ? { strict: true as const } : {}),
+    maximumLagBytes: numberOrNull(body.maximum_lag_on_failover) ?? 2 ** 20,
+    ttlMs: 1_000 * ttl,
+    loopWaitMs: 1_000 * loopWait,
+    retryTimeoutMs: 1_000 * retryTimeout,
+    // The old name applies if the new one is not set (patroni/global_config.py).
+    primaryStartTimeoutMs: 1_000 * (numberOrNull(body.primary_start_timeout ?? body.master_start_timeout) ?? 300),
+    failsafe: isOn(body.failsafe_mode),
+    ...(slots.length === 0 ? {} : { slots }),
+  };
+}
+
+type Timings = readonly [ttl: number, loopWait: number, retryTimeout: number];
+
+const timingsOf = ({ ttl, loop_wait, retry_timeout }: UnknownRecord): Timings => [
+  numberOrNull(ttl) ?? 30,
+  numberOrNull(loop_wait) ?? 10,
+  numberOrNull(retry_timeout) ?? 10,
+];
+
+/** Corrects inconsistent timings as Patroni does (patroni/config.py, _validate_and_adjust_timeouts). */
+function adjustTimings(configured: Timings): Timings {
+  const ttl = Math.max(configured[0], 20);
+  const loopWait = Math.max(configured[1], 1);
+  const retryTimeout = Math.max(configured[2], 3);
+  if (1 + 2 * retryTimeout > ttl) return [ttl, 1, Math.floor((ttl - 1) / 2)];
+  return [ttl, Math.min(loopWait, ttl - 2 * retryTimeout), retryTimeout];
+}
+
+/** Matches the values that Patroni parses as true (patroni/utils.py, parse_bool). */
+const isOn = (value: unknown): boolean => /^(true|yes|on|1)$/i.test(String(value));

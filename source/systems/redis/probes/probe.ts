@@ -1,0 +1,165 @@
+import type { RedisCluster, RedisProbeResult } from '../../../base/probe-results.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
+import { createProbeError } from '../../kit/failures.ts';
+import { numberOrNull, numberOrZero } from '../../kit/fields.ts';
+import {
+  openRedisClient,
+  parseInfoReply,
+  parseKeyValuePairs,
+  type RedisCommand,
+  translateRedisError,
+} from './client.ts';
+
+const sections = ['server', 'clients', 'memory', 'persistence', 'replication', 'stats', 'keyspace'] as const;
+/** Valkey 8 reports `server_mode` unless extended-redis-compatibility is on (src/server.c, genValkeyInfoString). */
+const clusterMode = /^(redis|server)_mode:cluster/m;
+
+/** Polls one Redis server with INFO, which Redis answers even while it is loading its data. */
+export function openRedisProbe(access: MemberAccess, timeoutMs: number): Probe<RedisProbeResult> {
+  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  // INFO accepts several sections since Redis 7.0; older versions return either one section or all of them.
+  let supportsMultipleSections = true;
+
+  return createPersistentProbe({
+    subject,
+    endpoint: access.endpoint,
+    timeoutMs,
+    open: (endpoint) => openRedisClient(endpoint, access, timeoutMs),
+    async query(client) {
+      let [reply] = await client.send([supportsMultipleSections ? ['info', ...sections] : ['info']]);
+      if (reply instanceof Error && /syntax error/.test(reply.message)) {
+        supportsMultipleSections = false;
+        [reply] = await client.send([['info']]);
+      }
+      if (reply instanceof Error) throw reply;
+      const status = parseRedisInfo(String(reply), subject);
+      const isCluster = clusterMode.test(String(reply));
+      const needsRefusalCheck = status.role === 'master' && status.full === undefined && mayRefuseWrites(String(reply));
+      if (!isCluster && !needsRefusalCheck) return status;
+      const replies = await client.send(isCluster ? [...refusalCommands, ['cluster', 'nodes']] : refusalCommands);
+      const cluster = isCluster ? parseRedisCluster(replies[2], replies[3]) : null;
+      return {
+        ...status,
+        ...(needsRefusalCheck ? diagnoseRejectedWrites(String(reply), replies) : {}),
+        ...(cluster === null ? {} : { cluster }),
+      };
+    },
+    classifyError: (error) => translateRedisError(error, subject),
+  });
+}
+
+/** Parses an INFO reply. Throws if the reply contains no role. */
+export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResult {
+  const info = parseInfoReply(text);
+  const active = info.get('role') === 'active-replica';
+  const role = active ? 'master' : info.get('role');
+  if (role !== 'master' && role !== 'slave')
+    throw createProbeError('garbage', subject, undefined, 'the INFO reply has no role');
+  const replica = role === 'slave';
+  return {
+    // Valkey also reports the Redis version it is compatible with, so its own version is checked first.
+    version: info.get('valkey_version')?.replace(/^/, 'Valkey ') ?? info.get('redis_version') ?? '',
+    runId: info.get('run_id') ?? '',
+    role,
+    ...(active ? { active } : {}),
+    masterAddress: replica || active ? `${info.get('master_host') ?? ''}:${info.get('master_port') ?? ''}` : null,
+    link: replica || active ? (info.get('master_link_status') ?? null) : null,
+    // An ID of all zeros means that it is not set.
+    replicationIds: ['master_replid', 'master_replid2'].flatMap(
+      (name) => info.get(name)?.match(/^(?!0+$).+/)?.[0] ?? [],
+    ),
+    offset: numberOrZero((replica ? info.get('slave_repl_offset') : null) ?? info.get('master_repl_offset')),
+    replicas: replicasOf(info),
+    opsPerSecond: numberOrZero(info.get('instantaneous_ops_per_sec')),
+    memoryBytes: numberOrZero(info.get('used_memory')),
+    maxMemoryBytes: numberOrNull(info.get('maxmemory')) || null,
+    clients: numberOrZero(info.get('connected_clients')),
+    keys: keysOf(info),
+    loading: info.get('loading') === '1',
+    ...(replica && info.get('slave_priority') === '0' ? { neverMaster: true } : {}),
+    ...exhaustedResourceOf(info),
+  };
+}
+
+/** Detects a full memory or disk. Replica and AOF buffers do not count toward maxmemory (src/evict.c, getMaxmemoryState). */
+function exhaustedResourceOf(info: ReadonlyMap<string, string>): Pick<RedisProbeResult, 'full'> {
+  const maxMemory = numberOrZero(info.get('maxmemory'));
+  const used = numberOrZero(info.get('used_memory')) - numberOrZero(info.get('mem_not_counted_for_evict'));
+  if (maxMemory > 0 && used > maxMemory && info.get('maxmemory_policy') === 'noeviction') return { full: 'memory' };
+  return info.get('aof_last_write_status') === 'err' ? { full: 'disk' } : {};
+}
+
+/** Whether INFO shows a condition that blocks writes under some configurations, so that further queries are needed. */
+const mayRefuseWrites = (info: string): boolean =>
+  /^(rdb_last_bgsave_status:err|min_slaves_good_slaves:)/m.test(info) || clusterMode.test(info);
+
+const refusalCommands: readonly RedisCommand[] = [
+  ['ping'],
+  ['config', 'get', 'min-replicas-to-write'],
+  ['cluster', 'info'],
+];
+
+/**
+ * Determines why a master rejects writes. After a failed snapshot, PING fails too unless stop-writes-on-bgsave-error is
+ * off. With too few good replicas, only writes fail (src/server.c, processCommand; src/replication.c,
+ * checkGoodReplicasStatus). In a failed cluster, every key command fails (src/cluster.c, CLUSTERDOWN).
+ */
+export function diagnoseRejectedWrites(text: string, replies: readonly unknown[]): Pick<RedisProbeResult, 'full'> {
+  const [ping, config, cluster] = replies;
+  if (ping instanceof Error && /^MISCONF/.test(ping.message)) return { full: 'snapshot' };
+  if (/^cluster_state:fail/m.test(String(cluster))) return { full: 'cluster' };
+  const wanted = Array.isArray(config) ? numberOrZero(config[1]) : 0;
+  const good = numberOrNull(parseInfoReply(text).get('min_slaves_good_slaves'));
+  return good !== null && good < wanted ? { full: 'replicas' } : {};
+}
+
+/** Parses INFO lines such as `slave0:ip=172.28.3.2,port=6379,state=online,offset=1400,lag=0`. */
+function replicasOf(info: ReadonlyMap<string, string>): RedisProbeResult['replicas'] {
+  const replicas = [...info].filter(([key]) => /^slave\d+$/.test(key)).map(([, value]) => pairsOf(value));
+  return replicas.map((pairs) => ({
+    address: `${pairs.get('ip') ?? ''}:${pairs.get('port') ?? ''}`,
+    state: pairs.get('state') ?? '',
+    offset: numberOrZero(pairs.get('offset')),
+    lagSeconds: numberOrZero(pairs.get('lag')),
+  }));
+}
+
+/** Sums the key counts from INFO lines such as `db0:keys=12,expires=3,avg_ttl=0`. */
+const keysOf = (info: ReadonlyMap<string, string>): number =>
+  [...info]
+    .filter(([key]) => /^db\d+$/.test(key))
+    .reduce((sum, [, value]) => sum + numberOrZero(pairsOf(value).get('keys')), 0);
+
+const pairsOf = (text: string) => parseKeyValuePairs(text.split(','), '=');
+
+/**
+ * Parses CLUSTER INFO and CLUSTER NODES (redis.io/docs/latest/commands/cluster-nodes). Returns null if there is no
+ * cluster data. Node lines are `ID IP:PORT@BUSPORT,HOSTNAME FLAGS MASTER PING PONG EPOCH LINK SLOT …`.
+ */
+export function parseRedisCluster(info: unknown, nodes: unknown): RedisCluster | null {
+  const state = parseInfoReply(String(info)).get('cluster_state');
+  if (state === undefined || nodes instanceof Error) return null;
+  const lines = String(nodes).split('\n').filter(Boolean);
+  return {
+    ok: state === 'ok',
+    nodes: lines.map((line) => {
+      const [id = '', address = '', flags = '', master = '', , , , , ...slots] = line.split(' ');
+      const flagList = flags.split(',');
+      return {
+        id,
+        address: address.replace(/@.*$/, ''),
+        masterId: master === '-' || master === '' ? null : master,
+        failed: flagList.includes('fail'),
+        slots: slots.filter((range) => /^\d/.test(range)).reduce((sum, range) => sum + slotCountOf(range), 0),
+        ...(flagList.includes('myself') ? { self: true as const } : {}),
+      };
+    }),
+  };
+}
+
+/** Counts the slots in a range such as `5461-10922`, or in a single slot number. */
+function slotCountOf(range: string): number {
+  const [from = 0, to = from] = range.split('-').map(Number);
+  return to - from + 1;
+}

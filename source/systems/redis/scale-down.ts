@@ -1,0 +1,72 @@
+import { compareByName } from '../../base/topology.ts';
+import type { MemberAccess } from '../../engine/types.ts';
+import {
+  type PlannedSwitchover,
+  redundancyWarnings,
+  type ScaleDownContext,
+  type ScaleDownRules,
+} from '../kit/actions/scale-down.ts';
+import { excludeUnresponsiveRedis } from './actions/nodes.ts';
+import { switchOverRedis } from './actions/switchover.ts';
+import { cleanUpRedisSwitchover, createRedisSwitchoverUndo } from './actions/switchover-cleanup.ts';
+import { sentinelTiltMessage } from './sentinel/event-builders.ts';
+
+export const redisScaleDownRules: ScaleDownRules = {
+  planSwitchover: planSwitchover,
+  effects: (_seen, sizes) => redundancyWarnings('Redis', sizes),
+};
+
+function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): PlannedSwitchover | string | null {
+  const { redis, sentinel } = report;
+  const members = redis?.members ?? [];
+  const staying = members.filter(({ name }) => remains(name));
+  if (redis === null || staying.length === members.length || staying.length === 0) return null;
+  const { master } = redis;
+  if (master === null) return 'Redis has no master, so the remaining nodes may be missing data: wait for a master';
+  if (remains(master)) return null;
+  if (sentinel === null || !sentinel.members.some(({ reading }) => reading === 'ok')) {
+    return `cannot remove the Redis master ${master}: no Sentinel is responding to fail over; start a Sentinel`;
+  }
+  if (sentinel.tilt) return sentinelTiltMessage;
+  const [to] = staying.toSorted(
+    (a, b) =>
+      Number(b.link === 'up') - Number(a.link === 'up') || (a.lagBytes ?? 0) - (b.lagBytes ?? 0) || compareByName(a, b),
+  );
+  if (to === undefined) return null;
+  return {
+    system: 'redis',
+    from: master,
+    to: to.name,
+    ready: to.reading === 'ok' && to.link === 'up',
+    effect: `${to.name} replaces ${master} as the Redis master: writes pause for about 1 s, and connections to ${master} are closed`,
+    steps: () => [
+      {
+        kind: 'redis-switchover',
+        names: [to.name, master],
+        text: `${to.name} replaces ${master} as the Redis master`,
+        literal: `CONFIG SET replica-priority 1 on ${to.name}; CLIENT PAUSE on ${master} until ${to.name} has caught up; SENTINEL FAILOVER ${redis.masterName ?? 'NAME'}; REPLICAOF ${to.name} on ${master}; CLIENT UNPAUSE`,
+      },
+    ],
+    begin: (access) => beginSwitchover(access, to.name),
+  };
+}
+
+/** Prepares a switchover. Its wait for a Sentinel to prefer the candidate overlaps with other systems' switchovers. */
+export async function beginSwitchover(
+  all: readonly MemberAccess[],
+  candidate: string,
+): ReturnType<PlannedSwitchover['begin']> {
+  const access = await excludeUnresponsiveRedis(all);
+  const undo = await createRedisSwitchoverUndo(access);
+  return {
+    undo,
+    revert: () => cleanUpRedisSwitchover(undo, access),
+    async run({ log, signal, onStep, waitForTurn }) {
+      const beforePause = async () => {
+        await waitForTurn();
+        onStep('redis-switchover');
+      };
+      await switchOverRedis({ access, candidate, signal, beforePause, onStep: ({ text }) => log(text) });
+    },
+  };
+}

@@ -1,0 +1,114 @@
+import { formatBytes, formatList, plural } from '../../base/format.ts';
+import { systemTitle } from '../../systems/systems.ts';
+import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
+import { padToWidth, sanitizeText, truncateEnd, wrapText } from '../../text/text.ts';
+import { drawMenu, type Menu } from '../frame/menu.ts';
+import type { ScreenModel } from '../frame/screen.ts';
+import type { Layer } from '../layers.ts';
+import { actionMenuItemsFor, filterActionMenuItems, profileMenuItems } from './action-menu-items.ts';
+import type { ActionMenuItem } from './action-types.ts';
+import { loadingProfilesText } from './state-actions.ts';
+
+type MenuLayer = Extract<Layer, { kind: 'actions' }>;
+
+/** Returns the current menu entries in order. This is the only place where the menu evaluates availability. */
+export function visibleActionMenuItems(layer: MenuLayer, { actions, view }: ScreenModel): readonly ActionMenuItem[] {
+  if (actions === null || view === null || layer.note === loadingProfilesText) return [];
+  const all =
+    layer.of === 'profiles'
+      ? profileMenuItems(actions.list(), view)
+      : actionMenuItemsFor(actions.list(), layer.subjects, view);
+  return filterActionMenuItems(all, layer.filter);
+}
+
+/** Renders the action menu, grouped by scope. Unavailable actions show the reason. */
+export function drawActionMenu(
+  layer: MenuLayer,
+  offers: readonly ActionMenuItem[],
+  model: ScreenModel,
+  room: number,
+): Menu {
+  const inner = model.columns - 4;
+  const hasRoom = model.rows >= 20 || offers.length + 2 + detailLineCount <= room;
+  const selectedDetails = hasRoom ? detailLines(offers[layer.index], inner) : [];
+  const name = Math.min(24, Math.max(12, ...offers.map(({ action }) => nameOf(action).length)));
+  const rows = offers.map((offer, index): [Spans, Spans] => {
+    const group = groupOf(offer);
+    const repeated = index > 0 && groupOf(offers[index - 1] ?? offer) === group;
+    const end = badgeOf(offer, model);
+    const before: Spans = [
+      span(padToWidth(repeated ? '' : group, 11), 'faint'),
+      span(
+        `${padToWidth(sanitizeText(nameOf(offer.action)), name)}  `,
+        offer.unavailableReason === null ? 'plain' : 'faint',
+      ),
+    ];
+    const summary = profileSummary(offer, model);
+    const isDescribed = offer.unavailableReason === null || (summary !== null && isRunningProfile(offer, model));
+    const reason = `${model.columns < 76 ? '✖' : 'unavailable:'} ${offer.unavailableReason}`;
+    const description = sanitizeText(isDescribed ? (summary ?? offer.action.description) : reason);
+    return [[...before, span(truncateEnd(description, inner - spansWidth([...before, ...end]) - 1), 'faint')], end];
+  });
+  const menuLines = room - selectedDetails.length - (layer.note === null ? 0 : 1);
+  const menu = drawMenu(titleOf(layer, model), rows, layer.index, model, menuLines, 'no action matches');
+  const note =
+    layer.note === null ? [] : [`  ${paintLine([span(sanitizeText(layer.note), 'faint')], inner, model.theme)}  `];
+  const details = selectedDetails.map((text) => `  ${model.theme.paint.faint(padToWidth(text, inner))}  `);
+  return { ...menu, lines: [...menu.lines, ...note, ...details] };
+}
+
+const detailLineCount = 2;
+
+/** The full description of the selected entry, always with the same number of lines so that the layout does not shift. */
+function detailLines(offer: ActionMenuItem | undefined, columns: number): readonly string[] {
+  const text =
+    offer === undefined
+      ? ''
+      : [
+          offer.action.description,
+          offer.unavailableReason === null ? '' : `Unavailable: ${offer.unavailableReason}.`,
+          ...offer.skipped.map(({ target, unavailableReason }) => `Skips ${target.name}: ${unavailableReason}.`),
+        ].join(' ');
+  const lines = wrapText(sanitizeText(text, 1_000).trim(), columns);
+  return Array.from({ length: detailLineCount }, (_, index) => lines[index] ?? '');
+}
+
+function groupOf({ action, targets }: ActionMenuItem): string {
+  const system = targets[0]?.system ?? null;
+  return action.scope === 'cluster' && system !== null ? systemTitle(system) : action.scope;
+}
+
+/** Describes a profile's container count, and its memory use if all are running. Null if the entry is not a profile. */
+function profileSummary({ action }: ActionMenuItem, { view }: ScreenModel): string | null {
+  const { services } = action;
+  if (services === undefined || view === null) return null;
+  const running = view.report.containers.filter(
+    ({ service, state }) => state === 'running' && service !== null && services.includes(service),
+  );
+  const missing = services.filter((name) => !running.some(({ service }) => service === name)).length;
+  const used = running.reduce((sum, row) => sum + (row.memoryBytes ?? 0), 0);
+  const amount = plural(services.length, 'container');
+  if (missing === 0) return `${amount}, using ${formatBytes(used)}`;
+  return `${amount}, ${missing === services.length ? 'all' : missing} to start`;
+}
+
+/** The badge at the end of an entry, which marks the running profile or an available destructive action. */
+function badgeOf(offer: ActionMenuItem, model: ScreenModel): Spans {
+  if (isRunningProfile(offer, model)) return [span('●', 'good'), span(' active')];
+  return offer.action.danger === 'destroys' && offer.unavailableReason === null ? [span('destructive', 'strong')] : [];
+}
+
+const isRunningProfile = ({ action }: ActionMenuItem, { view }: ScreenModel): boolean =>
+  action.id === `profile.${view?.report.profile}`;
+
+/** Strips the scope from the start of the label, because the group name already shows it. */
+const nameOf = ({ label, scope }: ActionMenuItem['action']): string =>
+  label.startsWith(`${scope} `) ? label.slice(scope.length + 1) : label;
+
+function titleOf({ of, subjects, filter }: MenuLayer, { view }: ScreenModel): Spans {
+  const stack = view?.report.stack ?? '';
+  const names = subjects.map(({ name }) => name);
+  const subjectLabel = names.length > 1 ? `${names.length} marked: ${formatList(names)}` : (names[0] ?? stack);
+  const title = of === 'profiles' ? titleSpans('Profiles', stack) : titleSpans('Actions', subjectLabel);
+  return [...title, span('  : ', 'strong'), span(sanitizeText(filter)), span('▏')];
+}

@@ -1,0 +1,113 @@
+import { plural } from '../../base/format.ts';
+import { formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
+import { measuredSystems } from '../../drills/measured-systems.ts';
+import type { DrillPlan } from '../../systems/kit/drills/types.ts';
+import { systemTitle } from '../../systems/systems.ts';
+import { applyFilter, createTextFilter } from '../../text/filter.ts';
+import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
+import { padToWidth } from '../../text/text.ts';
+import { drawListWithDetails } from '../frame/list-with-details.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import type { Layer } from '../layers.ts';
+import {
+  describeFaults,
+  describeHealing,
+  describeToleranceDuringDrill,
+  drillTargetSystem,
+  formatToleranceDuringDrill,
+} from './drill-text.ts';
+import { formatDrillTargets, selectedPlan } from './state-drills.ts';
+
+type Menu = Extract<Layer, { kind: 'drills' }>;
+
+/** Draws the drill menu: all drills planned against the current stack, and the details of the selected one. */
+export function drawDrillMenu(layer: Menu, model: ScreenModel, body: ScreenArea): RenderedScreen {
+  const all = model.drills?.plans() ?? null;
+  const plans = applyFilter(createTextFilter(layer.filter), all ?? [], searchText);
+  const picked = selectedPlan(layer.drill, plans);
+  const table = createTableSection({
+    columns,
+    rows: plans,
+    key: ({ drill }) => drill.id,
+    dim: ({ missing }) => missing.length > 0,
+  });
+  const drawn = drawListWithDetails(
+    {
+      title: titleSpans('Failure drills', ...(all === null ? [] : [plural(all.length, 'drill')])),
+      table,
+      selectedKey: picked?.drill.id,
+      filter: layer.filter,
+      empty: emptyText(model, all),
+      details: picked === undefined ? null : { title: titleOf(picked), lines: (room) => detailLines(picked, room) },
+    },
+    model,
+    body,
+  );
+  return { ...drawn, layout: { ...drawn.layout, plans } };
+}
+
+const titleOf = ({ drill }: DrillPlan): Spans => titleSpans(drill.label, drill.id);
+
+function emptyText({ view }: ScreenModel, all: readonly DrillPlan[] | null): string {
+  if (view === null) return 'looking for the stack';
+  if (all === null) return 'checking which drills can run …';
+  return all.length === 0 ? 'no drill applies to this stack' : 'no drill matches';
+}
+
+const searchText = (plan: DrillPlan): string =>
+  [plan.drill.id, plan.drill.label, plan.drill.does, formatDrillTargets(plan), ...plan.missing].join(' ');
+
+/** Returns the longest predicted downtime, which determines how long the user waits. */
+function slowestPrediction({ predictions }: DrillPlan): string {
+  const all = Object.values(predictions).sort((a, b) => b.maxMs - a.maxMs);
+  return all[0] === undefined ? '–' : range(all[0]);
+}
+
+const systemText = (plan: DrillPlan): string => {
+  const system = drillTargetSystem(plan);
+  return system === null ? 'several' : systemTitle(system);
+};
+
+const columns: readonly Column<DrillPlan>[] = [
+  leftAlignedColumn('system', 'SYSTEM', 8, 4, { cell: systemText }),
+  leftAlignedColumn('drill', 'DRILL', 12, 9, { grows: { by: 'content', max: 20 }, cell: ({ drill }) => drill.label }),
+  leftAlignedColumn('target', 'TARGET', 12, 8, {
+    grows: { by: 'room', max: 30 },
+    cell: (plan) => formatDrillTargets(plan) || '–',
+  }),
+  rightAlignedColumn('predicted', 'PREDICTED', 9, 7, { grows: { by: 'content', max: 14 }, cell: slowestPrediction }),
+  rightAlignedColumn('left', 'CAN LOSE', 8, 3, { grows: { by: 'content', max: 40 }, cell: formatToleranceDuringDrill }),
+  rightAlignedColumn('ready', 'READY', 5, 6, {
+    cell: ({ missing }) => (missing.length === 0 ? span('yes', 'good') : span('✖ no', 'bad')),
+  }),
+];
+
+const nameColumns = 11;
+
+/** Lists the most important details first. If space is short, prediction reasons are omitted; the dialog shows them. */
+function detailLines(plan: DrillPlan, { columns, lines: room }: ScreenArea): readonly Spans[] {
+  const { drill, predictions, missing } = plan;
+  const measured = measuredSystems().filter((system) => drill.expects[system] !== undefined);
+  const lines = (name: string, values: readonly string[], mark: Spans = []) =>
+    values.flatMap((value, index) =>
+      hangingIndentSpans([span(padToWidth(index === 0 ? name : '', nameColumns), 'faint'), ...mark], value, columns),
+    );
+  const predicted = (withReasons: boolean) =>
+    measured.flatMap((system) => {
+      const prediction = predictions[system];
+      if (prediction === undefined) return [];
+      const target = `predicted, target ${formatTimeLimit(drill.expects[system]?.targetMs ?? 0)}`;
+      return [`${systemTitle(system)} ${range(prediction)} ${target}${withReasons ? `: ${prediction.why}` : ''}`];
+    });
+  const all = (withReasons: boolean) => [
+    ...lines('cannot run', missing, [span('✖ ', 'bad')]),
+    ...lines('summary', [drill.does]),
+    ...lines('downtime', predicted(withReasons)),
+    ...lines('tolerance', describeToleranceDuringDrill(plan)),
+    ...lines('fault', describeFaults(plan)),
+    ...lines('healing', [describeHealing(drill, predictions)]),
+  ];
+  const full = all(true);
+  return full.length <= room ? full : all(false);
+}

@@ -1,0 +1,155 @@
+import { formatCount, plural } from '../../base/format.ts';
+import type { DrillProgress, DrillReport, WriteCounts } from '../../systems/kit/drills/types.ts';
+import { systemTitle } from '../../systems/systems.ts';
+import { drawFrame, frameInnerSize } from '../../text/box.ts';
+import { joinSpans, paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
+import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import { drawWriteChart, slicesPerGlyph, writeChartLegend } from '../frame/write-chart.ts';
+import { emptyLayout, type Layer } from '../layers.ts';
+import { frameStyleFor } from '../overview/layout.ts';
+import {
+  type DrillSystemRow,
+  drawDrillPhaseTable,
+  drillRowsFromProgress,
+  drillRowsFromReport,
+  slowRecoveryWarnings,
+} from './drill-phases.ts';
+import { drawDrillResults, drawDrillVerdict } from './drill-result.ts';
+import { drillStageLabels, formatTimer, summarizeFaults } from './drill-text.ts';
+
+type DrillScreenLayer = Extract<Layer, { kind: 'drill' }>;
+
+/**
+ * Draws a running drill: stage, phases, writes and timeline. A finished or recorded drill shows its verdict and results
+ * first. If not everything fits, the newest timeline entries are shown until the user scrolls.
+ */
+export function drawDrillScreen(layer: DrillScreenLayer, model: ScreenModel, body: ScreenArea): RenderedScreen {
+  const progress = model.drills?.progress ?? null;
+  const report = progress === null ? (model.recordedDrillReport?.() ?? null) : progress.report;
+  const frame = frameStyleFor(model);
+  const inside = frameInnerSize(frame, body.columns, body.lines);
+  const parts =
+    report !== null
+      ? reportParts(report, inside.columns)
+      : progress === null
+        ? [[[span('no drill is running', 'faint')]]]
+        : progressParts(progress, model.now, inside);
+  const timeline = timelineLines((report ?? progress)?.timeline ?? [], inside.columns);
+
+  // Separate the sections with blank lines if that still leaves room for part of the timeline.
+  const compact = parts.flat();
+  const spaced = parts.flatMap((part, index) => (index === 0 ? part : [[], ...part]));
+  const fixed = spaced.length + Math.min(timeline.length, 6) < inside.lines ? [...spaced, []] : compact;
+  const all = [...fixed, ...timeline];
+  const room = Math.max(0, inside.lines - fixed.length);
+  const [heading = [], ...entries] = timeline;
+  const newest = room < 2 || timeline.length === 0 ? [] : [heading, ...entries.slice(-(room - 1))];
+  const last = Math.max(0, all.length - inside.lines);
+  const from = Math.min(layer.top ?? 0, last);
+  const shown =
+    layer.top === null ? [...fixed, ...newest].slice(0, inside.lines) : all.slice(from, from + inside.lines);
+  const hidden = all.length - shown.length;
+
+  const id = report?.drill ?? progress?.plan.drill.id ?? '';
+  const position =
+    layer.top === null ? plural(hidden, 'more line') : `${from + 1}–${from + shown.length} of ${all.length}`;
+  const corner = hidden === 0 ? [] : [span(position, 'faint')];
+  const painted = shown.map((line) => paintLine(line, inside.columns, model.theme));
+  return {
+    lines: drawFrame({ ...body, frame, focused: true, title: titleSpans('Drill', id), corner }, painted, model.theme),
+    layout: { ...emptyLayout, lines: all.length, page: Math.max(1, inside.lines) },
+  };
+}
+
+/** Builds the sections of a running drill. The legend is dropped if the screen is too short. */
+function progressParts(progress: DrillProgress, now: number, { columns, lines }: ScreenArea): (readonly Spans[])[] {
+  const rows = drillRowsFromProgress(progress, now);
+  const before = [
+    headLines(progress, now, columns),
+    [...drawDrillPhaseTable(rows, columns), ...slowRecoveryWarnings(rows)],
+  ];
+  const lanes = laneLines(rows, columns, progress.injectedAt !== null);
+  const fits = before.flat().length + lanes.length < lines;
+  return [...before, fits ? lanes : lanes.slice(1)].filter((part) => part.length > 0);
+}
+
+/** Builds the sections of a finished drill. Nothing is dropped, because the result can be scrolled. */
+function reportParts(report: DrillReport, columns: number): readonly (readonly Spans[])[] {
+  const rows = drillRowsFromReport(report);
+  return [
+    drawDrillVerdict(report, columns),
+    drawDrillResults(report, columns),
+    [...drawDrillPhaseTable(rows, columns), ...slowRecoveryWarnings(rows)],
+    laneLines(rows, columns, report.injectedAt !== null),
+  ].filter((part) => part.length > 0);
+}
+
+function headLines({ plan, stage, injectedAt, waitsFor }: DrillProgress, now: number, columns: number): Spans[] {
+  const elapsed = injectedAt === null ? [] : [span(formatTimer(now - injectedAt), 'strong')];
+  const line = (since: Spans) =>
+    joinSpans(
+      [[span(summarizeFaults(plan), 'strong')], [span(drillStageLabels[stage])], [...elapsed, ...since]],
+      ' · ',
+    );
+  const full = line(injectedAt === null ? [] : [span(' since the fault')]);
+  return [
+    spansWidth(full) <= columns ? full : line([]),
+    ...(waitsFor === ''
+      ? []
+      : wrapText(sanitizeText(`waiting for ${waitsFor}`), columns).map((line) => [span(line, 'faint')])),
+  ];
+}
+
+/** For each system, draws the write counts and below them a strip showing write outcomes over time. */
+function laneLines(rows: readonly DrillSystemRow[], columns: number, injected: boolean): readonly Spans[] {
+  const lanes = rows.flatMap(({ lane, ...row }) => (lane === undefined ? [] : { ...row, lane }));
+  if (lanes.length === 0) return [];
+  return [
+    legend(columns),
+    ...lanes.flatMap(({ system, lane, counts, isFinished: whole }, index): Spans[] => {
+      const step = (whole ? slicesPerGlyph(lane, columns) : 1) * lane.sliceMs;
+      const scaleLabel = columns >= 76 && index === 0 ? [span(`${step} ms per column`, 'faint')] : [];
+      const left = joinSpans([[span(padToWidth(systemTitle(system), 8), 'strong')], ...countSpans(counts)], '  ');
+      const gap = columns - spansWidth(left) - spansWidth(scaleLabel);
+      return [
+        gap < 1 ? left : [...left, span(' '.repeat(gap)), ...scaleLabel],
+        drawWriteChart(lane, { columns, injected, whole }),
+      ];
+    }),
+  ];
+}
+
+function legend(columns: number): Spans {
+  const legendItems = (wide: boolean) =>
+    joinSpans(
+      writeChartLegend.map(([glyph, long, short]) => [glyph, span(` ${wide ? long : short}`, 'faint')]),
+      '  ',
+    );
+  const wide: Spans = [span('Writes  ', 'strong'), ...legendItems(true)];
+  return spansWidth(wide) <= columns ? wide : legendItems(false);
+}
+
+const countSpans = (counts: WriteCounts | undefined): readonly Spans[] =>
+  counts === undefined
+    ? []
+    : [
+        [span(`${formatCount(counts.acked)} acked`)],
+        [span(`${formatCount(counts.failed)} failed`, counts.failed > 0 ? 'strong' : 'faint')],
+        [span(`${formatCount(counts.indeterminate)} unknown`, counts.indeterminate > 0 ? 'strong' : 'faint')],
+      ];
+
+function timelineLines(timeline: DrillReport['timeline'], columns: number): readonly Spans[] {
+  if (timeline.length === 0) return [];
+  return [
+    [span('Timeline', 'strong')],
+    ...timeline.map(({ atMs, source, text }): Spans => {
+      const time = `${atMs < 0 ? '−' : '+'}${(Math.abs(atMs) / 1000).toFixed(columns >= 70 ? 2 : 1)} s`;
+      return [
+        span(padToWidth(time, 9, 'right'), 'faint'),
+        span(`  ${padToWidth(sanitizeText(source), 9)} `, 'faint'),
+        span(sanitizeText(text)),
+      ];
+    }),
+  ];
+}

@@ -1,0 +1,119 @@
+import { drawActionDialog, drawActionInputDialog } from '../actions/action-dialog.ts';
+import { drawActionMenu, visibleActionMenuItems } from '../actions/action-menu.ts';
+import { drawActionProgress } from '../actions/action-progress.ts';
+import { withoutTopActionLayers } from '../actions/state-actions.ts';
+import { drawConnectionStringsMenu } from '../connections/connections.ts';
+import { drawDetailScreen } from '../detail/detail.ts';
+import { drawDoctorScreen } from '../doctor/doctor.ts';
+import { drawDrillMenu } from '../drills/drill-menu.ts';
+import { drawDrillScreen } from '../drills/drill-screen.ts';
+import { drawEventsScreen } from '../events/events.ts';
+import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
+import { drawOverview } from '../overview/overview.ts';
+import { drawHelpScreen } from '../palette/help.ts';
+import { drawCommandPalette, drawSortMenu } from '../palette/menu.ts';
+import { drawSessionDetails, drawSessionsScreen } from '../sessions/sessions.ts';
+import { drawDialog } from './dialogs.ts';
+import type { Menu } from './menu.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
+
+/** Draws the top layer, together with the part of the lower layers that it leaves visible. */
+export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen {
+  const top = model.state.layers.at(-1);
+  const below = closeTopLayer(model.state);
+  const maxLines = body.lines - 2;
+  /** Draws the layer below. Also the fallback for a log whose code is not loaded yet. */
+  const beneath = () => drawLayers({ ...model, state: below }, body);
+  /** Draws a dialog or menu over the bottom of the underlying screen, which then ignores the mouse. */
+  const over = (
+    state: UiState,
+    lines: readonly string[],
+    overrides: Partial<ScreenLayout> = {},
+    choiceAt: Menu['choiceAt'] = () => null,
+  ): RenderedScreen => {
+    const under = drawLayers({ ...model, state }, body);
+    const first = body.lines - lines.length;
+    const mouseTargetAt: ScreenLayout['mouseTargetAt'] = (row) =>
+      row < first ? null : { pane: null, index: choiceAt(row - first) };
+    return {
+      lines: [...under.lines.slice(0, first), ...lines],
+      layout: { ...under.layout, ...overrides, mouseTargetAt },
+    };
+  };
+  switch (top?.kind) {
+    case undefined:
+      return drawOverview(model, body);
+    case 'detail':
+      return drawDetailScreen(top, model, body);
+    case 'events':
+      return drawEventsScreen(top, model, body);
+    case 'help':
+      return drawHelpScreen(top, model, body);
+    case 'drills':
+      return drawDrillMenu(top, model, body);
+    case 'drill':
+      return drawDrillScreen(top, model, body);
+    case 'doctor':
+      return drawDoctorScreen(top, model, body);
+    case 'sessions':
+      return drawSessionsScreen(top, model, body);
+    case 'session':
+      return drawSessionDetails(top, model, body);
+    case 'actions': {
+      const actionMenuItems = visibleActionMenuItems(top, model);
+      const menu = drawActionMenu(top, actionMenuItems, model, Math.min(maxLines, maxMenuLines));
+      return over(
+        withoutTopActionLayers(model.state),
+        menu.lines,
+        { lines: menu.choices, actionMenuItems },
+        menu.choiceAt,
+      );
+    }
+    case 'action-input':
+    case 'action':
+    case 'action-progress': {
+      const panel =
+        top.kind === 'action'
+          ? drawActionDialog(top, model, body.lines)
+          : top.kind === 'action-input'
+            ? drawActionInputDialog(top, model, body.lines)
+            : drawActionProgress(top, model, body.lines);
+      return over(
+        withoutTopActionLayers(model.state),
+        panel.lines,
+        { lines: panel.lineCount, page: panel.page },
+        panel.choiceAt,
+      );
+    }
+    case 'log':
+      // Logs always use the real clock, even when they are opened at a past moment.
+      return model.logs?.screen(top, { ...model, now: model.clock ?? model.now }, body) ?? beneath();
+    case 'confirm':
+    case 'heal':
+    case 'leave':
+    case 'log-time':
+    case 'log-save':
+      return over(below, drawDialog(top, model, body.lines));
+    case 'palette': {
+      const { lines, choices, choiceAt, commands } = drawCommandPalette(top, model, maxLines);
+      return over(below, lines, { lines: choices, commands }, choiceAt);
+    }
+    case 'connections':
+    case 'sort':
+    case 'log-levels':
+    case 'log-services': {
+      const menu =
+        top.kind === 'connections'
+          ? drawConnectionStringsMenu(top, model, maxLines)
+          : top.kind === 'sort'
+            ? drawSortMenu(top, beneath().layout.sortable, model, maxLines)
+            : model.logs?.menu(top, model, maxLines);
+      return menu === undefined ? beneath() : over(below, menu.lines, { lines: menu.choices }, menu.choiceAt);
+    }
+    default:
+      return top satisfies never;
+  }
+}
+
+/** Maximum height of the actions menu, so that the stack stays visible above it. */
+const maxMenuLines = 22;

@@ -1,0 +1,195 @@
+import { useEffect, useEffectEvent } from 'react';
+import { toProblem } from '../../base/errors.ts';
+import type { KeyIntent } from '../../keys/types.ts';
+import { eventObservedAt } from '../../monitor/time-steps.ts';
+import type { RecordingControls, TimePosition, TimeTravel } from '../../monitor/types.ts';
+import { withoutStatusMessage, withStatusMessage } from '../connections/state-connections.ts';
+import type { Feature, FeatureContext } from '../feature.ts';
+import type { PlaybackState } from '../frame/screen.ts';
+import {
+  activeFilterText,
+  closeTopLayer,
+  eventIdOf,
+  type ScreenLayout,
+  selectedEventKey,
+  toggleLayer,
+  type UiState,
+} from '../layers.ts';
+import { withoutLogMessage } from '../logs/state-logs.ts';
+import { formatTimeOfDay } from '../overview/timeline.ts';
+import {
+  blockedIntentReason,
+  canControlPlayback,
+  type HistoryIntent,
+  isHistoryLayerOnTop,
+  withDisplayedTime,
+} from './state-history.ts';
+
+/** Browses the stack's history, replays recordings and makes new ones. */
+export const historyFeature: Feature = {
+  keys: {
+    step: {
+      isAvailable: ({ timeTravel }) => timeTravel,
+      isEnabled: ({ timeTravel, layers }) => timeTravel && isHistoryLayerOnTop(layers),
+    },
+    go: {
+      isAvailable: ({ timeTravel }) => timeTravel,
+      isEnabled: ({ timeTravel, layers }) => timeTravel && layers.at(-1)?.kind === 'events',
+    },
+    now: {
+      isAvailable: ({ timeTravel }) => timeTravel,
+      isEnabled: (state) => state.past !== null && !state.typing && activeFilterText(state) === '',
+    },
+    play: { isAvailable: ({ replay }) => replay, isEnabled: canControlPlayback },
+    speed: { isAvailable: ({ replay }) => replay, isEnabled: canControlPlayback },
+    report: {
+      isAvailable: ({ hasDrillReports }) => hasDrillReports,
+      isEnabled: ({ hasDrillReports, layers }) =>
+        hasDrillReports && (isHistoryLayerOnTop(layers) || layers.at(-1)?.kind === 'drill'),
+    },
+    record: { isAvailable: ({ canRecord, replay }) => canRecord || replay },
+  },
+  createEffects: (context) => {
+    const { dependencies, state, setState, layout, redraw } = context;
+    const { timeTravel, recording } = dependencies;
+    const { perform } = pastEffects(context);
+    const showError = (text: string): void => setState(withStatusMessage(state(), text, true));
+    return {
+      perform: (intent) => perform(intent, layout()),
+      adjust: (_, after) => withDisplayedTime(after, displayedHistoryTime(timeTravel)),
+      // Called when recording starts or stops. It stops by itself only on an error.
+      start: () =>
+        recording?.subscribe((reason) => {
+          if (reason !== null) showError(reason);
+          redraw();
+        }),
+      useFrame() {
+        const onError = useEffectEvent(showError);
+        const playbackError = timeTravel?.play?.warning ?? null;
+        useEffect(() => {
+          if (playbackError !== null) onError(playbackError.text);
+        }, [playbackError]);
+      },
+    };
+  },
+};
+
+/** Returns the displayed time in a live stack's history. Null in the live view and during a replay. */
+export const displayedHistoryTime = (travel: TimeTravel | null): number | null =>
+  travel === null || travel.play !== null ? null : travel.position().at;
+
+/** Returns the playback state for drawing, or null if no recording is being replayed. */
+export function playbackStateOf(travel: TimeTravel | null): PlaybackState | null {
+  const play = travel?.play ?? null;
+  return travel === null || play === null ? null : { name: play.name, speed: play.speed, ...travel.position() };
+}
+
+/** Side effects of the history keys. It also refuses the keys that are unavailable in the past. */
+function pastEffects({ dependencies: { timeTravel, recording }, view, state, setState, env }: FeatureContext) {
+  const showNote = (text: string): void => setState(withStatusMessage(withoutLogMessage(state()), text));
+
+  /** Moves in time and updates the state. If the position did not change, shows the message `none`. */
+  const move = (service: TimeTravel, by: () => void, none: string): void => {
+    const before = service.position();
+    by();
+    const after = service.position();
+    const next = withDisplayedTime(withoutStatusMessage(withoutLogMessage(state())), displayedHistoryTime(service));
+    setState(hasMoved(before, after) ? next : withStatusMessage(next, none));
+  };
+
+  /** Whether an event or incident predates the retained history. It is listed, but cannot be navigated to. */
+  const hasEntryBeforeHistory = (service: TimeTravel, to: 'second' | 'event' | 'incident'): boolean => {
+    const first = service.position().range?.from ?? Number.NEGATIVE_INFINITY;
+    const { events = [], incidents = [] } = view() ?? {};
+    return to === 'event' ? events.some(({ at }) => at < first) : incidents.some(({ from }) => from < first);
+  };
+
+  const step = (service: TimeTravel, { to, by }: Extract<HistoryIntent, { ui: 'step' }>): void => {
+    const held = state().isPaused ? view() : null;
+    const stepOnce = (): void => {
+      // If the display is paused, step from the paused time.
+      if (held !== null) service.goTo(held.snapshot.at);
+      service.step(to, by);
+    };
+    const isOutOfRange = by === -1 && hasEntryBeforeHistory(service, to);
+    move(service, stepOnce, isOutOfRange ? historyStartMessage(service) : cannotStepMessage(service, to, by));
+  };
+
+  const go = (service: TimeTravel, shown: ScreenLayout): void => {
+    const key = selectedEventKey(state(), shown.keys);
+    const event = view()?.events.find(({ id }) => key !== undefined && String(id) === eventIdOf(key));
+    if (event === undefined) return;
+    const moment = eventObservedAt(event);
+    const first = service.position().range?.from ?? null;
+    if (first === null || moment < first) {
+      showNote(historyStartMessage(service));
+      return;
+    }
+    service.goTo(moment);
+    const next = withDisplayedTime(withoutStatusMessage(closeTopLayer(state())), displayedHistoryTime(service));
+    setState({ ...next, selected: { ...next.selected, timeline: String(event.id) } });
+  };
+
+  const play = (by: () => void): void => {
+    by();
+    setState(withoutStatusMessage(withoutLogMessage(state())));
+  };
+
+  const record = async (service: RecordingControls): Promise<void> => {
+    const now = service.state();
+    try {
+      if (now === null) showNote(`recording to ${shortPath(await service.start(), env.HOME)}; press R to stop`);
+      else {
+        await service.stop();
+        showNote(`recording saved to ${shortPath(now.path, env.HOME)}; play it with \`paws-top replay\``);
+      }
+    } catch (error) {
+      showNote(toProblem(error).message);
+    }
+  };
+
+  return {
+    perform(intent: KeyIntent, shown: ScreenLayout): boolean {
+      const reason = blockedIntentReason(state(), intent);
+      if (reason !== null) {
+        showNote(reason);
+        return true;
+      }
+      if (intent.ui === 'record' && recording !== null) void record(recording);
+      else if (timeTravel === null) return false;
+      else if (intent.ui === 'step') step(timeTravel, intent);
+      else if (intent.ui === 'go') go(timeTravel, shown);
+      else if (intent.ui === 'play') play(() => timeTravel.play?.toggle());
+      else if (intent.ui === 'report') setState(toggleReport(withoutStatusMessage(withoutLogMessage(state()))));
+      else if (intent.ui === 'speed') play(() => timeTravel.play?.changeSpeed(intent.by));
+      // Viewing the past is like pausing the display, so the pause key returns to the live view.
+      else if (intent.ui === 'now' || (intent.ui === 'hold' && state().past !== null))
+        move(timeTravel, timeTravel.toNow, '');
+      else return false;
+      return true;
+    },
+  };
+}
+
+const toggleReport = (state: UiState): UiState =>
+  state.layers.at(-1)?.kind === 'drill' ? closeTopLayer(state) : toggleLayer(state, { kind: 'drill', top: null });
+
+/** Abbreviates the home directory in a path to `~`, as a shell does. */
+const shortPath = (path: string, home: string | undefined): string =>
+  home !== undefined && path.startsWith(`${home}/`) ? `~${path.slice(home.length)}` : path;
+
+function hasMoved(before: TimePosition, after: TimePosition): boolean {
+  return before.isAdvancing !== after.isAdvancing || (!after.isAdvancing && before.at !== after.at);
+}
+
+function cannotStepMessage(travel: TimeTravel, to: 'second' | 'event' | 'incident', by: 1 | -1): string {
+  if (to !== 'second') return `no ${by === 1 ? 'later' : 'earlier'} ${to}`;
+  if (by === -1) return historyStartMessage(travel);
+  return travel.play === null ? 'already at the live view' : 'end of the recording';
+}
+
+function historyStartMessage(travel: TimeTravel): string {
+  const first = travel.position().range?.from ?? null;
+  if (first === null) return 'no history is available';
+  return `the ${travel.play === null ? 'history' : 'recording'} starts at ${formatTimeOfDay(first)}`;
+}

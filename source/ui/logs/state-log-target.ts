@@ -1,0 +1,51 @@
+import type { StackEvent } from '../../base/events.ts';
+import { displayName } from '../../base/replicas.ts';
+import type { StackView } from '../../monitor/types.ts';
+import { createTextFilter } from '../../text/filter.ts';
+import { selectedRowOf, targetOfRow } from '../detail/targets.ts';
+import { eventIdOf, type ScreenLayout, selectedEventKey, type UiState } from '../layers.ts';
+import { containerKeyOf } from '../overview/containers.ts';
+import { eventSearchText } from '../overview/timeline.ts';
+
+/** The services and the time to open a log for. */
+export type LogTarget = {
+  /** Null means all services. */
+  readonly services: readonly string[] | null;
+  /** Epoch ms, or null for now. */
+  readonly at: number | null;
+};
+
+/** Returns the selected row's service (all if it has none), at the selected event's time or else the displayed time. */
+export function selectedLogTarget(state: UiState, shown: ScreenLayout, view: StackView | null): LogTarget {
+  const selectedRow = selectedRowOf(state, shown);
+  if (view === null || selectedRow === null) return { services: null, at: state.past };
+  const at = selectedRow.pane === 'timeline' ? selectedEventTime(state, shown, view) : state.past;
+  const name = targetOfRow(view, selectedRow.pane, selectedRow.key)?.container;
+  const container = view.snapshot.containers.find((row) => containerKeyOf(row) === name);
+  return { services: container === undefined ? null : [displayName(container)], at };
+}
+
+/** Returns the time of the selected event, or null if there is none. */
+export function selectedEventTime(state: UiState, shown: ScreenLayout, view: StackView | null): number | null {
+  const key = selectedEventKey(state, shown.keys);
+  return view?.events.find(({ id }) => key !== undefined && String(id) === eventIdOf(key))?.at ?? null;
+}
+
+/** Closes all layers and selects the timeline event nearest to a time. Returns null if there are no events. */
+export function selectNearestEvent(state: UiState, events: readonly StackEvent[], ms: number): UiState | null {
+  let nearest: StackEvent | undefined;
+  for (const event of events) {
+    if (nearest === undefined || Math.abs(event.at - ms) <= Math.abs(nearest.at - ms)) nearest = event;
+  }
+  if (nearest === undefined) return null;
+  const { timeline = '', ...filters } = state.filters;
+  return {
+    ...state,
+    layers: [],
+    typing: false,
+    pane: 'timeline',
+    selected: { ...state.selected, timeline: String(nearest.id) },
+    // Clear the timeline filter if it would hide the event.
+    filters: createTextFilter(timeline).matches(eventSearchText(nearest)) ? state.filters : filters,
+  };
+}

@@ -1,0 +1,233 @@
+import {
+  formatAge,
+  formatBytes,
+  formatCount,
+  formatElapsed,
+  formatList,
+  formatRate,
+  plural,
+} from '../../base/format.ts';
+import {
+  type BlockingTreeSession,
+  type ClientConnectionGroup,
+  type LargeKey,
+  type RefusalCounter,
+  type RowClient,
+  type RowMember,
+  type SessionView,
+  type SlowCommand,
+  sessionKeyOf,
+} from '../../systems/kit/sessions.ts';
+import { span } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
+import { formatTimeOfDay } from '../overview/timeline.ts';
+import type { SessionListLayer } from './feature.ts';
+import {
+  clientColumn,
+  createSessionTab,
+  memberColumn,
+  nameColumn,
+  numberColumn,
+  type SessionTab,
+  textColumn,
+} from './tab.ts';
+
+const applicationSuffix = (application: string): string => (application === '' ? '' : `, application "${application}"`);
+const formatMs = (ms: number): string => `${formatRate(ms)} ms`;
+const stateOf = ({ state, waits }: BlockingTreeSession): string => waits ?? state.replace('idle in', 'in');
+
+const subsets: Readonly<Record<SessionListLayer['onlyMatches'], (row: BlockingTreeSession) => boolean>> = {
+  all: () => true,
+  running: ({ state }) => state !== 'idle',
+  waiting: ({ waits }) => waits !== null,
+  blocking: ({ blockedCount }) => blockedCount > 0,
+};
+
+const sessions = createSessionTab<BlockingTreeSession>({
+  title: 'Sessions',
+  empty: 'no clients are connected',
+  rows: ({ rows }) => rows,
+  shown(rows, { onlyMatches, sort }) {
+    const kept = rows.filter(subsets[onlyMatches]);
+    // In any other sort order, sessions are no longer below their blockers, so remove the tree indentation.
+    return sort === undefined || sort.column === 'SESSION' ? kept : kept.map((row) => ({ ...row, depth: 0 }));
+  },
+  summary({ rows }) {
+    const waiting = rows.filter(({ blockedBy }) => blockedBy.length > 0).length;
+    return [String(rows.length), ...(waiting === 0 ? [] : [`${waiting} blocked`])];
+  },
+  columns: [
+    {
+      ...nameColumn<BlockingTreeSession>('SESSION', 9, 16, ({ id, depth }) =>
+        depth === 0 ? id : `${'  '.repeat(Math.min(depth, 5) - 1)}└ ${id}`,
+      ),
+      sort: () => 0, // sorting by this column restores the blocking tree
+    },
+    { ...memberColumn, priority: 3 },
+    clientColumn,
+    {
+      ...nameColumn('STATE', 8, 20, stateOf),
+      width: 14,
+      cell: (row) => span(sanitizeText(stateOf(row)), row.blockedBy.length > 0 ? 'strong' : 'plain'),
+    },
+    { ...textColumn<BlockingTreeSession>('QUERY', 4, ({ query }) => query), width: 12 },
+    numberColumn('BLOCKS', 6, 7, ({ blockedCount }) => blockedCount || null, String),
+    numberColumn('XACT', 2, 4, ({ transactionMs = null }) => transactionMs, formatAge),
+    numberColumn('TIME', 6, 4, ({ sinceMs }) => sinceMs, formatAge),
+  ],
+  dim: ({ state, blockedCount }) => state === 'idle' && blockedCount === 0,
+  searchTexts: (row) => [
+    row.id,
+    row.client,
+    row.user,
+    row.database,
+    row.application,
+    row.state,
+    row.waits ?? '',
+    row.query,
+  ],
+  details(row, { rows }, { query = row.query, plan = '' }) {
+    const {
+      client,
+      user,
+      database,
+      application,
+      state,
+      sinceMs,
+      ageMs,
+      transactionMs,
+      waits,
+      blockedBy,
+      blockedCount,
+    } = row;
+    const blockers = blockedBy.map((id) => {
+      const wanted = sessionKeyOf(row, id);
+      const other = rows.find(({ key }) => key === wanted);
+      // PostgreSQL reports pid 0 for a prepared transaction, because no session holds it.
+      if (other === undefined) return id === '0' ? 'a prepared transaction' : id;
+      return `${id} from ${other.client} (${other.state} for ${formatElapsed(other.sinceMs)})`;
+    });
+    return {
+      title: [row.member, `session ${row.id}`],
+      facts: [
+        [
+          'client',
+          `${client}: ${user === '' ? 'no user' : `user ${user}`}, database ${database}${applicationSuffix(application)}`,
+        ],
+        ['state', `${state} for ${formatElapsed(sinceMs)}${waits === null ? '' : `, wait event ${waits}`}`],
+        ['blocked by', formatList(blockers)],
+        ['blocks', blockedCount === 0 ? '' : plural(blockedCount, 'session')],
+        ['plan', plan],
+        [state === 'active' ? 'query' : 'last query', query],
+        [
+          'connected',
+          `for ${formatElapsed(ageMs)}${transactionMs === undefined ? '' : `, in this transaction for ${formatElapsed(transactionMs)}`}`,
+        ],
+      ],
+    };
+  },
+});
+
+const clients = createSessionTab<ClientConnectionGroup>({
+  title: 'Clients',
+  empty: 'no clients are connected',
+  rows: ({ connectionGroups = [] }) => connectionGroups,
+  columns: [
+    clientColumn,
+    { ...memberColumn, priority: 7, cell: (row, room) => `→ ${memberColumn.cell(row, room)}` },
+    nameColumn('ROLE', 5, 14, ({ role }) => role),
+    textColumn('STATE', 3, ({ states }) => states.join(', ')),
+    numberColumn('CONN', 6, 5, ({ connections }) => connections, formatCount),
+    numberColumn('AGE', 4, 4, ({ ageMs }) => ageMs, formatAge),
+  ],
+  searchTexts: ({ client, role, states, applications }) => [client, role, ...states, ...applications],
+  details: ({ client, member, role, connections, states, applications, ageMs }) => ({
+    title: [client, member],
+    facts: [
+      ['client', `${client}${applicationSuffix(formatList(applications))}`],
+      ['connected', `${plural(connections, 'connection')} to ${member} (${role})`],
+      ['state', states.join(', ')],
+      ['oldest', ageMs === null ? '' : formatElapsed(ageMs)],
+    ],
+  }),
+});
+
+const slow = createSessionTab<SlowCommand & RowMember & RowClient>({
+  title: 'Slow log',
+  empty: 'the Redis slow logs are empty',
+  rows: (response) => response.slow ?? [],
+  columns: [
+    memberColumn,
+    { ...clientColumn, priority: 3 },
+    textColumn('COMMAND', 9, ({ command }) => command),
+    numberColumn('DURATION', 8, 9, ({ tookMs }) => tookMs, formatMs),
+    numberColumn('TIME', 4, 8, ({ at }) => at, formatTimeOfDay),
+  ],
+  searchTexts: ({ client, application, command }) => [client, application, command],
+  details: ({ member, id, client, application, tookMs, at, command }) => ({
+    title: [member, `entry ${id}`],
+    facts: [
+      ['client', `${client}${applicationSuffix(application)}`],
+      ['duration', `${formatMs(tookMs)}, on ${new Date(at).toDateString()} at ${formatTimeOfDay(at)}`],
+      ['command', command],
+    ],
+  }),
+});
+
+const refusals = createSessionTab<RefusalCounter & RowMember>({
+  title: 'Rejections',
+  empty: 'Redis reports no rejections or evictions',
+  rows: (response) => response.refusals ?? [],
+  columns: [
+    memberColumn,
+    nameColumn('COUNTER', 9, 16, ({ id }) => id),
+    textColumn('REASON', 3, ({ why }) => why),
+    numberColumn('NEW', 4, 7, ({ added }) => added || null, formatCount),
+    numberColumn('COUNT', 8, 11, (row) => row.count, formatCount),
+  ],
+  searchTexts: ({ id, why }) => [id, why],
+  details: (row) => ({
+    title: [row.member, row.id],
+    facts: [
+      ['reason', row.why],
+      [
+        'count',
+        `${formatCount(row.count)} since the server started, ${formatCount(row.added)} since this list was opened`,
+      ],
+    ],
+  }),
+});
+
+const keys = createSessionTab<LargeKey & RowMember>({
+  title: 'Largest keys',
+  empty: 'the Redis masters have no keys',
+  rows: (response) => response.keys ?? [],
+  summary({ scans = [], readFailures }, isHeld) {
+    const sum = (of: 'scanned' | 'total'): string => formatCount(scans.reduce((all, scan) => all + scan[of], 0));
+    if (scans.every(({ done }) => done)) return [`${readFailures.length === 0 ? 'all ' : ''}${sum('scanned')} scanned`];
+    return [`${sum('scanned')} of ${sum('total')} scanned`, isHeld ? 'paused' : 'Space pauses'];
+  },
+  columns: [
+    memberColumn,
+    nameColumn('DB', 3, 5, ({ database }) => database),
+    nameColumn('TYPE', 4, 10, ({ type }) => type),
+    textColumn('KEY', 9, ({ name }) => name),
+    numberColumn('SIZE', 8, 5, (row) => row.bytes, formatBytes),
+  ],
+  searchTexts: ({ database, type, name }) => [database, type, name],
+  details: (row) => ({
+    title: [row.member, row.database],
+    facts: [
+      ['size', `about ${formatCount(row.bytes)} bytes (${row.type})`],
+      ['key', row.name],
+    ],
+  }),
+});
+
+export const sessionTabs: Readonly<Record<SessionView, SessionTab>> = {
+  sessions,
+  clients,
+  slow,
+  refusals,
+  keys,
+};

@@ -1,0 +1,22 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { eventually } from '../helpers/stack.ts';
+import { runMetrics } from '../metrics/run-metrics.ts';
+import { startWebhookReceiver } from './receiver.ts';
+
+/** Opens a webhook receiver and returns it with a function that starts a paws-top process that notifies it. */
+export async function setUpAlertReceiver() {
+  const receiver = await startWebhookReceiver();
+  const state = mkdtempSync(join(tmpdir(), 'paws-top-alerts-'));
+  onTestFinished(() => rmSync(state, { recursive: true }));
+  const env = { XDG_STATE_HOME: state, PAWS_WEBHOOK_URL: receiver.url, PAWS_WEBHOOK_HEADER: 'X-Key: s3cret' };
+  return {
+    receiver,
+    env,
+    start: () => runMetrics(['--notify', 'webhook'], env),
+    waitForAlert: (event: string) =>
+      eventually(() => receiver.messages().find((one) => one.event === event) ?? null, 100_000),
+  };
+}

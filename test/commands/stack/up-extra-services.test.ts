@@ -1,0 +1,74 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { createExtraServiceFinder } from '../../../source/commands/stack/up-extra-services.ts';
+import type { UpContext } from '../../../source/commands/stack/up-prepare.ts';
+import { openComposeProject } from '../../../source/engine/compose/compose.ts';
+import { servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
+import type { RunSubprocess } from '../../../source/engine/run.ts';
+import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+
+const service = (role: string, at: string, profiles: string) =>
+  `{ image: redis, profiles: [${profiles}], labels: { paws-top.system: ${role} }, volumes: ['${at}:/data'], hostname: ${at} }`;
+const yaml = `
+services:
+  one: ${service('redis', 'one', 'small, large')}
+  two: ${service('redis', 'two', 'large')}
+  guard: ${service('sentinel', 'guard', 'large')}
+`;
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'paws-top-core-'));
+  writeFileSync(join(folder, 'compose.yaml'), yaml);
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+/** Computes the extra services for the small profile, given Sentinel's saved master, the volumes and running services. */
+async function neededBeforeStart(master: string, volumes: readonly string[], running: readonly string[] = []) {
+  const notes: string[] = [];
+  const ran: string[] = [];
+  const cli: RunSubprocess = async ([verb = '', ...rest]) => {
+    ran.push(verb);
+    const views = `\nsentinel monitor theirs ${master} 6379 1\nsentinel config-epoch theirs 4\n`;
+    const listed = volumes.map((name) => `${name} theirs_${name}\n`).join('');
+    return { exitCode: 0, stdout: verb === 'volume' ? listed : rest.includes('redis') ? views : '', stderr: '' };
+  };
+  const project = await openComposeProject({
+    project: 'paws',
+    composeFile: join(folder, 'compose.yaml'),
+    env: {},
+  });
+  const engine = await fakeEngine(running.map((name) => details(name))).connect();
+  const given = { project, progress: { note: (text: string) => notes.push(text) }, setup: { engine, cli } };
+  const core = await createExtraServiceFinder(given as unknown as UpContext, servicesInProfile(project.file, 'small'));
+  return { needed: core === null ? null : await core.before(), notes, ran };
+}
+
+test('a master outside the profile is also started, with its Sentinels, and a note explains why', async () => {
+  const { needed, notes } = await neededBeforeStart('two', ['one', 'two', 'guard']);
+  expect(needed).toEqual(['two', 'guard']);
+  expect(notes).toEqual([expect.stringMatching(/master is two\b.* two and guard\b/)]);
+});
+
+test('required members that already run are not started again', async () => {
+  expect((await neededBeforeStart('two', ['one', 'two', 'guard'], ['two'])).needed).toEqual(['guard']);
+});
+
+test('a Redis that runs without its Sentinels is not assumed to be the master', async () => {
+  expect((await neededBeforeStart('two', ['one', 'two', 'guard'], ['one'])).needed).toEqual(['two', 'guard']);
+});
+
+test('the saved configuration is not read when the Sentinels are running', async () => {
+  const { needed, ran } = await neededBeforeStart('two', ['one', 'two', 'guard'], ['one', 'two', 'guard']);
+  expect(needed).toEqual([]);
+  expect(ran).not.toContain('run');
+});
+
+test('no extra members are needed if the master is in the profile or no other member has data', async () => {
+  expect((await neededBeforeStart('one', ['one', 'two', 'guard'])).needed).toEqual([]);
+  const { needed, ran } = await neededBeforeStart('two', ['one']);
+  expect(needed).toBeNull();
+  expect(new Set(ran)).toEqual(new Set(['volume']));
+});

@@ -1,0 +1,65 @@
+/**
+ * Injects a fault like a drill, then dies at the configured moment, killing itself if the timing must be exact. argv[2]
+ * is a `CrashScenario` as JSON. Prints the watchdog's pid, then `measuring` if it reaches that stage.
+ */
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Member } from '../../source/base/topology.ts';
+import { prepareFault } from '../../source/drills/faults/faults.ts';
+import { openJournal } from '../../source/drills/journal/journal.ts';
+import { currentProcessIdentity } from '../../source/drills/journal/process-identity.ts';
+import { startWatchdog } from '../../source/drills/journal/watchdog.ts';
+import { bindRequestFaults } from '../../source/drills/request-faults.ts';
+import { connectEngine } from '../../source/engine/connect.ts';
+import type { DrillTarget, Fault } from '../../source/systems/kit/drills/types.ts';
+import { healthySnapshot } from '../helpers/snapshots.ts';
+import { stackStateOf } from './stack-state.ts';
+
+export type CrashScenario = {
+  readonly project: string;
+  readonly target: DrillTarget;
+  /** The member that a partition separates the target from. */
+  readonly peer: Pick<Member, 'name' | 'system' | 'container'>;
+  readonly fault: Fault;
+  /** `injecting` means that the request was sent to the engine and has not been answered yet. */
+  readonly dies: 'before' | 'injecting' | 'after' | 'measuring';
+  readonly timeoutMs: number;
+};
+
+const scenario = JSON.parse(process.argv[2] ?? '') as CrashScenario;
+const { project, target, fault, dies } = scenario;
+const { env } = process;
+const die = () => process.kill(process.pid, 'SIGKILL');
+const engine = await connectEngine({ host: null, env });
+const owner = await currentProcessIdentity();
+const cli = join(import.meta.dirname, '..', '..', 'dist', 'cli.js');
+const argv = [process.execPath, cli, 'heal', '--dead-man'];
+const { pid } = await startWatchdog({ args: { project, owner }, argv, env });
+process.stdout.write(`${pid}\n`);
+const access = [{ member: { aliases: [], ...scenario.peer } as unknown as Member }];
+const requests = bindRequestFaults({ engine, access: [], stackState: stackStateOf(healthySnapshot()), note: () => {} });
+const { undo, inject } = await prepareFault(fault, target, { engine, project, access, requests });
+const now = Date.now();
+await openJournal({ env, project }).write({
+  schema: 1,
+  id: `${fault.kind}-${dies}`,
+  project,
+  host: null,
+  engine: engine.address,
+  drill: 'doomed',
+  what: `${fault.kind} of ${target.name}`,
+  createdAt: now,
+  deadlineAt: now + scenario.timeoutMs,
+  undo,
+  owner,
+});
+if (dies === 'before') die();
+const injected = inject();
+if (dies === 'injecting') {
+  await sleep(fault.kind === 'stop' ? 1_000 : 150); // a stop has a 5 s grace period; network rules take half a second
+  die();
+}
+await injected;
+if (dies === 'after') die();
+process.stdout.write('measuring\n');
+await sleep(120_000);

@@ -1,0 +1,44 @@
+import { openActionDependencies } from '../../source/commands/action-dependencies.ts';
+import { startDrillMonitor } from '../../source/commands/drill/drill-context.ts';
+import { connectEngine } from '../../source/engine/connect.ts';
+import { createMonitor } from '../../source/monitor/monitor.ts';
+import { openProbe } from '../../source/monitor/probes.ts';
+import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
+import type { ActionDependencies } from '../../source/systems/kit/types.ts';
+import { cli } from './pty.ts';
+import { project as ours } from './stack.ts';
+
+/** Opens the dependencies of actions for the real stack or another project, and closes them after `use` finishes. */
+export async function withActionDependencies<T>(
+  use: (means: ActionDependencies) => Promise<T>,
+  project = ours,
+): Promise<T> {
+  const { env } = process;
+  const { dependencies, close } = await openActionDependencies({
+    host: null,
+    env,
+    project,
+    cluster: null,
+    composeFile: null,
+    program: [process.execPath, cli],
+    openDrillMonitor: async () => {
+      const watch = startDrillMonitor(
+        createMonitor({
+          connect: () => connectEngine({ host: null, env }),
+          discover: (engine, details) => runStackDiscovery(engine, details, { project }),
+          openProbe: async (...args) => openProbe(...args),
+          intervalMs: 500,
+          timeoutMs: 900,
+          now: Date.now,
+        }),
+      );
+      await watch.refresh();
+      return watch;
+    },
+  });
+  try {
+    return await use(dependencies);
+  } finally {
+    await close();
+  }
+}

@@ -1,0 +1,111 @@
+import type { IMemberListResponse, IStatusResponse } from 'etcd3';
+import { expect, test } from 'vitest';
+import { openEtcdProbe } from '../../../../source/systems/etcd/probes/probe.ts';
+import { parseEtcdMemberList, parseEtcdStatus } from '../../../../source/systems/etcd/probes/responses.ts';
+import { errorWithCode } from '../../../helpers/code-matchers.ts';
+import { accessTo, startServer } from '../../fake-server.ts';
+import { fixture } from '../../fixture.ts';
+
+type EtcdFixture = { readonly status: IStatusResponse; readonly members: IMemberListResponse };
+const read = (situation: string) => fixture<EtcdFixture>('etcd', situation);
+const hex = (decimal: string) => BigInt(decimal).toString(16);
+
+test('a leader reports itself as leader, with ids in hex as etcdctl prints them', () => {
+  const { status } = read('healthy-leader');
+  const parsed = parseEtcdStatus(status);
+  expect(parsed.memberId).toMatch(/^[0-9a-f]{15,16}$/);
+  expect(parsed.leaderId).toBe(parsed.memberId);
+  expect(parsed).toMatchObject({ version: '3.5.16', learner: false, alarms: [], roster: null });
+  expect(parsed.term).toBe(Number(status.raftTerm));
+  expect(parsed.raftIndex).toBe(Number(status.raftIndex));
+  expect(parsed.appliedIndex).toBe(Number(status.raftAppliedIndex));
+  expect(parsed.dbBytes).toBeGreaterThan(10_000);
+  expect(parsed.dbInUseBytes).toBeGreaterThan(10_000);
+});
+
+test('a follower names its leader', () => {
+  const parsed = parseEtcdStatus(read('healthy-follower').status);
+  expect(parsed.leaderId).not.toBe(parsed.memberId);
+  expect(parsed.leaderId).toBe(parseEtcdStatus(read('healthy-leader').status).memberId);
+});
+
+test('the member list holds ids, names and addresses', () => {
+  const { status, members } = read('healthy-leader');
+  const peers = parseEtcdMemberList(members);
+  expect(peers.map((peer) => peer.name).sort()).toEqual(['etcd1', 'etcd2', 'etcd3']);
+  expect(peers.map((peer) => peer.memberId)).toContain(parseEtcdStatus(status).memberId);
+  expect(peers[0]?.clientUrls[0]).toMatch(/^http:\/\/172\.28\.1\.\d:2379$/);
+  expect(peers[0]?.peerUrls[0]).toMatch(/:2380$/);
+});
+
+test('a status without a leader, as after a quorum loss, is still valid', () => {
+  const parsed = parseEtcdStatus(read('no-leader').status);
+  expect(parsed.leaderId).toBeNull();
+  expect(parsed.raftIndex).toBeGreaterThan(0);
+});
+
+test('an alarm comes with the member that raised it', () => {
+  const { status, members } = read('nospace-alarm');
+  const parsed = parseEtcdStatus(status);
+  expect(parsed.alarms).toEqual([{ memberId: parsed.memberId, alarm: 'NOSPACE' }]);
+  expect(parseEtcdMemberList(members).some((peer) => peer.learner)).toBe(true);
+});
+
+test.each([
+  ['alarm:CORRUPT ', '0', 'CORRUPT'],
+  ['memberID:255  alarm:NOSPACE', 'ff', 'NOSPACE'],
+  ['memberID: 255 alarm: NOSPACE', 'ff', 'NOSPACE'],
+])('the alarm "%s" is parsed despite protobuf\'s omitted ids and variable spacing', (text, memberId, alarm) => {
+  const status = { ...read('healthy-leader').status, errors: ['etcdserver: no leader', text] };
+  expect(parseEtcdStatus(status).alarms).toEqual([{ memberId, alarm }]);
+});
+
+test('a learner is identified, and also reports the alarm of another member', () => {
+  const { status } = read('learner');
+  const parsed = parseEtcdStatus(status);
+  expect(parsed.learner).toBe(true);
+  expect(parsed.alarms).toEqual([
+    { memberId: parseEtcdStatus(read('nospace-alarm').status).memberId, alarm: 'NOSPACE' },
+  ]);
+  expect(parsed.alarms[0]?.memberId).not.toBe(parsed.memberId);
+});
+
+test('ids above 2^53 keep all their digits', () => {
+  const { status } = read('healthy-leader');
+  const header = { ...status.header, member_id: '18446744073709551615' };
+  expect(parseEtcdStatus({ ...status, header }).memberId).toBe('ffffffffffffffff');
+  expect(parseEtcdStatus({ ...status, leader: '9007199254740993' }).leaderId).toBe(hex('9007199254740993'));
+});
+
+test('fields that etcd before 3.4 omits are null', () => {
+  const parsed = parseEtcdStatus({ ...read('healthy-leader').status, raftAppliedIndex: '0', dbSizeInUse: '0' });
+  expect(parsed.appliedIndex).toBeNull();
+  expect(parsed.dbInUseBytes).toBeNull();
+});
+
+test('a status without a member id is rejected as unreadable', () => {
+  const status = { ...read('healthy-leader').status, header: null } as unknown as IStatusResponse;
+  expect(() => parseEtcdStatus(status, 'etcd1')).toThrow(
+    expect.objectContaining(errorWithCode('garbage', 'etcd1', 'member ID')),
+  );
+});
+
+test('without a JSON gateway, the probe immediately falls back to gRPC on the same port', async () => {
+  const requestLines: string[] = [];
+  const server = await startServer((socket) => {
+    socket.once('data', (data) => {
+      const first = data.toString('latin1').split('\r\n')[0] ?? '';
+      requestLines.push(first);
+      if (first.startsWith('POST'))
+        socket.end('HTTP/1.1 404 Not Found\r\nContent-Length: 18\r\n\r\n404 page not found');
+      else socket.destroy();
+    });
+  });
+  const probe = openEtcdProbe(accessTo(server.port, 'etcd'), 1000);
+  await expect(probe.query()).rejects.toMatchObject({ kind: 'closed' });
+  await expect(probe.query()).rejects.toMatchObject({ kind: 'closed' });
+  expect(requestLines[0]).toBe('POST /v3/maintenance/status HTTP/1.1');
+  expect(requestLines.filter((line) => line.startsWith('POST'))).toHaveLength(1);
+  expect(requestLines.some((line) => line.startsWith('PRI * HTTP/2'))).toBe(true);
+  probe.close();
+});
