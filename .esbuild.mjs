@@ -57,8 +57,8 @@ const patchPlugin = {
  * string-width makes V8 compile a pattern of all emoji, which adds 50 ms to startup. Ink and its dependencies each have a
  * copy, but mostly measure paws-top's own symbols, so this wrapper loads it only for other text.
  */
-const width = `import { narrow } from './source/base/single-width.ts';
-export default (text, options) => (narrow.test(text) ? text.length : require('string-width').default(text, options));`;
+const width = `import { singleWidthPattern } from './source/base/single-width.ts';
+export default (text, options) => (singleWidthPattern.test(text) ? text.length : require('string-width').default(text, options));`;
 
 /** Returns a dependency's source with one line replaced. Throws if the line is not found. */
 function patchFile(path, line, replacement) {

@@ -14,7 +14,7 @@ export async function openLog(
   signal: AbortSignal,
 ): Promise<LogStream> {
   const path = `/containers/${encodeURIComponent(id)}/logs`;
-  const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, afterIntent: range.afterIntent === true ? 1 : 0 };
+  const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, follow: range.follow === true ? 1 : 0 };
   const call = { operation: 'read logs', path, query, timeoutMs };
   const stream = (await getStream(docker, call, signal).catch(rethrowLogError)) as IncomingMessage;
   // Framing is inferred from the TTY: the content type shows it only if both sides use API 1.42 or newer.

@@ -184,7 +184,7 @@ type CommandOutput = { readonly exitCode: number; readonly output: string };
 /** Selects log lines. `since` and `until` are inclusive, in `SECONDS.NANOSECONDS` since the epoch. */
 export type LogRange = {
   /** Keep streaming until the container exits. */
-  readonly afterIntent?: boolean;
+  readonly follow?: boolean;
   readonly since?: string;
   readonly until?: string;
   /** The number of lines from the end (default: all). Applied before `since`. */

@@ -22,7 +22,7 @@ const file = parseComposeFile(
   'services:\n  patroni1: {image: x, profiles: [minimal, full]}\n  patroni2: {image: x, profiles: [full]}\n',
   {},
 );
-const compose = { project: { name: 'paws', file }, with: () => Promise.reject(new Error('not in a preview')) };
+const compose = { project: { name: 'paws', file }, withProfiles: () => Promise.reject(new Error('not in a preview')) };
 
 const proxied = [
   ...['haproxy.drain', 'haproxy.maintenance', 'haproxy.ready', 'haproxy.rolling-restart'],

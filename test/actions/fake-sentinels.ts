@@ -34,7 +34,7 @@ export async function startFakeSentinelCluster({ failover = 'OK' as Reply, alone
     const isChange = verb !== 'info' && sub !== 'get' && sub !== 'setname';
     if (isChange) log.push([name, verb, sub, value, more].filter(Boolean).join(' '));
     if (verb === 'info') return infoOf(node);
-    if (verb === 'replicaof') Object.assign(node, { role: 'slave', follows: sub });
+    if (verb === 'replicaof') Object.assign(node, { role: 'slave', masterHost: sub });
     if (verb === 'client' && sub === 'pause') node.paused = true;
     if (verb === 'client' && sub === 'unpause') node.paused = false;
     if (verb === 'config' && sub === 'get') return ['replica-priority', String(node.priority)];

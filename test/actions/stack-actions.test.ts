@@ -29,7 +29,7 @@ function compose(ran: string[]): ComposeDependencies {
     ran.push(`compose ${profiles.join('+')}: ${args.join(' ')}`);
     return { exitCode: 0, stdout: '', stderr: '' };
   };
-  return { project: { name: 'paws', file }, with: run } as unknown as ComposeDependencies;
+  return { project: { name: 'paws', file }, withProfiles: run } as unknown as ComposeDependencies;
 }
 
 test('the stack is paused from the clients down to etcd, and resumed in reverse', async () => {

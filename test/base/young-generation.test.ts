@@ -4,12 +4,12 @@ import { runCli } from '../helpers/cli.ts';
 const script = `
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapSpaceStatistics } from 'node:v8';
-import { holdYoungGeneration } from '${new URL('../../source/base/young-generation.ts', import.meta.url)}';
+import { limitYoungGenerationSize } from '${new URL('../../source/base/young-generation.ts', import.meta.url)}';
 const size = () => getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size;
 let kept;
 const work = () => { kept = Array.from({ length: 20_000 }, (_, at) => ({ at })); };
 while (size() < 8e6) work();
-holdYoungGeneration();
+limitYoungGenerationSize();
 const start = size();
 for (let turn = 0; turn < 300; turn++) work();
 const busy = size();

@@ -99,7 +99,7 @@ test('status for a gap in the recording warns that it shows the last earlier rep
 });
 
 test('recording to the name demo is refused, because replay could not open it', async () => {
-  const dependencies = { flags: {}, words: ['demo'], env: {} } as unknown as CommandDependencies;
+  const dependencies = { flags: {}, args: ['demo'], env: {} } as unknown as CommandDependencies;
   await expect(recordCommand(dependencies)).rejects.toMatchObject({
     code: 'usage.reserved-name',
     message: expect.stringContaining('./demo'),

@@ -395,7 +395,7 @@ export const stackCases: readonly DoctorCase[] = [
     'sentinel.stale',
     'a removed replica is still listed',
     ['warning', '10.9.9.9:6379', /replica of paws.* 10m\b.* sentinel1, sentinel2 and sentinel3$/],
-    (facts) => changeMonitors(facts, { silent: [{ kind: 'replica', address: '10.9.9.9:6379', ms: 600_000 }] }),
+    (facts) => changeMonitors(facts, { downPeers: [{ kind: 'replica', address: '10.9.9.9:6379', ms: 600_000 }] }),
   ),
   doctorCase('sentinel.few', 'there are two Sentinels', ['warning', null, /2 Sentinels .*paws/], (facts) =>
     changeMonitors(facts, { voters: 2 }),

@@ -29,7 +29,7 @@ test('logs are requested with both streams, timestamps and the given range', asy
     },
   });
   for (const range of [
-    { afterIntent: true, tail: 10 },
+    { follow: true, tail: 10 },
     { since: '1.000000002', until: '3.000000004' },
   ]) {
     const { stream, framed, timestampsEachPart } = await engine.logs('a', range, never);
@@ -51,15 +51,15 @@ test('a log with a TTY is unframed, and Podman is detected by a response header'
     '/containers/a/logs': podman,
     '/containers/b/logs': podman,
   });
-  for (const afterIntent of [true, false]) {
-    expect(await engine.logs('a', { afterIntent }, never)).toMatchObject({ framed: false, timestampsEachPart: true });
-    expect(await engine.logs('b', { afterIntent }, never)).toMatchObject({ framed: true, timestampsEachPart: true });
+  for (const follow of [true, false]) {
+    expect(await engine.logs('a', { follow }, never)).toMatchObject({ framed: false, timestampsEachPart: true });
+    expect(await engine.logs('b', { follow }, never)).toMatchObject({ framed: true, timestampsEachPart: true });
   }
 });
 
 test.each([true, false])(
   'a missing container and a rejected request are reported as errors (follow: %o)',
-  async (afterIntent) => {
+  async (follow) => {
     const engine = await connected({
       ...inspected(false),
       ...inspected(false, 'none'),
@@ -67,9 +67,9 @@ test.each([true, false])(
       '/containers/none/logs': (_: unknown, response: ServerResponse) =>
         response.writeHead(501).end('{"message":"no"}'),
     });
-    await expect(engine.logs('none', { afterIntent }, never)).rejects.toThrow(errorWith('rejected.logs-unreadable'));
-    await expect(engine.logs('a', { afterIntent }, never)).rejects.toThrow(errorWith('rejected', 'read logs'));
-    expect(isNotFound(await engine.logs('gone', { afterIntent }, never).catch((error: unknown) => error))).toBe(true);
+    await expect(engine.logs('none', { follow }, never)).rejects.toThrow(errorWith('rejected.logs-unreadable'));
+    await expect(engine.logs('a', { follow }, never)).rejects.toThrow(errorWith('rejected', 'read logs'));
+    expect(isNotFound(await engine.logs('gone', { follow }, never).catch((error: unknown) => error))).toBe(true);
   },
 );
 
@@ -78,7 +78,7 @@ test('a connection that the engine closes early is reported as an error', async 
     ...inspected(false),
     '/containers/a/logs': (_: unknown, response: ServerResponse) => response.destroy(),
   });
-  await expect(engine.logs('a', { afterIntent: true }, never)).rejects.toMatchObject({ kind: 'closed' });
+  await expect(engine.logs('a', { follow: true }, never)).rejects.toMatchObject({ kind: 'closed' });
   const cut = await connected({ ...inspected(false), '/containers/a/logs': closesMidResponse });
   await expect(text((await cut.logs('a', {}, never)).stream)).rejects.toThrow('aborted');
 });
@@ -100,7 +100,7 @@ test('a large log arrives intact, with backpressure while it is not being read',
       write();
     },
   });
-  const { stream } = await engine.logs('a', { afterIntent: true }, never);
+  const { stream } = await engine.logs('a', { follow: true }, never);
   let before = -1;
   await vi.waitFor(() => {
     const isStalled = sent === before;
@@ -122,7 +122,7 @@ test('aborting the signal closes the stream on both sides', async () => {
     },
   });
   const leave = new AbortController();
-  const { stream } = await engine.logs('a', { afterIntent: true }, leave.signal);
+  const { stream } = await engine.logs('a', { follow: true }, leave.signal);
   const closed = Promise.withResolvers<void>();
   stream.on('close', closed.resolve).on('error', () => {});
   leave.abort();

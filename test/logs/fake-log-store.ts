@@ -44,7 +44,7 @@ export function createFakeLogStore(): FakeLogStore {
       for (const entry of range.tail === undefined ? all : all.slice(-range.tail)) {
         if (entry.at >= since && entry.at <= until) send(stream, entry);
       }
-      if (range.afterIntent === true) {
+      if (range.follow === true) {
         open.set(stream, { id, since });
         const forget = () => open.delete(stream);
         stream.on('close', forget);

@@ -39,7 +39,7 @@ function watch(
       };
     },
     openProbe: (async (_system: string, access: MemberAccess) => ({
-      ask: () => ask(access.member.name),
+      query: () => ask(access.member.name),
       close: () => {},
     })) as unknown as OpenMemberProbe,
     intervalMs,

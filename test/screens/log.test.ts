@@ -162,7 +162,7 @@ test('matches are highlighted as soon as their positions are known', () => {
   const known = fakeLogs();
   known.finder.search('lock');
   expect(matchRanges('a lock')).toEqual([]);
-  Object.assign(slow.finder, { marks: known.finder.matchRanges });
+  Object.assign(slow.finder, { matchRanges: known.finder.matchRanges });
   expect(renderLogFrame(slow, { filter: 'lock' }).lines.join('\n')).toMatch(/\x1b\[7mlock/);
 });
 

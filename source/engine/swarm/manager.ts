@@ -130,7 +130,7 @@ export function createManagerClient(engines: () => readonly Engine[]): SwarmMana
     config: async (id) =>
       Buffer.from((await get<{ Spec: { Data: string } }>(`/configs/${id}`)).Spec.Data, 'base64').toString(),
     async logs({ ID, Spec }, range, signal) {
-      const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, afterIntent: range.afterIntent === true ? 1 : 0 };
+      const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, follow: range.follow === true ? 1 : 0 };
       const call = { operation: 'read logs', path: `/tasks/${ID}/logs`, query, timeoutMs };
       const stream = await queryManager((docker) => getStream(docker, call, signal));
       return { stream, framed: Spec.ContainerSpec?.TTY !== true, timestampsEachPart: false };

@@ -43,10 +43,10 @@ export function followContainerLog({ id, source, initialRange, sink, tracker, th
   let flow: PausableStream | null = null;
   const entryOf = { out: tracker(), err: tracker() };
 
-  function range(afterIntent: boolean): LogRange {
+  function range(follow: boolean): LogRange {
     const since = position.since ?? initialRange.since;
     return {
-      afterIntent,
+      follow,
       ...(since === undefined ? {} : { since: formatEngineTime(since) }),
       ...(initialRange.until === undefined ? {} : { until: formatEngineTime(initialRange.until) }),
       ...(position.isFresh && initialRange.tail !== undefined ? { tail: initialRange.tail } : {}),

@@ -35,8 +35,7 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
     const wanted = lines.filter(
       (line) => (since === null || timeOf(line) >= since) && (until === null || timeOf(line) <= until),
     );
-    if (!range.afterIntent)
-      return { stream: Readable.from(wanted.map(bytes)), framed: true, timestampsEachPart: false };
+    if (!range.follow) return { stream: Readable.from(wanted.map(bytes)), framed: true, timestampsEachPart: false };
     const stream = new PassThrough();
     for (const line of wanted) stream.write(bytes(line));
     open.push({ id, stream });

@@ -29,11 +29,11 @@ const inAMoment = (report: DrillReport): DrillReport => {
   return { ...report, startedAt: at, endedAt: at };
 };
 
-async function printed(path: string, flags: Partial<Flags>, ...words: readonly string[]) {
+async function printed(path: string, flags: Partial<Flags>, ...args: readonly string[]) {
   const [out, err]: [string[], string[]] = [[], []];
   const dependencies = {
     flags: { ...defaultFlags, ...flags },
-    words,
+    args,
     stdout: { color: false, width: 100, write: async (text: string) => void out.push(text) },
     stderr: { write: (text: string) => void err.push(text) },
   } as unknown as CommandDependencies;

@@ -14,7 +14,7 @@ test('up is not done until a test write is acknowledged', async () => {
   const monitor = {
     start() {},
     store: { get: () => ({ snapshot, report: assessSnapshot(snapshot) }) },
-    async prove() {
+    async sendTestWrites() {
       const patroni = beats.shift();
       if (patroni !== undefined) snapshot = { ...snapshot, heartbeat: { patroni } };
     },

@@ -108,8 +108,8 @@ test('later reads resume shortly before the last line, however long the log is',
   await attach(false).ended;
   expect(texts).toEqual(Array.from({ length: 51 }, (_, at) => `${at + 50}`));
   expect(store.requests).toEqual([
-    { id: 'a', afterIntent: false, tail: 50 },
-    { id: 'a', afterIntent: false, since: '1038.000000000' },
+    { id: 'a', follow: false, tail: 50 },
+    { id: 'a', follow: false, since: '1038.000000000' },
   ]);
 });
 

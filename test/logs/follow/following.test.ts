@@ -81,7 +81,7 @@ test('all containers of the project are followed, and stopped ones are read once
   await expect.poll(() => states()).toEqual({ a: 'waiting', b: 'following' });
   store.write('b', 'second', began + 1);
   await expect.poll(() => shown().toSorted()).toEqual(['a first', 'b first', 'b second']);
-  expect(store.requests.map(({ id, afterIntent, tail }) => [id, afterIntent, tail])).toEqual([
+  expect(store.requests.map(({ id, follow, tail }) => [id, follow, tail])).toEqual([
     ['a', false, 100_000],
     ['b', true, 100_000],
   ]);
@@ -268,7 +268,7 @@ test('without follow, each source is read once and done resolves', async () => {
   });
   await following.done;
   expect(shown().toSorted()).toEqual(['a first', 'b first']);
-  expect(store.requests.map(({ afterIntent, since, tail }) => ({ follow: afterIntent, since, tail }))).toEqual([
+  expect(store.requests.map(({ follow, since, tail }) => ({ follow, since, tail }))).toEqual([
     { follow: false, since: '1700000000.000000000', tail: undefined },
     { follow: false, since: '1700000000.000000000', tail: undefined },
   ]);

@@ -169,7 +169,7 @@ test('writes through a proxy are read back and cleaned up in the database that t
   await server.query('create database pooled');
   const member = { name: 'proxy1', system: 'proxy', container: 'proxy1', aliases: [] };
   const through = { ...accessAs('postgres', 'pooled'), member } as unknown as MemberAccess;
-  Object.assign(systems, { proxy: { writes: { through: 'patroni', connections: async () => [through] } } });
+  Object.assign(systems, { proxy: { writes: { backend: 'patroni', connections: async () => [through] } } });
   onTestFinished(() => void Reflect.deleteProperty(systems, 'proxy'));
   const engine = { list: async () => [] } as unknown as Engine;
   const ledger = await openLedgerThroughProxy('proxy', { ...ledgerOptions('r', [accessAs()]), engine });

@@ -32,7 +32,7 @@ async function cluster({ listed }: { readonly listed: boolean }) {
   }
   const compose = {
     project: { file: { services: [] } as unknown as ComposeFile },
-    with: () => async (args: readonly string[]) => {
+    withProfiles: () => async (args: readonly string[]) => {
       ran.push(args.join(' '));
       if (args.includes('--detach')) {
         members = members.map((one) => (one.name === '' ? { ...one, name: 'etcd3' } : one));

@@ -52,7 +52,7 @@ test('summarises a dump correctly for any chunk size', () => {
     databases: [
       { name: 'template1', createOptions: null },
       { name: 'paws', openStatements: [' CONNECTION LIMIT = 7;'] },
-      { name: 'postgres', create: null },
+      { name: 'postgres', createOptions: null },
     ],
     roles: ['Odd one', 'paws', 'postgres', 'replicator'],
     version: '15.18',

@@ -17,11 +17,11 @@ test('this process is alive, and a nonexistent process is not', async () => {
 test('a running process is not mistaken for dead when file descriptors run out', async () => {
   const module = new URL('../../../source/drills/journal/process-identity.ts', import.meta.url);
   const script = `
-    const { isAlive } = await import('${module}');
+    const { isProcessAlive } = await import('${module}');
     const { openSync } = await import('node:fs');
     process.stdout.write('');
     try { for (;;) openSync('/dev/null'); } catch (error) { process.stdout.write(error.code); }
-    process.stdout.write(' ' + await isAlive(${JSON.stringify(await currentProcessIdentity())}));`;
+    process.stdout.write(' ' + await isProcessAlive(${JSON.stringify(await currentProcessIdentity())}));`;
   const argv = ['-c', 'ulimit -n 128; exec "$0" --input-type=module -e "$1"', process.execPath, script];
   expect(execFileSync('sh', argv, { encoding: 'utf8' })).toBe('EMFILE true');
 });
