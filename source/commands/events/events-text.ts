@@ -22,14 +22,16 @@ export const jsonEventFormat: EventFormat = {
     return line({ ...fields, ...(fact === null ? {} : { fact }), ...pastOf(id) });
   },
   incident(incident) {
-    const { from, to, outageSince, outageMs, phases, open: _, ...rest } = incident;
+    const { from, to, outageSince, outageMs, phases, open: _, id, system, symptom, hasFailedWrite, ...rest } = incident;
+    // `sign` and `proven` are the names in schema 1.
+    const fields = { id, system, sign: symptom, ...rest, proven: hasFailedWrite };
     const spans = {
       outageMs: rounded(outageMs),
       phases: Object.fromEntries(Object.entries(phases).map(([name, ms]) => [name, rounded(ms)])),
     };
     const times = { from: iso(from), to: isoOrNull(to), outageSince: isoOrNull(outageSince) };
     const text = formatIncident(incident);
-    return line({ schema: 1, incident: { ...rest, ...spans, ...times, text }, ...pastOf(incident.id) });
+    return line({ schema: 1, incident: { ...fields, ...spans, ...times, text }, ...pastOf(id) });
   },
 };
 
