@@ -220,8 +220,8 @@ test('a missing file, a directory and a named pipe each fail with a usage error'
   expect(() => recorderAt(`${path}/no/folder`)).toThrow(withCode('usage.file-not-writable'));
 });
 
-test('the demo, which was recorded before events had codes, gets codes and keeps its incident', () => {
-  const { events, incidents } = openTestRecording(join(import.meta.dirname, '../../demo/demo.paws'));
+test('a recording of the released version, whose events have no codes, gets codes and keeps its incident', () => {
+  const { events, incidents } = openTestRecording(join(import.meta.dirname, '../../fixtures/recordings/released.paws'));
   expect(events.slice(0, 4).map(({ code }) => code)).toEqual([
     'monitor.started',
     'monitor.recorded',
