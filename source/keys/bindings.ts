@@ -1,7 +1,7 @@
 import { isOptionalPane, type NumberedPane, systemPanes, timelinePaneNumber } from './panes.ts';
 import type { KeyBinding } from './types.ts';
 
-/** The single source of key bindings for the footer, `?`, palette, README and tests. A chord is unique within its scope. */
+/** The key table behind the footer, `?`, the palette and `paws-top keys`. A chord is unique within its scope. */
 // biome-ignore format: keep each binding on two lines
 export const keyBindings: readonly KeyBinding[] = [
   { id: 'list.down', chords: ['down', 'j'], scope: 'list', intent: { ui: 'move', by: 1 },

@@ -35,11 +35,11 @@ export function chordsOf(input: string, key: KeyFlags): readonly string[] {
   if (key.tab) return [key.shift ? 'shift+tab' : 'tab'];
   if (key.meta || input === '') return [];
   if (key.ctrl) return [`ctrl+${input}`];
-  return [...input].map((character) => controlCharacters[character] ?? withControl(character));
+  return [...input].map((character) => controlCharacters[character] ?? decodeControlKey(character));
 }
 
 /** Ink does not decode control characters inside a burst of keys: ^R arrives as U+0012. */
-function withControl(character: string): string {
+function decodeControlKey(character: string): string {
   const code = character.charCodeAt(0);
   return code >= 1 && code <= 26 ? `ctrl+${String.fromCharCode(code + 96)}` : character;
 }

@@ -3,7 +3,7 @@ import { mouseHelp } from './mouse.ts';
 import { bindingsInScope } from './resolve.ts';
 import { type KeyBinding, type KeyScope, keyScopes } from './types.ts';
 
-/** The heading of each scope in the help and the README. */
+/** The heading of each scope in the help screen and the key reference. */
 const scopeTitles: Record<KeyScope, string> = {
   global: 'General',
   list: 'Lists',
@@ -42,7 +42,6 @@ const helpGroups = () => [
   mouseHelp,
 ];
 
-/** Formats the key table as Markdown for the documentation. */
 export function formatKeysAsMarkdown(): string {
   const rows = helpGroups().flatMap(({ title, entries }) =>
     entries.map(({ keys, help }) => {

@@ -1,14 +1,14 @@
-/** A mouse event at a cell (0-based row and column). `wheelSteps` is the number of wheel steps (negative is up); 0 is a click. */
+/** A mouse event at a cell (0-based row and column). `wheelSteps` is negative for scrolling up, and 0 for a click. */
 export type MouseAction = { readonly row: number; readonly column: number; readonly wheelSteps: number };
 
 /** Parses an SGR mouse report; null for other reports and for ignored events such as a button release. */
 function parseMouseAction(report: string, times = 1): MouseAction | null {
   const [, button, column, row] = /\[<(\d+);(\d+);(\d+)M$/.exec(report) ?? [];
-  const turn = turns[button ?? ''];
-  return turn === undefined ? null : { row: Number(row) - 1, column: Number(column) - 1, wheelSteps: turn * times };
+  const steps = stepsByButton[button ?? ''];
+  return steps === undefined ? null : { row: Number(row) - 1, column: Number(column) - 1, wheelSteps: steps * times };
 }
 /** Wheel steps by button code. With Shift, Alt or Ctrl the codes differ, and those are left to the terminal. */
-const turns: Readonly<Record<string, number>> = { 0: 0, 64: -1, 65: 1 };
+const stepsByButton: Readonly<Record<string, number>> = { 0: 0, 64: -1, 65: 1 };
 
 /** Help entries for the mouse, in the same shape as the key entries that they are shown with. */
 export const mouseHelp = {

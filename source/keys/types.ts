@@ -34,7 +34,7 @@ export type KeyBinding = {
   readonly intent: KeyIntent;
   /** One to three words, for footer and palette. */
   readonly label: string;
-  /** One line, for `?` and the README. */
+  /** One line, for `?` and `paws-top keys`. */
   readonly help: string;
   /** The binding changes the stack and is unavailable with --read-only. */
   readonly changesStack?: true;

@@ -4,7 +4,16 @@ import type { Theme } from './theme.ts';
 /** A pane's border: `boxed` if there is room, or `ruled` (only a title line) if lines are scarce. */
 export type FrameStyle = 'boxed' | 'ruled';
 
-/** Returns the columns and lines available inside a frame. */
+type FrameOptions = {
+  readonly frame: FrameStyle;
+  readonly columns: number;
+  readonly lines: number;
+  readonly focused: boolean;
+  readonly title: Spans;
+  readonly corner: Spans;
+  readonly gutter?: readonly string[];
+};
+
 export const frameInnerSize = (frame: FrameStyle, columns: number, lines: number) =>
   frame === 'boxed'
     ? { columns: columns - 4, lines: Math.max(0, lines - 2) }
@@ -14,19 +23,7 @@ export const frameInnerSize = (frame: FrameStyle, columns: number, lines: number
  * Renders a pane as exactly `lines` lines, with `title` at the top left and `corner` at the top right. Content lines
  * must be painted to the exact width from `frameInnerSize`. `gutter` optionally gives the one character before each line.
  */
-export function drawFrame(
-  options: {
-    readonly frame: FrameStyle;
-    readonly columns: number;
-    readonly lines: number;
-    readonly focused: boolean;
-    readonly title: Spans;
-    readonly corner: Spans;
-    readonly gutter?: readonly string[];
-  },
-  content: readonly string[],
-  theme: Theme,
-): string[] {
+export function drawFrame(options: FrameOptions, content: readonly string[], theme: Theme): string[] {
   const { frame, columns, lines, focused } = options;
   const edge = theme.paint[focused ? 'plain' : 'faint'];
   const inside = frameInnerSize(frame, columns, lines);
@@ -34,23 +31,18 @@ export function drawFrame(
   const rows = Array.from({ length: inside.lines }, (_, index) => content[index] ?? blank);
   const before = (index: number) => options.gutter?.[index] ?? ' ';
   if (frame === 'ruled') {
-    return [topLine(options, ' ', ' ', edge, theme), ...rows.map((row, index) => `${before(index)}${row} `)];
+    return [topLine(options, ' ', ' ', theme), ...rows.map((row, index) => `${before(index)}${row} `)];
   }
   const side = edge('│');
   return [
-    topLine(options, '╭', '╮', edge, theme),
+    topLine(options, '╭', '╮', theme),
     ...rows.map((row, index) => `${side}${before(index)}${row} ${side}`),
     edge(`╰${'─'.repeat(columns - 2)}╯`),
   ];
 }
 
-function topLine(
-  { columns, title, corner }: { columns: number; title: Spans; corner: Spans },
-  left: string,
-  right: string,
-  edge: (text: string) => string,
-  theme: Theme,
-): string {
+function topLine({ columns, focused, title, corner }: FrameOptions, left: string, right: string, theme: Theme): string {
+  const edge = theme.paint[focused ? 'plain' : 'faint'];
   const room = columns - 2;
   const end = corner.length > 0 ? [span(' '), ...corner, span(' ')] : [];
   // The corner indicates hidden content, so truncate the title instead, and always show one character of the rule.

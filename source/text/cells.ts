@@ -7,11 +7,7 @@ const narrow = /^[ -~]*$/;
  * Fits sanitized text (see logs/sanitize.ts), from index `from`, into `columns`. Returns the end index and the columns
  * used, which is one fewer if a double-width character does not fit. Takes time proportional to `columns`.
  */
-export function fitToColumns(
-  text: string,
-  from: number,
-  columns: number,
-): { readonly to: number; readonly used: number } {
+export function fitToColumns(text: string, from: number, columns: number): Readonly<{ to: number; used: number }> {
   const whole = text.slice(from, from + columns + 1);
   if (narrow.test(whole)) {
     const to = Math.min(text.length, from + Math.max(0, columns));

@@ -37,8 +37,8 @@ export function plot(graph: MetricGraph, options: PlotOptions): Plot | null {
 function renderPlot({ points, stepMs, to }: MetricGraph, options: PlotOptions): Plot | null {
   const values = points.filter((point) => point !== null);
   if (values.length === 0 || options.columns < 1 || options.lines < 1) return null;
-  const lowest = values.reduce((least, value) => Math.min(least, value), Number.POSITIVE_INFINITY);
-  const highest = values.reduce((most, value) => Math.max(most, value), Number.NEGATIVE_INFINITY);
+  const lowest = values.reduce((min, value) => Math.min(min, value), Number.POSITIVE_INFINITY);
+  const highest = values.reduce((max, value) => Math.max(max, value), Number.NEGATIVE_INFINITY);
   const scale = chooseAxisScale(lowest, highest, options);
 
   // Align cells to round times, so the graph shifts only when the last cell is full. This saves bytes on slow links.
@@ -70,10 +70,7 @@ function bucketOf(points: MetricGraph['points'], first: number, size: number): G
 }
 
 /** Converts the values to fractions of the scale, from 0 at the bottom to 1 at the top. */
-function normalizeBucket(
-  { min, max, mean }: NonNullable<GraphBucket>,
-  { bottom, top }: AxisScale,
-): NonNullable<GraphBucket> {
+function normalizeBucket({ min, max, mean }: NonNullable<GraphBucket>, { bottom, top }: AxisScale): GraphBucket {
   const share = (value: number): number => Math.min(1, Math.max(0, (value - bottom) / (top - bottom)));
   return { min: share(min), max: share(max), mean: share(mean) };
 }
@@ -98,9 +95,8 @@ const bits = [
 ] as const;
 
 /**
- * Draws a line graph in braille, with 2 × 4 dots per cell. Each dot column spans the minimum to the maximum of its
- * interval, so that short spikes and dips stay visible, and connects to the previous column. Values are fractions of
- * the height.
+ * Draws values from 0 to 1 as a line in braille, with 2 × 4 dots per cell. Each dot column spans the minimum to the
+ * maximum of its interval, so that short spikes and dips stay visible, and connects to the previous column.
  */
 function drawBrailleGraph(dots: readonly GraphBucket[], lines: number): readonly string[] {
   const height = lines * 4;
@@ -137,11 +133,8 @@ export type ScaleOptions = {
 };
 
 /** Returns round axis bounds that enclose the values and stay stable when the values change slightly. */
-export function chooseAxisScale(
-  lowest: number,
-  highest: number,
-  { minRange, startsNearMin, binary }: ScaleOptions,
-): AxisScale {
+export function chooseAxisScale(lowest: number, highest: number, options: ScaleOptions): AxisScale {
+  const { minRange, startsNearMin, binary } = options;
   const roundUp = binary ? roundUpBinary : roundUpDecimal;
   if (!startsNearMin) return { bottom: 0, top: roundUp(Math.max(minRange, highest)) };
   const step = roundUp(Math.max(minRange, highest - lowest));

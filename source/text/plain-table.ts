@@ -27,12 +27,10 @@ export function formatHeading(
   title: string,
   level: Level | null,
   facts: readonly string[],
-  { color, width: columns }: { readonly color: boolean; readonly width: number },
+  { color, width: columns }: TextOptions,
 ): string {
-  const rest = clip(
-    `${level === null ? '' : ' · '}${facts.join(' · ')}`,
-    columns - title.length - 2 - (level?.length ?? 0),
-  );
+  const restColumns = columns - title.length - 2 - (level?.length ?? 0);
+  const rest = clip(`${level === null ? '' : ' · '}${facts.join(' · ')}`, restColumns);
   return `${colourize(title, 'bold', color)}  ${level === null ? '' : colourize(level, levelColours[level], color)}${rest}`;
 }
 
@@ -43,7 +41,7 @@ export function formatHeading(
 export function formatTable(
   head: readonly (string | Cell)[],
   rows: readonly (readonly Cell[])[],
-  { color, width: columns }: { readonly color: boolean; readonly width: number },
+  { color, width: columns }: TextOptions,
 ): string[] {
   const titles = head.map((title) =>
     typeof title === 'string' ? cell(title, 'dim') : { ...title, colour: 'dim' as const },
@@ -55,12 +53,9 @@ export function formatTable(
   const [first = 0, ...others] = kept.map(widest);
   const middle = hasNotes ? others.slice(0, -1) : others;
   const left = (used: readonly number[]) => columns - sum(used) - gap.length * (used.length + 1);
-  while (
-    middle.length > 0 &&
-    left(middle) < Math.min(first, minColumnWidth) + (hasNotes ? gap.length + minColumnWidth : 0)
-  )
-    middle.pop();
-  const name = Math.min(first, Math.max(minColumnWidth, left(middle) - (hasNotes ? gap.length + minColumnWidth : 0)));
+  const minNoteWidth = hasNotes ? gap.length + minColumnWidth : 0;
+  while (middle.length > 0 && left(middle) < Math.min(first, minColumnWidth) + minNoteWidth) middle.pop();
+  const name = Math.min(first, Math.max(minColumnWidth, left(middle) - minNoteWidth));
   const note = hasNotes ? [Math.min(others.at(-1) ?? 0, left([name, ...middle]))] : [];
   const widths = [name, ...middle, ...note];
   const order = [...kept.slice(0, middle.length + 1), ...(hasNotes ? kept.slice(-1) : [])];

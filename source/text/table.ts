@@ -59,8 +59,8 @@ export type TableSectionOptions<Row> = {
 
 /** Builds a table from rows of any type. The result does not expose the row type. */
 export function createTableSection<Row>(options: TableSectionOptions<Row>): TableSection {
-  const { columns, key, problemMessages: trouble = () => null, dim = () => false, sort } = options;
-  const rows = sorted(options.rows, columns, sort);
+  const { columns, key, problemMessages: problemMessagesOf = () => null, dim = () => false, sort } = options;
+  const rows = sortRows(options);
   const plans = new Map<number, Plan<Row>>();
   const planFor = (width: number): Plan<Row> => {
     const plan = plans.get(width) ?? planColumns(columns, rows, width);
@@ -87,7 +87,7 @@ export function createTableSection<Row>(options: TableSectionOptions<Row>): Tabl
       const row = rows[index];
       if (row === undefined) return [];
       const plan = planFor(width);
-      const problemMessages = trouble(row);
+      const problemMessages = problemMessagesOf(row);
       const dimmed = dim(row);
       const spans = (
         problemMessages === null ? plan : plan.filter(({ column }) => column.kind === 'identity').slice(0, 2)
@@ -149,11 +149,7 @@ function contentWidth<Row>(column: Column<Row>, rows: readonly Row[]): number {
 }
 
 /** Sorts the rows by a column. Rows without a value come last in both directions. */
-function sorted<Row>(
-  rows: readonly Row[],
-  columns: readonly Column<Row>[],
-  sort: SortOrder | undefined,
-): readonly Row[] {
+function sortRows<Row>({ rows, columns, sort }: TableSectionOptions<Row>): readonly Row[] {
   const by = columns.find((column) => column.id === sort?.column)?.sort;
   if (by === undefined || sort === undefined) return rows;
   const direction = sort.descending ? -1 : 1;

@@ -56,7 +56,6 @@ export function availableKeysFor(dependencies: UiDependencies) {
     timeTravel: timeTravel !== null,
     replay,
     hasDrillReports: reportAt !== null,
-    /** Whether the session can be recorded. */
     canRecord: recording !== null,
     readOnlyReason,
   } as const;

@@ -9,7 +9,6 @@ import type { FramePacer } from './terminal/frame-pacer.ts';
 
 /** A self-contained part of the UI, with its own keys and side effects. */
 export type Feature = {
-  /** The feature's key handlers, by intent. */
   readonly keys?: { readonly [Ui in KeyIntent['ui']]?: KeyHandler<KeyIntent & { readonly ui: Ui }> };
   /** The active key scopes in the feature's layers, innermost first. Omit a layer that uses the default list keys. */
   readonly scopes?: {
@@ -26,7 +25,7 @@ export type KeyHandler<I> = {
   /** Whether the key can do anything in this state. If omitted, it is enabled whenever it is available. */
   isEnabled?(state: UiState, intent: I): boolean;
   /** Returns the state after the key press. If omitted, the state is unchanged. */
-  reduce?(state: UiState, intent: I, shown: ScreenLayout): UiState;
+  reduce?(state: UiState, intent: I, layout: ScreenLayout): UiState;
 };
 
 export type FeatureEffects = {
@@ -63,7 +62,7 @@ export type FeatureContext = ScreenEnvironment & {
   readonly handOver: (during: Parameters<TerminalHandover['handOver']>[1]) => Promise<void>;
   readonly state: () => UiState;
   readonly setState: (next: UiState) => void;
-  /** The displayed view. `model` and `shown` reflect the latest state, even if it has not been drawn yet. */
+  /** The displayed view. `model` and `layout` reflect the latest state, even if it has not been drawn yet. */
   readonly view: () => StackView | null;
   readonly model: () => ScreenModel;
   readonly layout: () => ScreenLayout;

@@ -11,13 +11,7 @@ import type { SessionDetailLayer, SessionListLayer } from './sessions/feature.ts
 
 /** A screen, menu or dialog stacked above the overview. The last layer is on top and receives the keys. */
 export type Layer =
-  | {
-      readonly kind: 'detail';
-      readonly pane: PaneId;
-      readonly key: string;
-      readonly top: number;
-      readonly filter: string;
-    }
+  | Readonly<{ kind: 'detail'; pane: PaneId; key: string; top: number; filter: string }>
   | { readonly kind: 'help' | 'events'; readonly top: number; readonly filter: string }
   | { readonly kind: 'palette'; readonly index: number; readonly filter: string }
   | { readonly kind: 'sort'; readonly index: number }
@@ -28,24 +22,20 @@ export type Layer =
   | SessionListLayer
   | SessionDetailLayer;
 
-/** The layers of the drills feature. */
+export type LayerOfKind<Kind extends Layer['kind']> = Extract<Layer, { kind: Kind }>;
+
 export type DrillLayer =
   /** The drill menu. `drill` is the id of the selected drill, or null for the first. */
   | { readonly kind: 'drills'; readonly drill: string | null; readonly filter: string }
   /** Asks for confirmation of a drill, or explains why it cannot run. `plan` is the plan that the user was shown. */
-  | {
-      readonly kind: 'confirm';
-      readonly plan: DrillPlan;
-      readonly typed: string;
-      readonly error: ConfirmError | null;
-    }
+  | { readonly kind: 'confirm'; readonly plan: DrillPlan; readonly typed: string; readonly error: ConfirmError | null }
   /** A drill's progress. `top` is the first visible line; null shows the top plus the newest timeline entries. */
   | { readonly kind: 'drill'; readonly top: number | null }
   | { readonly kind: 'heal'; readonly stage: 'confirming' | 'healing' | 'done'; readonly message: readonly string[] }
   /** Shown when the user quits while a drill or action is running. */
   | { readonly kind: 'leave' };
 
-/** A dialog above a log. `trouble` is the validation error for the typed text. */
+/** A dialog above a log. `error` is the validation error for the typed text. */
 export type LogDialogLayer =
   /** A checkbox menu. `changed` is true once something was toggled, so that Enter keeps that selection. */
   | { readonly kind: 'log-levels' | 'log-services'; readonly index: number; readonly changed: boolean }
@@ -57,7 +47,7 @@ export type ConfirmError =
   | { readonly kind: 'moved'; readonly from: string }
   | { readonly kind: 'refused'; readonly text: string };
 
-/** A message shown above all layers. `trouble` means something ended unexpectedly, so it stays until a key is pressed. */
+/** A message shown above all layers until the next key press. Unless it is an error, it also expires by itself. */
 export type StatusMessage = { readonly text: string; readonly isError: boolean };
 
 export type UiState = ReturnType<typeof availableKeysFor> & {
@@ -234,9 +224,9 @@ export function toggleLayer(state: UiState, layer: Layer): UiState {
 export const clampIndex = (value: number, last: number): number => Math.max(0, Math.min(value, last));
 
 /** Moves the selection in the focused pane by `by` rows; a negative value moves up. */
-export function moveRowSelection(state: UiState, by: number, shown: ScreenLayout): UiState {
-  const selected = selectedRowKey(state, shown.keys);
+export function moveRowSelection(state: UiState, by: number, layout: ScreenLayout): UiState {
+  const selected = selectedRowKey(state, layout.keys);
   if (selected === undefined) return state;
-  const index = clampIndex(shown.keys.indexOf(selected) + by, shown.keys.length - 1);
-  return { ...state, selected: { ...state.selected, [state.pane]: shown.keys[index] ?? selected } };
+  const index = clampIndex(layout.keys.indexOf(selected) + by, layout.keys.length - 1);
+  return { ...state, selected: { ...state.selected, [state.pane]: layout.keys[index] ?? selected } };
 }

@@ -35,13 +35,14 @@ export type ScreenOptions = {
  * Runs the UI until it exits, restores the terminal and resolves with the exit status: 0 for `q` and Ctrl+C, 128+n for
  * a signal, 129 (hangup) if the terminal is gone, 1 for an error, which is printed to stderr. It first waits up to 15 s
  * for a running drill to heal or an action to reach a safe point; after an error it does not wait, and the watchdog
- * heals. If the caller has not ended the process 800 ms later, it is ended here.
+ * heals. The process is forced to exit 800 ms later if the caller has not ended it.
  */
 export async function runScreen(options: ScreenOptions): Promise<number> {
   const { monitor, readOnly, color, notify = null, mouse: usesMouse = true } = options;
   const { onFirstFrame = monitor.start, clock = systemClock, env = process.env } = options;
-  const means = { ...noUiDependencies, ...options.dependencies };
-  const { drills, actions } = means;
+  const dependencies = { ...noUiDependencies, ...options.dependencies };
+  const { drills, actions } = dependencies;
+  const readOnlyReason = dependencies.readOnlyReason ?? (readOnly ? 'cannot change the stack in read-only mode' : null);
   const { stdin = process.stdin, stdout = process.stdout, stderr = process.stderr, exit = process.exit } = options;
   if (env.TERM === 'dumb') {
     stderr.write('paws-top: cannot show the interactive UI on this terminal (TERM=dumb); use `paws-top status`\n');
@@ -76,10 +77,7 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
       <App
         monitor={monitor}
         readOnly={readOnly}
-        dependencies={{
-          ...means,
-          readOnlyReason: means.readOnlyReason ?? (readOnly ? 'cannot change the stack in read-only mode' : null),
-        }}
+        dependencies={{ ...dependencies, readOnlyReason }}
         pacer={pacer}
         mouse={mouse}
         write={write}

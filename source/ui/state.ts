@@ -22,50 +22,50 @@ import {
 import { acceptLogFilterMenu, applyLogSearch, moveInLog, pauseLog, withoutLogMessage } from './logs/state-logs.ts';
 
 /** Returns the state after an intent. Pure: the app performs side effects such as refreshing or exiting. */
-export function reduceUiState(before: UiState, intent: KeyIntent, shown: ScreenLayout): UiState {
+export function reduceUiState(before: UiState, intent: KeyIntent, layout: ScreenLayout): UiState {
   const state = withoutStatusMessage(withoutLogMessage(before));
   const top = state.layers.at(-1);
   switch (intent.ui) {
     case 'quit-now':
       return { ...state, shouldQuit: true };
     case 'quit':
-      return quit(state, shown);
+      return quit(state, layout);
     case 'back':
-      return back(state, shown);
+      return back(state, layout);
     case 'move':
     case 'page':
     case 'jump':
-      if (top?.kind === 'log') return moveInLog(state, top, intent, shown.log);
-      if (intent.ui === 'jump') return move(state, intent.to === 'first' ? -Infinity : Infinity, shown);
-      if (intent.ui === 'move') return move(state, intent.by, shown);
-      return move(state, Math.trunc(intent.by * Math.max(1, shown.page)) || Math.sign(intent.by), shown);
+      if (top?.kind === 'log') return moveInLog(state, top, intent, layout.log);
+      if (intent.ui === 'jump') return move(state, intent.to === 'first' ? -Infinity : Infinity, layout);
+      if (intent.ui === 'move') return move(state, intent.by, layout);
+      return move(state, Math.trunc(intent.by * Math.max(1, layout.page)) || Math.sign(intent.by), layout);
     case 'pane':
-      return focus(state, intent.to, shown);
+      return focus(state, intent.to, layout);
     case 'pane-step': {
-      const at = shown.panes.indexOf(state.pane);
-      return focus(state, shown.panes[(at + intent.by + shown.panes.length) % shown.panes.length], shown);
+      const at = layout.panes.indexOf(state.pane);
+      return focus(state, layout.panes[(at + intent.by + layout.panes.length) % layout.panes.length], layout);
     }
     case 'zoom':
       return { ...state, zoomed: !state.zoomed };
     case 'open':
-      return openSelection(state, shown);
+      return openSelection(state, layout);
     case 'filter':
       return { ...state, typing: activeFilterText(state) === '' || 'replace' };
     case 'sort':
-      return sortMenu(state, shown);
+      return sortMenu(state, layout);
     case 'stopped':
       return { ...state, showStopped: !state.showStopped };
     case 'graph-span':
-      return top === undefined ? openSelection(state, shown) : { ...state, graphSpan: nextSpan[state.graphSpan] };
+      return top === undefined ? openSelection(state, layout) : { ...state, graphSpan: nextSpan[state.graphSpan] };
     case 'hold':
-      return { ...(state.isPaused ? state : pauseLog(state, shown.log)), isPaused: !state.isPaused };
+      return { ...(state.isPaused ? state : pauseLog(state, layout.log)), isPaused: !state.isPaused };
     case 'events':
     case 'help':
       return toggleLayer(state, { kind: intent.ui, top: intent.ui === 'events' ? Infinity : 0, filter: '' });
     case 'palette':
       return toggleLayer(state, { kind: 'palette', index: 0, filter: '' });
     case 'accept':
-      return accept(state, shown);
+      return accept(state, layout);
     case 'erase':
       return editText(state, (text) => [...text].slice(0, -1).join(''));
     case 'erase-all':
@@ -73,7 +73,7 @@ export function reduceUiState(before: UiState, intent: KeyIntent, shown: ScreenL
     case 'refresh':
       return state;
     default:
-      return keyHandlerOf(intent)?.reduce?.(state, intent, shown) ?? state;
+      return keyHandlerOf(intent)?.reduce?.(state, intent, layout) ?? state;
   }
 }
 
@@ -86,75 +86,70 @@ export const insertText = (state: UiState, text: string): UiState =>
 function editText(before: UiState, change: (text: string) => string): UiState {
   const state = { ...before, typing: before.typing !== false };
   const top = state.layers.at(-1);
-  if (top?.kind === 'confirm') return replaceTopLayer(state, { ...top, typed: change(top.typed), error: null });
-  if (top?.kind === 'log-time' || top?.kind === 'log-save' || top?.kind === 'action-input' || top?.kind === 'action')
-    return replaceTopLayer(state, { ...top, typed: change(top.typed), error: null });
+  if (top && 'typed' in top) return replaceTopLayer(state, { ...top, typed: change(top.typed), error: null });
   const filter = change(activeFilterText(state));
   if (top === undefined) {
     // If the filter hides the selected row, select the first match.
     const selectedIndexes = { ...state.selectedIndexes, [state.pane]: 0 };
     return { ...state, selectedIndexes, filters: { ...state.filters, [state.pane]: filter } };
   }
-  if (top.kind === 'palette') return replaceTopLayer(state, { ...top, filter, index: 0 });
+  if (top.kind === 'palette' || top.kind === 'actions') return replaceTopLayer(state, { ...top, filter, index: 0 });
   if (top.kind === 'drills' || top.kind === 'sessions') return replaceTopLayer(state, { ...top, filter });
   if (top.kind === 'log')
     return replaceTopLayer(state, { ...top, filter, onlyMatches: top.onlyMatches && filter !== '' });
-  if (top.kind === 'actions') return replaceTopLayer(state, { ...top, filter, index: 0 });
   return 'filter' in top ? replaceTopLayer(state, { ...top, filter, top: 0 }) : state;
 }
 
 /** `q` closes the top layer. On the overview it quits, asking first if a drill or an action is running. */
-function quit(state: UiState, shown: ScreenLayout): UiState {
+function quit(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'leave') return { ...state, shouldQuit: true };
-  if (top?.kind === 'drill') return closeDrill(state, shown);
+  if (top?.kind === 'drill') return closeDrill(state, layout);
   if (top !== undefined) return closeTopLayer(state);
   if (state.zoomed) return { ...state, zoomed: false };
-  return shown.drill === 'running' || shown.action === 'running'
+  return layout.drill === 'running' || layout.action === 'running'
     ? toggleLayer(state, { kind: 'leave' })
     : { ...state, shouldQuit: true };
 }
 
 /** Esc undoes one thing, the first that applies: typing, the filter or search, the pause, marks, or the top layer. */
-function back(state: UiState, shown: ScreenLayout): UiState {
+function back(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   const isDialog = top !== undefined && top.kind !== 'drill' && !('filter' in top);
   if (isDialog || top?.kind === 'palette' || top?.kind === 'actions') return closeTopLayer(state);
   if (state.typing) return { ...state, typing: false };
   if (activeFilterText(state) !== '') return editText(state, () => '');
   if (state.isPaused) return { ...state, isPaused: false };
-  if (top?.kind === 'drill') return closeDrill(state, shown);
+  if (top?.kind === 'drill') return closeDrill(state, layout);
   if (top?.kind === 'log' && top.marked.length > 0) return replaceTopLayer(state, { ...top, marked: [] });
   if (top !== undefined) return closeTopLayer(state);
   if (markedRowKeys(state).length > 0) return clearRowMarks(state);
   return { ...state, zoomed: false };
 }
 
-function move(state: UiState, by: number, shown: ScreenLayout): UiState {
+function move(state: UiState, by: number, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (top === undefined) return moveRowSelection(state, by, shown);
-  const inActions = moveInActionLayer(state, by, shown);
+  if (top === undefined) return moveRowSelection(state, by, layout);
+  const inActions = moveInActionLayer(state, by, layout);
   if (inActions !== null) return inActions;
-  if ('index' in top) {
-    return replaceTopLayer(state, { ...top, index: clampIndex(top.index + by, shown.lines - 1) });
-  }
+  if ('index' in top) return replaceTopLayer(state, { ...top, index: clampIndex(top.index + by, layout.lines - 1) });
   if (top.kind === 'sessions') {
-    const at = clampIndex(Math.max(0, shown.keys.indexOf(top.session ?? '')) + by, shown.keys.length - 1);
-    return replaceTopLayer(state, { ...top, session: shown.keys[at] ?? null });
+    const at = clampIndex(Math.max(0, layout.keys.indexOf(top.session ?? '')) + by, layout.keys.length - 1);
+    return replaceTopLayer(state, { ...top, session: layout.keys[at] ?? null });
   }
-  const inDrills = moveInDrillLayer(state, by, shown);
+  const inDrills = moveInDrillLayer(state, by, layout);
   if (inDrills !== null) return inDrills;
   if (top.kind === 'log' || !('top' in top) || top.top === null) return state;
-  const last = Math.max(0, shown.lines - shown.page);
+  const last = Math.max(0, layout.lines - layout.page);
   const first = clampIndex(top.top, last);
-  const at = shown.keys.indexOf(selectedEventKey(state, shown.keys) ?? '');
-  const to = clampIndex(at + by, shown.keys.length - 1);
+  const at = layout.keys.indexOf(selectedEventKey(state, layout.keys) ?? '');
+  const to = clampIndex(at + by, layout.keys.length - 1);
   // The events screen moves its selection. Past either end, or without a selection, the lines scroll instead.
   if (top.kind !== 'events' || at < 0 || to === at)
     return replaceTopLayer(state, { ...top, top: clampIndex(first + by, last) });
-  const selected = { ...state.selected, timeline: shown.keys[to] ?? '' };
-  const range = shown.linesOf?.(to) ?? { from: to, to: to + 1 };
-  const line = by === Infinity ? by : scrollIntoView(range, first, shown.page);
+  const selected = { ...state.selected, timeline: layout.keys[to] ?? '' };
+  const range = layout.linesOf?.(to) ?? { from: to, to: to + 1 };
+  const line = by === Infinity ? by : scrollIntoView(range, first, layout.page);
   return { ...replaceTopLayer(state, { ...top, top: line }), selected };
 }
 
@@ -163,33 +158,33 @@ const scrollIntoView = ({ from, to }: { from: number; to: number }, first: numbe
   Math.min(from, Math.max(first, to - page));
 
 /** Focuses another pane and closes all layers, because they belong to the previous pane. */
-function focus(state: UiState, pane: PaneId | undefined, shown: ScreenLayout): UiState {
-  if (pane === undefined || !shown.panes.includes(pane)) return state;
+function focus(state: UiState, pane: PaneId | undefined, layout: ScreenLayout): UiState {
+  if (pane === undefined || !layout.panes.includes(pane)) return state;
   return { ...state, pane, layers: [], typing: false };
 }
 
-function openSelection(state: UiState, shown: ScreenLayout): UiState {
+function openSelection(state: UiState, layout: ScreenLayout): UiState {
   if (state.pane === 'timeline') return toggleLayer(state, { kind: 'events', top: Infinity, filter: '' });
-  const key = selectedRowKey(state, shown.keys);
+  const key = selectedRowKey(state, layout.keys);
   return key === undefined ? state : toggleLayer(state, { kind: 'detail', pane: state.pane, key, top: 0, filter: '' });
 }
 
 /** Opens the sort menu at the current sort column, so that `s Enter` reverses the order. */
-function sortMenu(state: UiState, shown: ScreenLayout): UiState {
+function sortMenu(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (top?.kind === 'sort') return move(state, top.index + 1 < shown.lines ? 1 : -Infinity, shown);
-  if (shown.sortable.length === 0) return state;
-  const current = shown.sortable.findIndex(({ column }) => column === state.sorts[sortTargetOf(state)]?.column);
+  if (top?.kind === 'sort') return move(state, top.index + 1 < layout.lines ? 1 : -Infinity, layout);
+  if (layout.sortable.length === 0) return state;
+  const current = layout.sortable.findIndex(({ column }) => column === state.sorts[sortTargetOf(state)]?.column);
   return toggleLayer(state, { kind: 'sort', index: Math.max(0, current) });
 }
 
-function accept(state: UiState, shown: ScreenLayout): UiState {
+function accept(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'palette' || top?.kind === 'heal') return closeTopLayer(state);
-  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return acceptLogFilterMenu(state, top, shown);
-  if (top?.kind === 'log') return applyLogSearch({ ...state, typing: false }, top, shown.log);
+  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return acceptLogFilterMenu(state, top, layout);
+  if (top?.kind === 'log') return applyLogSearch({ ...state, typing: false }, top, layout.log);
   if (top?.kind !== 'sort') return { ...state, typing: false };
-  const chosen = shown.sortable[top.index];
+  const chosen = layout.sortable[top.index];
   if (chosen === undefined) return closeTopLayer(state);
   const sort = nextSortOrder(chosen, state.sorts[sortTargetOf(state)]);
   return { ...closeTopLayer(state), sorts: { ...state.sorts, [sortTargetOf(state)]: sort } };

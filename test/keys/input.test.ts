@@ -87,13 +87,13 @@ test('any mix of keys and terminal reports, split anywhere, yields exactly the k
   );
   fc.assert(
     fc.property(fc.array(item, { maxLength: 12 }), fc.array(fc.nat({ max: 200 }), { maxLength: 12 }), (items, cuts) => {
-      const sent = items.map((one) => one.sent).join('');
+      const sent = items.map((item) => item.sent).join('');
       const ends = [...cuts.filter((cut) => cut < sent.length).sort((a, b) => a - b), sent.length];
       const input = inUse();
       const pieces = ends.flatMap((end, index) => input.push(sent.slice(ends[index - 1] ?? 0, end)));
       expect(input.pendingTimeoutMs()).toBe(null);
-      expect(keysOf(pieces)).toBe(items.map((one) => one.keys).join(''));
-      expect(reportsOf(pieces)).toEqual(items.flatMap((one) => one.reports));
+      expect(keysOf(pieces)).toBe(items.map((item) => item.keys).join(''));
+      expect(reportsOf(pieces)).toEqual(items.flatMap((item) => item.reports));
     }),
     { seed: 16, numRuns: 2_000 },
   );

@@ -6,7 +6,7 @@ import { done, fakeActions, leaderPreview, planPreview, preview, progress, setti
 import { progress as drillProgress, fakeDrills, unhealedEntry } from './fake-drills.ts';
 import { openScreen, viewOf } from './screen.ts';
 
-const started = (asked: readonly string[]) => asked.filter((what) => what.startsWith('start'));
+const started = (calls: readonly string[]) => calls.filter((what) => what.startsWith('start'));
 
 test('an action can be chosen from the menu, confirmed, followed, left running, reopened and dismissed', async () => {
   const actions = fakeActions();
@@ -364,7 +364,7 @@ test('an action and a drill cannot run at the same time, and each shows the reas
   await screen.until(/Enter/);
   screen.type('\r');
   await screen.until(/the action "profile minimal"/);
-  expect(drills.calls.filter((asked) => asked.startsWith('heal'))).toEqual([]);
+  expect(drills.calls.filter((call) => call.startsWith('heal'))).toEqual([]);
 });
 
 test('leftovers of an interrupted change are reported, except while an action is running', async () => {
@@ -444,12 +444,12 @@ test('in read-only mode, the action keys do nothing and are not shown anywhere',
 });
 
 test('actions are not queried and add no timer while no action layer is open', async () => {
-  let asked = 0;
+  let calls = 0;
   const actions = fakeActions();
   const counting = {
     ...actions,
     list: () => {
-      asked += 1;
+      calls += 1;
       return actions.list();
     },
   };
@@ -457,7 +457,7 @@ test('actions are not queried and add no timer while no action layer is open', a
   const idle = screen.timers();
   screen.show(viewOf({ ...healthySnapshot(), at: healthySnapshot().at + 1_000 }));
   await screen.until(/21:04:12/);
-  expect(asked).toBe(0);
+  expect(calls).toBe(0);
   actions.setProgress(progress());
   await screen.until(/minimal 13 s/);
   expect(screen.timers()).toBe(idle);

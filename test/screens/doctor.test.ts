@@ -36,15 +36,15 @@ function doctorOf(...answers: readonly (Diagnosis | Error | Promise<Diagnosis>)[
   doctor: Doctor;
   requests: () => number;
 } {
-  let asked = 0;
+  let runs = 0;
   const doctor = createDoctor(async () => {
-    const answer = answers[Math.min(asked, answers.length - 1)];
-    asked += 1;
+    const answer = answers[Math.min(runs, answers.length - 1)];
+    runs += 1;
     if (answer instanceof Error) throw answer;
     if (answer === undefined) throw new Error('the doctor was given no answer');
     return answer;
   });
-  return { doctor, requests: () => asked };
+  return { doctor, requests: () => runs };
 }
 
 const never = new Promise<Diagnosis>(() => {});

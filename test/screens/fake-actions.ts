@@ -38,14 +38,16 @@ export const restart = action({
   label: 'Restart',
   description: 'Stops the container gracefully and starts it again.',
   acceptsMultiple: true,
-  unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'the container is not running'),
+  unavailable: (target, stackState) =>
+    stateOf(target, stackState) === 'running' ? null : 'the container is not running',
 });
 const stop = action({
   id: 'container.stop',
   label: 'Stop',
   description: 'Stops the container gracefully and leaves it stopped.',
   acceptsMultiple: true,
-  unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'the container is not running'),
+  unavailable: (target, stackState) =>
+    stateOf(target, stackState) === 'running' ? null : 'the container is not running',
 });
 const start = action({
   id: 'container.start',
@@ -53,7 +55,8 @@ const start = action({
   description: 'Starts the container.',
   danger: 'safe',
   acceptsMultiple: true,
-  unavailable: (one, stackState) => (stateOf(one, stackState) === 'exited' ? null : 'the container is not stopped'),
+  unavailable: (target, stackState) =>
+    stateOf(target, stackState) === 'exited' ? null : 'the container is not stopped',
 });
 export const remove = action({
   id: 'container.remove',
@@ -69,8 +72,8 @@ export const reinitialise = action({
   scope: 'member',
   system: 'patroni',
   danger: 'destroys',
-  unavailable: (one, stackState) =>
-    stackState.report.patroni?.leader === one.name ? 'the member is the leader' : null,
+  unavailable: (target, stackState) =>
+    stackState.report.patroni?.leader === target.name ? 'the member is the leader' : null,
 });
 export const setting = action({
   id: 'patroni.setting',

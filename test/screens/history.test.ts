@@ -245,9 +245,9 @@ test('marked rows stay marked after a visit to the past', async () => {
 describe('R', () => {
   const fakeRecording = (fails?: string) => {
     let state: ReturnType<RecordingControls['state']> = null;
-    const listeners = new Set<(trouble: string | null) => void>();
-    const notifyListeners = (trouble: string | null) => {
-      for (const listener of listeners) listener(trouble);
+    const listeners = new Set<(error: string | null) => void>();
+    const notifyListeners = (error: string | null) => {
+      for (const listener of listeners) listener(error);
     };
     const recording: RecordingControls = {
       async start() {
@@ -266,9 +266,9 @@ describe('R', () => {
         return () => listeners.delete(listener);
       },
     };
-    const end = (trouble: string) => {
+    const end = (error: string) => {
       state = null;
-      notifyListeners(trouble);
+      notifyListeners(error);
     };
     return { recording, end };
   };

@@ -191,7 +191,7 @@ test('for any log content, every row is exactly the terminal width and contains 
     filter: fc.constantFrom('', 'a', '.'),
     message: fc.option(anyText),
   });
-  const looks = fc.record({
+  const displayOptions = fc.record({
     timestamps: fc.constantFrom('none', 'time', 'full', 'relative'),
     wrap: fc.boolean(),
     raw: fc.boolean(),
@@ -201,7 +201,7 @@ test('for any log content, every row is exactly the terminal width and contains 
     fc.property(
       fc.array(line, { maxLength: 12 }),
       changes,
-      looks,
+      displayOptions,
       fc.constantFrom(...sizes),
       (lines, changed, displayOptions, size) => {
         const { lines: rows } = renderLogFrame(fakeLogs(lines), changed, displayOptions, size);

@@ -229,7 +229,7 @@ test("a paused container's last metrics are never shown as current", async () =>
   expect(rows).toHaveLength(1);
   expect(rows[0]).toMatch(/patroni3 +paused/);
   // The container's memory, network and CPU values from before the pause.
-  for (const figure of ['26M', '1.7k', '1.2k', '2.4']) expect(rows[0]).not.toContain(` ${figure} `);
+  for (const metric of ['26M', '1.7k', '1.2k', '2.4']) expect(rows[0]).not.toContain(` ${metric} `);
   expect(screen.text()).toMatch(/│ patroni3 +\S+ +✖ (paused|no answer)/);
 });
 

@@ -14,12 +14,12 @@ const keysOf = (pane: string, snapshot: Snapshot) =>
     viewOf(snapshot),
   ).sections.flatMap(({ keys }) => keys);
 
-const one = healthySnapshot();
-const alone = { ...one, redis: (one.redis ?? []).slice(0, 2) };
+const healthy = healthySnapshot();
+const alone = { ...healthy, redis: (healthy.redis ?? []).slice(0, 2) };
 /** A second master monitored by the same Sentinels. */
 const two: Snapshot = {
-  ...one,
-  redis: (one.redis ?? []).map((node) => {
+  ...healthy,
+  redis: (healthy.redis ?? []).map((node) => {
     const { value } = node.reading;
     if (value === null) return node;
     const lone = { role: 'master' as const, masterAddress: null, link: null, replicationIds: [], replicas: [] };
@@ -27,7 +27,7 @@ const two: Snapshot = {
     const change = node.name === 'redis3' ? lone : { replicas };
     return { ...node, reading: { ...node.reading, value: { ...value, ...change } } };
   }),
-  sentinel: (one.sentinel ?? []).map((node) => {
+  sentinel: (healthy.sentinel ?? []).map((node) => {
     const { value } = node.reading;
     if (value === null) return node;
     const masters = value.masters.flatMap((master) => [
@@ -48,6 +48,6 @@ test('row keys stay stable and unique when a second cluster appears', () => {
 });
 
 test('a member name may contain @ and a location', () => {
-  const at = { ...one, patroni: (one.patroni ?? []).map((node) => ({ ...node, name: `${node.name}@dc1` })) };
+  const at = { ...healthy, patroni: (healthy.patroni ?? []).map((node) => ({ ...node, name: `${node.name}@dc1` })) };
   expect(keysOf('patroni', at).map((key) => parseMemberRowKey(key).name)).toContain('patroni1@dc1');
 });

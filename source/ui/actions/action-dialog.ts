@@ -5,7 +5,7 @@ import { hangingIndentSpans, type Spans, span, type TextSpan, titleSpans } from 
 import { padToWidth, sanitizeText, truncateStart } from '../../text/text.ts';
 import { bulletedPanelLines, drawPanel, type Panel, type PanelLine } from '../frame/panel.ts';
 import type { ScreenModel } from '../frame/screen.ts';
-import type { Layer } from '../layers.ts';
+import type { LayerOfKind } from '../layers.ts';
 import type { ActionDialog } from './action-types.ts';
 import { confirmationText, needsTypedConfirmation } from './state-actions.ts';
 
@@ -14,43 +14,34 @@ export function drawActionDialog(layer: ActionDialog, model: ScreenModel, room: 
   const columns = model.columns - 4;
   const { action, targets, preview, top, error } = layer;
   const title = actionTitleOf(action.label, targets);
-  const warningLines =
-    error === null || needsTypedConfirmation(layer) ? [] : bulletedPanelLines([span('▲', 'warning')], error, columns);
+  const warn = (text: string) => bulletedPanelLines([span('▲', 'warning')], text, columns);
+  const warningLines = error === null || needsTypedConfirmation(layer) ? [] : warn(error);
   const promptLines = needsTypedConfirmation(layer) ? confirmationLines(layer, columns) : [];
   if (preview === null)
     return drawPanel({ title, text: [line('loading …')], top, footer: [...warningLines, ...promptLines] }, model, room);
   if (preview.refused !== null) {
-    const text = [
-      line('This action cannot run now:'),
-      ...bulletedPanelLines([span('✖', 'bad')], preview.refused, columns),
-    ];
+    const text = [line('This action cannot run now:'), ...errorLines(preview.refused, columns)];
     return drawPanel({ title, text, top, footer: warningLines }, model, room);
   }
-  const skippedLines = layer.skippedMessages.flatMap((sentence) =>
-    bulletedPanelLines([span('▲', 'warning')], sentence, columns),
-  );
-  const text = [...skippedLines, ...previewLines(preview, action.danger, columns)];
+  const text = [...layer.skippedMessages.flatMap(warn), ...previewLines(preview, action.danger, columns)];
   const footer = [...warningLines, ...choiceLines(layer), ...promptLines];
   return drawPanel({ title, text, top, footer }, model, room);
 }
 
-export function drawActionInputDialog(
-  layer: Extract<Layer, { kind: 'action-input' }>,
-  model: ScreenModel,
-  room: number,
-): Panel {
+export function drawActionInputDialog(layer: LayerOfKind<'action-input'>, model: ScreenModel, room: number): Panel {
   const columns = model.columns - 4;
   const { action, targets, typed, error } = layer;
   const { label = '', hint = '' } = action.prompt ?? {};
   const text = [line(label), ...hangingIndentSpans([], hint, columns, 'faint').map((spans) => ({ spans }))];
   const footer = [
     { spans: [span('> ', 'strong'), span(truncateStart(sanitizeText(typed, 4_000), columns - 4)), span('▏')] },
-    ...(error === null ? [] : bulletedPanelLines([span('✖', 'bad')], error, columns)),
+    ...(error === null ? [] : errorLines(error, columns)),
   ];
   return drawPanel({ title: actionTitleOf(action.label, targets), text, top: 0, footer }, model, room);
 }
 
 const line = (text: string): PanelLine => ({ spans: [span(sanitizeText(text))] });
+const errorLines = (text: string, columns: number) => bulletedPanelLines([span('✖', 'bad')], text, columns);
 
 /** Formats a title such as `Restart ── patroni2 (paws-patroni2-1)`. */
 export const actionTitleOf = (label: string, targets: readonly ActionTarget[]): Spans =>
@@ -72,15 +63,11 @@ const dangerMarks: Readonly<Record<DangerLevel, TextSpan>> = {
   destroys: span('✖', 'bad'),
 };
 
-function previewLines(
-  { effects, diff, commands }: ActionPreview,
-  danger: DangerLevel,
-  columns: number,
-): readonly PanelLine[] {
+function previewLines({ effects, diff, commands }: ActionPreview, danger: DangerLevel, columns: number): PanelLine[] {
   return [
     ...effects.flatMap((text) => bulletedPanelLines([dangerMarks[danger]], text, columns)),
     ...diff.flatMap((change) => diffLines(change, columns)),
-    ...commands.flatMap((request, index) => literalLines(request, index === 0 ? 'request' : '', columns)),
+    ...commands.flatMap((request, index) => requestLines(request, index === 0 ? 'request' : '', columns)),
   ];
 }
 
@@ -95,7 +82,7 @@ const diffLines = ({ sign, text }: DiffLine, columns: number): readonly PanelLin
     spans: [mark ?? span(' '), ...rest.map(({ text: part }) => span(part, sign === ' ' ? 'faint' : 'strong'))],
   }));
 
-const literalLines = (request: string, name: string, columns: number): readonly PanelLine[] =>
+const requestLines = (request: string, name: string, columns: number): readonly PanelLine[] =>
   hangingIndentSpans([span(padToWidth(name, 8), 'faint')], request, columns, 'faint').map((spans) => ({ spans }));
 
 const choiceLines = ({ preview, index }: ActionDialog): readonly PanelLine[] =>
@@ -107,17 +94,12 @@ const choiceLines = ({ preview, index }: ActionDialog): readonly PanelLine[] =>
 
 /** Renders the confirmation prompt, the text typed so far and any error. */
 function confirmationLines(layer: ActionDialog, columns: number): readonly PanelLine[] {
-  const { typed, error: trouble } = layer;
+  const { typed, error } = layer;
   const input = truncateStart(sanitizeText(typed), Math.max(8, columns - 40));
-  const error = trouble === null ? [] : [span(' ✖', 'bad'), span(` ${sanitizeText(trouble)}`, 'strong')];
+  const errorSpans = error === null ? [] : [span(' ✖', 'bad'), span(` ${sanitizeText(error)}`, 'strong')];
+  const expected = span(sanitizeText(confirmationText(layer)), 'strong');
   return [
-    {
-      spans: [
-        span('Type '),
-        span(sanitizeText(confirmationText(layer)), 'strong'),
-        span(' and press Enter to confirm:'),
-      ],
-    },
-    { spans: [span('> ', 'strong'), span(input), span('▏'), ...error] },
+    { spans: [span('Type '), expected, span(' and press Enter to confirm:')] },
+    { spans: [span('> ', 'strong'), span(input), span('▏'), ...errorSpans] },
   ];
 }

@@ -11,28 +11,27 @@ const scopes: readonly ActionScope[] = ['container', 'member', 'cluster', 'stack
 export const actionMenuItemsFor = (
   actions: readonly Action[],
   subjects: readonly RowTarget[],
-  seen: StackState,
-): readonly ActionMenuItem[] => scopes.flatMap((scope) => offersOf(scope, actions, subjects, seen));
+  stackState: StackState,
+): readonly ActionMenuItem[] => scopes.flatMap((scope) => itemsInScope(scope, actions, subjects, stackState));
 
 /** Lists the profiles in order, followed by the actions on the whole stack. */
-export const profileMenuItems = (actions: readonly Action[], seen: StackState): readonly ActionMenuItem[] => [
-  ...actions.filter(({ scope }) => scope === 'profile').flatMap((action) => toActionMenuItem(action, [], seen) ?? []),
-  ...offersOf('stack', actions, [], seen),
+export const profileMenuItems = (actions: readonly Action[], stackState: StackState): readonly ActionMenuItem[] => [
+  ...actions
+    .filter(({ scope }) => scope === 'profile')
+    .flatMap((action) => toActionMenuItem(action, [], stackState) ?? []),
+  ...itemsInScope('stack', actions, [], stackState),
 ];
 
-function offersOf(
+function itemsInScope(
   scope: ActionScope,
   actions: readonly Action[],
   subjects: readonly RowTarget[],
-  seen: StackState,
+  stackState: StackState,
 ): readonly ActionMenuItem[] {
-  const offers = actions
+  const items = actions
     .filter((action) => action.scope === scope)
-    .flatMap((action) => toActionMenuItem(action, subjects, seen) ?? []);
-  return [
-    ...offers.filter(({ unavailableReason }) => unavailableReason === null),
-    ...offers.filter(({ unavailableReason }) => unavailableReason !== null),
-  ];
+    .flatMap((action) => toActionMenuItem(action, subjects, stackState) ?? []);
+  return items.sort((a, b) => Number(a.unavailableReason !== null) - Number(b.unavailableReason !== null));
 }
 
 /** Returns the reason why all actions are unavailable if the container engine is not responding; otherwise null. */
@@ -46,15 +45,15 @@ const isClusterIndependent = ({ scope, danger }: Action): boolean => scope === '
 export function toActionMenuItem(
   action: Action,
   subjects: readonly RowTarget[],
-  seen: StackState,
+  stackState: StackState,
 ): ActionMenuItem | null {
-  const targets = targetsFor(action, subjects, seen);
+  const targets = targetsFor(action, subjects, stackState);
   if (targets.length === 0) return null;
   const changed = ['stack', 'profile'].includes(action.scope) ? undefined : targets.map(({ system }) => system);
   const blockReason =
-    engineUnavailableReason(seen) ??
-    (isClusterIndependent(action) ? null : ambiguousClusterMessage(seen.report, changed));
-  const checked = targets.map((target) => ({ target, why: blockReason ?? action.unavailable(target, seen) }));
+    engineUnavailableReason(stackState) ??
+    (isClusterIndependent(action) ? null : ambiguousClusterMessage(stackState.report, changed));
+  const checked = targets.map((target) => ({ target, why: blockReason ?? action.unavailable(target, stackState) }));
   const available = checked.filter(({ why }) => why === null).map(({ target }) => target);
   const skipped = checked.flatMap(({ target, why }) => (why === null ? [] : [{ target, unavailableReason: why }]));
   return available.length === 0
@@ -66,12 +65,12 @@ export function toActionMenuItem(
 function targetsFor(
   { scope, system, acceptsMultiple }: Action,
   subjects: readonly RowTarget[],
-  seen: StackState,
+  stackState: StackState,
 ): readonly ActionTarget[] {
   switch (scope) {
     case 'stack':
     case 'profile':
-      return [{ name: seen.report.stack, system: null, member: null, container: null }];
+      return [{ name: stackState.report.stack, system: null, member: null, container: null }];
     case 'cluster': {
       const clusters = new Set(subjects.map((subject) => subject.system));
       const [only] = clusters;
@@ -96,12 +95,12 @@ const clusterOf = (system: SystemName): ActionTarget => ({ name: system, system,
 export function listActionTargetPairs(
   actions: readonly Action[],
   subjects: readonly RowTarget[],
-  seen: StackState,
+  stackState: StackState,
 ): readonly { readonly action: Action; readonly target: ActionTarget }[] {
   const known = new Set<string>();
   return actions.flatMap((action) =>
     (action.scope === 'stack' || action.scope === 'profile' ? [null] : subjects).flatMap((subject) => {
-      const [target] = targetsFor(action, subject === null ? [] : [subject], seen);
+      const [target] = targetsFor(action, subject === null ? [] : [subject], stackState);
       // Deduplicate, because all members of a cluster yield the same cluster target.
       const key = `${action.id} ${target?.system} ${target?.name}`;
       if (target === undefined || known.has(key)) return [];
@@ -111,6 +110,6 @@ export function listActionTargetPairs(
   );
 }
 
-/** Returns the offers that match the typed text, best first. Empty text returns all offers in their original order. */
-export const filterActionMenuItems = (offers: readonly ActionMenuItem[], typed: string): readonly ActionMenuItem[] =>
-  typed === '' ? offers : fuzzySearch(typed, offers, ({ action }) => `${action.label} ${action.scope}`);
+/** Returns the items that match the typed text, best first. Empty text returns all items in their original order. */
+export const filterActionMenuItems = (items: readonly ActionMenuItem[], typed: string): readonly ActionMenuItem[] =>
+  typed === '' ? items : fuzzySearch(typed, items, ({ action }) => `${action.label} ${action.scope}`);

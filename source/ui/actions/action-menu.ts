@@ -4,12 +4,12 @@ import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/
 import { padToWidth, sanitizeText, truncateEnd, wrapText } from '../../text/text.ts';
 import { drawMenu, type Menu } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
-import type { Layer } from '../layers.ts';
+import type { LayerOfKind } from '../layers.ts';
 import { actionMenuItemsFor, filterActionMenuItems, profileMenuItems } from './action-menu-items.ts';
 import type { ActionMenuItem } from './action-types.ts';
 import { loadingProfilesText } from './state-actions.ts';
 
-type MenuLayer = Extract<Layer, { kind: 'actions' }>;
+type MenuLayer = LayerOfKind<'actions'>;
 
 /** Returns the current menu entries in order. This is the only place where the menu evaluates availability. */
 export function visibleActionMenuItems(layer: MenuLayer, { actions, view }: ScreenModel): readonly ActionMenuItem[] {
@@ -24,29 +24,27 @@ export function visibleActionMenuItems(layer: MenuLayer, { actions, view }: Scre
 /** Renders the action menu, grouped by scope. Unavailable actions show the reason. */
 export function drawActionMenu(
   layer: MenuLayer,
-  offers: readonly ActionMenuItem[],
+  items: readonly ActionMenuItem[],
   model: ScreenModel,
   room: number,
 ): Menu {
   const inner = model.columns - 4;
-  const hasRoom = model.rows >= 20 || offers.length + 2 + detailLineCount <= room;
-  const selectedDetails = hasRoom ? detailLines(offers[layer.index], inner) : [];
-  const name = Math.min(24, Math.max(12, ...offers.map(({ action }) => nameOf(action).length)));
-  const rows = offers.map((offer, index): [Spans, Spans] => {
-    const group = groupOf(offer);
-    const repeated = index > 0 && groupOf(offers[index - 1] ?? offer) === group;
-    const end = badgeOf(offer, model);
+  const hasRoom = model.rows >= 20 || items.length + 2 + detailLineCount <= room;
+  const selectedDetails = hasRoom ? detailLines(items[layer.index], inner) : [];
+  const nameWidth = Math.min(24, Math.max(12, ...items.map(({ action }) => nameOf(action).length)));
+  const rows = items.map((item, index): [Spans, Spans] => {
+    const group = groupOf(item);
+    const repeated = index > 0 && groupOf(items[index - 1] ?? item) === group;
+    const end = badgeOf(item, model);
+    const isAvailable = item.unavailableReason === null;
     const before: Spans = [
       span(padToWidth(repeated ? '' : group, 11), 'faint'),
-      span(
-        `${padToWidth(sanitizeText(nameOf(offer.action)), name)}  `,
-        offer.unavailableReason === null ? 'plain' : 'faint',
-      ),
+      span(`${padToWidth(sanitizeText(nameOf(item.action)), nameWidth)}  `, isAvailable ? 'plain' : 'faint'),
     ];
-    const summary = profileSummary(offer, model);
-    const isDescribed = offer.unavailableReason === null || (summary !== null && isRunningProfile(offer, model));
-    const reason = `${model.columns < 76 ? '✖' : 'unavailable:'} ${offer.unavailableReason}`;
-    const description = sanitizeText(isDescribed ? (summary ?? offer.action.description) : reason);
+    const summary = profileSummary(item, model);
+    const isDescribed = isAvailable || (summary !== null && isRunningProfile(item, model));
+    const reason = `${model.columns < 76 ? '✖' : 'unavailable:'} ${item.unavailableReason}`;
+    const description = sanitizeText(isDescribed ? (summary ?? item.action.description) : reason);
     return [[...before, span(truncateEnd(description, inner - spansWidth([...before, ...end]) - 1), 'faint')], end];
   });
   const menuLines = room - selectedDetails.length - (layer.note === null ? 0 : 1);
@@ -60,14 +58,14 @@ export function drawActionMenu(
 const detailLineCount = 2;
 
 /** The full description of the selected entry, always with the same number of lines so that the layout does not shift. */
-function detailLines(offer: ActionMenuItem | undefined, columns: number): readonly string[] {
+function detailLines(item: ActionMenuItem | undefined, columns: number): readonly string[] {
   const text =
-    offer === undefined
+    item === undefined
       ? ''
       : [
-          offer.action.description,
-          offer.unavailableReason === null ? '' : `Unavailable: ${offer.unavailableReason}.`,
-          ...offer.skipped.map(({ target, unavailableReason }) => `Skips ${target.name}: ${unavailableReason}.`),
+          item.action.description,
+          item.unavailableReason === null ? '' : `Unavailable: ${item.unavailableReason}.`,
+          ...item.skipped.map(({ target, unavailableReason }) => `Skips ${target.name}: ${unavailableReason}.`),
         ].join(' ');
   const lines = wrapText(sanitizeText(text, 1_000).trim(), columns);
   return Array.from({ length: detailLineCount }, (_, index) => lines[index] ?? '');
@@ -93,9 +91,9 @@ function profileSummary({ action }: ActionMenuItem, { view }: ScreenModel): stri
 }
 
 /** The badge at the end of an entry, which marks the running profile or an available destructive action. */
-function badgeOf(offer: ActionMenuItem, model: ScreenModel): Spans {
-  if (isRunningProfile(offer, model)) return [span('●', 'good'), span(' active')];
-  return offer.action.danger === 'destroys' && offer.unavailableReason === null ? [span('destructive', 'strong')] : [];
+function badgeOf(item: ActionMenuItem, model: ScreenModel): Spans {
+  if (isRunningProfile(item, model)) return [span('●', 'good'), span(' active')];
+  return item.action.danger === 'destroys' && item.unavailableReason === null ? [span('destructive', 'strong')] : [];
 }
 
 const isRunningProfile = ({ action }: ActionMenuItem, { view }: ScreenModel): boolean =>

@@ -4,15 +4,11 @@ import { hangingIndentSpans, span } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
 import { bulletedPanelLines, drawPanel, type Panel, type PanelLine } from '../frame/panel.ts';
 import type { ScreenModel } from '../frame/screen.ts';
-import type { Layer } from '../layers.ts';
+import type { LayerOfKind } from '../layers.ts';
 import { actionTitleOf } from './action-dialog.ts';
 
 /** Renders an action's progress: its timed steps, scrolled to the newest, and its result. */
-export function drawActionProgress(
-  layer: Extract<Layer, { kind: 'action-progress' }>,
-  model: ScreenModel,
-  room: number,
-): Panel {
+export function drawActionProgress(layer: LayerOfKind<'action-progress'>, model: ScreenModel, room: number): Panel {
   const progress = model.actions?.progress ?? null;
   if (progress === null) {
     return drawPanel({ title: [span('no action is running', 'faint')], text: [], top: 0, footer: [] }, model, room);

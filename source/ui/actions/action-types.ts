@@ -1,6 +1,6 @@
 import type { Action, ActionPreview, ActionTarget } from '../../systems/kit/types.ts';
 
-/** The overlays that actions, connection strings and the doctor show on top of the overview. */
+/** The layers that actions, connection strings and the doctor show on top of the overview. */
 export type ActionLayer =
   /** The menu of actions for the selection, or of profiles to switch to. */
   | {
@@ -13,26 +13,14 @@ export type ActionLayer =
       readonly note: string | null;
     }
   /** Prompts for input that the action needs before it can be previewed. */
-  | {
-      readonly kind: 'action-input';
-      readonly action: Action;
-      readonly targets: readonly ActionTarget[];
-      readonly typed: string;
-      readonly error: string | null;
-    }
+  | ({ readonly kind: 'action-input' } & Pick<ActionDialog, 'action' | 'targets' | 'typed' | 'error'>)
   | ActionDialog
   /**
    * An action's progress and result. `top` is the first visible step; null follows the newest. `from` is the dialog
    * that started the action and reopens if the action did not start; null if this layer was opened later.
    */
   | { readonly kind: 'action-progress'; readonly top: number | null; readonly from: ActionDialog | null }
-  /** `isLoading` is true while the connection strings are still loading. */
-  | {
-      readonly kind: 'connections';
-      readonly index: number;
-      readonly message: string | null;
-      readonly isLoading: boolean;
-    }
+  | Readonly<{ kind: 'connections'; index: number; message: string | null; isLoading: boolean }>
   | { readonly kind: 'doctor'; readonly top: number; readonly filter: string };
 
 /** The dialog that confirms an action before it runs, or explains why it cannot run. */
@@ -58,14 +46,12 @@ export type ActionDialog = {
 /** The member or container that a row represents. */
 export type RowTarget = ActionTarget;
 
-/** An action menu entry. */
 export type ActionMenuItem = {
   readonly action: Action;
   /** The targets for which the action is available, or all selected targets if it is available for none. */
   readonly targets: readonly ActionTarget[];
   /** Why the action is unavailable, as a sentence fragment; null if it is available. */
   readonly unavailableReason: string | null;
-  /** The selected targets that are skipped, each with the reason. */
   readonly skipped: readonly { readonly target: ActionTarget; readonly unavailableReason: string }[];
 };
 
@@ -74,12 +60,7 @@ export type ActionIntent =
   /** Toggles a row's mark, copies a connection string, or opens the actions, profiles, connection strings or doctor. */
   | { readonly ui: 'mark' | 'actions' | 'profiles' | 'connections' | 'copy' | 'doctor' }
   /** Opens the first available action in `actions` for `on` or the selection. `input` answers its prompt in advance. */
-  | {
-      readonly ui: 'act';
-      readonly actions: readonly string[];
-      readonly on?: readonly ActionTarget[];
-      readonly input?: string;
-    }
+  | Readonly<{ ui: 'act'; actions: readonly string[]; on?: readonly ActionTarget[]; input?: string }>
   /** Asks the running action to stop at its next safe point. */
   | { readonly ui: 'action-stop' }
   | { readonly ui: 'console'; readonly of: 'shell' | 'client' };

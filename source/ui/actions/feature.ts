@@ -38,7 +38,7 @@ export const actionsFeature: Feature = {
       isAvailable: ({ actions }) => actions,
       isEnabled: ({ actions, layers, pane }) => actions && layers.length === 0 && pane !== 'timeline',
       // Also move down, so that several rows can be marked in succession.
-      reduce: (state, _, shown) => moveRowSelection(toggleRowMark(state, shown), 1, shown),
+      reduce: (state, _, layout) => moveRowSelection(toggleRowMark(state, layout), 1, layout),
     },
     actions: {
       isAvailable: ({ actions }) => actions,
@@ -61,10 +61,10 @@ export const actionsFeature: Feature = {
   createEffects: (context) => {
     const { actions } = context.dependencies;
     if (actions === null) return {};
-    const { perform, follow, reopenIfStackChanged } = actionEffects(actions, context);
+    const { perform, afterIntent, reopenIfStackChanged } = actionEffects(actions, context);
     return {
       perform,
-      afterIntent: follow,
+      afterIntent,
       // Redraw on every step. The elapsed time updates with the regular screen refresh.
       start: () => actions.progress.subscribe(context.redraw),
       useFrame: () => useEffect(reopenIfStackChanged),
@@ -73,15 +73,13 @@ export const actionsFeature: Feature = {
 };
 
 /** Performs the side effects of the action keys. Pure UI state changes are left to the reducer. */
-function actionEffects(
-  actions: ActionController,
-  { dependencies, monitor, view, state, setState, layout }: FeatureContext,
-) {
+function actionEffects(actions: ActionController, context: FeatureContext) {
+  const { dependencies, monitor, view, state, setState, layout } = context;
   const { store } = monitor;
-  const busy = () => drillBusyReason(dependencies.drills);
+  const busyReason = () => drillBusyReason(dependencies.drills);
 
   /** Dismisses a finished action when its panel closes, and loads the profiles when they are about to be shown. */
-  const follow = (before: UiState, after: UiState): void => {
+  const afterIntent = (before: UiState, after: UiState): void => {
     const showsProgress = ({ layers }: UiState) => layers.some(({ kind }) => kind === 'action-progress');
     if (showsProgress(before) && !showsProgress(after) && actionStage(actions.progress.get()) === 'ended')
       actions.dismiss();
@@ -97,20 +95,20 @@ function actionEffects(
   };
   /** Loads the action's preview and puts it into the dialog if that is still open. */
   const loadPreview = (subject: DialogSubject): void => {
-    const seen = store.get();
+    const stackState = store.get();
     const pendingPreview =
-      seen === null
+      stackState === null
         ? Promise.resolve(refusedPreview('the stack state is unknown'))
         : actions
-            .preview(subject.action, subject.targets, subject.input, seen)
+            .preview(subject.action, subject.targets, subject.input, stackState)
             .catch((error: unknown) => refusedPreview(toProblem(error).message));
     void pendingPreview.then((preview) => setState(updateActionDialog(state(), subject, { preview })));
   };
 
   const openDialog = (subject: DialogSubject): void => {
-    const why = runningActionReason(actions) ?? busy();
-    setState(openActionDialog(state(), subject, why === null ? null : refusedPreview(why)));
-    if (why === null) loadPreview(subject);
+    const blockReason = runningActionReason(actions) ?? busyReason();
+    setState(openActionDialog(state(), subject, blockReason === null ? null : refusedPreview(blockReason)));
+    if (blockReason === null) loadPreview(subject);
   };
 
   const open = ({ action, targets, unavailableReason, skipped }: ActionMenuItem, input = ''): void => {
@@ -123,20 +121,18 @@ function actionEffects(
 
   /** Opens the first listed action that is available for the subjects, or else shows why the first one is unavailable. */
   const act = (intent: Extract<KeyIntent, { ui: 'act' }>): void => {
-    const seen = store.get();
-    if (seen === null) return;
+    const stackState = store.get();
+    if (stackState === null) return;
     const subjects = intent.on ?? markedOrSelectedTargets(state(), layout(), view());
-    const offers = intent.actions.flatMap((id) => {
-      const action = actions.list().find((one) => one.id === id);
-      return action === undefined ? [] : (toActionMenuItem(action, subjects, seen) ?? []);
+    const items = intent.actions.flatMap((id) => {
+      const action = actions.list().find((action) => action.id === id);
+      return action === undefined ? [] : (toActionMenuItem(action, subjects, stackState) ?? []);
     });
-    const offer = offers.find(({ unavailableReason }) => unavailableReason === null) ?? offers[0];
-    if (offer !== undefined) open(offer, intent.input);
+    const item = items.find(({ unavailableReason }) => unavailableReason === null) ?? items[0];
+    const names = formatList(subjects.map(({ name }) => name));
+    if (item !== undefined) open(item, intent.input);
     else if (subjects.length === 0) setState(withStatusMessage(state(), 'select a member or container first'));
-    else
-      setState(
-        withStatusMessage(state(), `this action does not apply to ${formatList(subjects.map(({ name }) => name))}`),
-      );
+    else setState(withStatusMessage(state(), `this action does not apply to ${names}`));
   };
 
   const confirm = (top: ActionDialog): void => {
@@ -145,10 +141,10 @@ function actionEffects(
       setState(next.state);
       return;
     }
-    const seen = store.get();
-    const why = busy() ?? (seen === null ? null : engineUnavailableReason(seen));
-    if (why !== null) {
-      setState(updateActionDialog(state(), top, { error: why }));
+    const stackState = store.get();
+    const blockReason = busyReason() ?? (stackState === null ? null : engineUnavailableReason(stackState));
+    if (blockReason !== null) {
+      setState(updateActionDialog(state(), top, { error: blockReason }));
       return;
     }
     try {
@@ -163,8 +159,8 @@ function actionEffects(
   const accept = (): boolean => {
     const top = state().layers.at(-1);
     if (top?.kind === 'actions') {
-      const offer = layout().actionMenuItems[top.index];
-      if (offer !== undefined) open(offer);
+      const item = layout().actionMenuItems[top.index];
+      if (item !== undefined) open(item);
     } else if (top?.kind === 'action-input') {
       const input = top.typed.trim();
       const { action, targets } = top;
@@ -202,15 +198,12 @@ function actionEffects(
     /** Runs after each frame: reopens the confirmation dialog if the action did not start because the stack had changed. */
     reopenIfStackChanged(): void {
       const changedPreview = actions.progress.get()?.changedPreview;
-      if (
-        changedPreview === undefined ||
-        !state().layers.some((layer) => layer.kind === 'action-progress' && layer.from)
-      )
-        return;
+      const canReopen = state().layers.some((layer) => layer.kind === 'action-progress' && layer.from);
+      if (changedPreview === undefined || !canReopen) return;
       setState(reopenActionDialog(state(), changedPreview));
       actions.dismiss();
     },
-    follow,
+    afterIntent,
   };
 }
 

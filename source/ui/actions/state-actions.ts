@@ -1,14 +1,7 @@
 import { cancelChoice } from '../../systems/kit/preview.ts';
 import type { Action, ActionController, ActionPreview, ActionProgress, ActionTarget } from '../../systems/kit/types.ts';
-import {
-  clampIndex,
-  closeTopLayer,
-  type Layer,
-  replaceTopLayer,
-  type ScreenLayout,
-  toggleLayer,
-  type UiState,
-} from '../layers.ts';
+import type { Layer, ScreenLayout, UiState } from '../layers.ts';
+import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer } from '../layers.ts';
 import type { ActionDialog, RowTarget } from './action-types.ts';
 
 /** Whether an action is running, or has ended but has not been dismissed. Null if there is no action. */
@@ -33,10 +26,10 @@ export function actionExitMessage(actions: Pick<ActionController, 'progress'> | 
 }
 
 /** The layers in which a row is still selected as the subject of an action. */
-const overRows: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events', 'log']);
+const rowLayers: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events', 'log']);
 
 /** Whether the keys that act on a row currently have a row to act on. */
-export const canActOnRow = ({ actions, layers }: UiState): boolean => actions && overRows.has(layers.at(-1)?.kind);
+export const canActOnRow = ({ actions, layers }: UiState): boolean => actions && rowLayers.has(layers.at(-1)?.kind);
 
 const actionLayerKinds: readonly Layer['kind'][] = ['actions', 'action-input', 'action', 'action-progress'];
 
@@ -82,12 +75,12 @@ export const openActionPrompt = (state: UiState, action: Action, targets: readon
 /** Opens an action's confirmation dialog. `preview` is null while the preview is loading. */
 export const openActionDialog = (
   state: UiState,
-  about: Pick<ActionDialog, 'action' | 'targets' | 'input' | 'skippedMessages'>,
+  subject: Pick<ActionDialog, 'action' | 'targets' | 'input' | 'skippedMessages'>,
   preview: ActionPreview | null = null,
 ): UiState => ({
   ...state,
   typing: false,
-  layers: [...state.layers, { kind: 'action', ...about, preview, index: 0, top: 0, typed: '', error: null }],
+  layers: [...state.layers, { kind: 'action', ...subject, preview, index: 0, top: 0, typed: '', error: null }],
 });
 
 /** Updates this specific dialog wherever it is in the layer stack. Does nothing if it has been closed. */
@@ -110,7 +103,7 @@ export const confirmationText = ({ action, targets }: Pick<ActionDialog, 'action
 export const needsTypedConfirmation = ({ action, preview }: Pick<ActionDialog, 'action' | 'preview'>): boolean =>
   action.danger === 'destroys' && (preview?.refused ?? null) === null;
 
-/** Handles Enter in the dialog. Returns the ID of the choice to run, or null with the dialog unchanged, in error or closed. */
+/** Handles Enter in the dialog. Returns the next state and the ID of the choice to run, or null to run nothing. */
 export function submitActionDialog(state: UiState, dialog: ActionDialog): { state: UiState; choice: string | null } {
   const { preview, index, typed } = dialog;
   const choice = preview?.choices[index];
@@ -141,9 +134,9 @@ export const reopenActionDialog = (state: UiState, fresh: ActionPreview): UiStat
 const stackChangedText = 'The stack has changed, so the action was not started. Review the updated preview above.';
 
 /** Moves the selection or scrolls in an action dialog or progress panel. Returns null for any other layer. */
-export function moveInActionLayer(state: UiState, by: number, shown: ScreenLayout): UiState | null {
+export function moveInActionLayer(state: UiState, by: number, layout: ScreenLayout): UiState | null {
   const top = state.layers.at(-1);
-  const last = Math.max(0, shown.lines - shown.page);
+  const last = Math.max(0, layout.lines - layout.page);
   if (top?.kind === 'action') {
     const choices = top.preview?.choices.length ?? 0;
     // Scroll the text when paging or when there is no choice to make.

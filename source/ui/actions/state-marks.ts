@@ -9,11 +9,11 @@ export const markedRowSymbol = '*';
 /** Keys of the focused pane's marked rows, in the order in which they were marked. */
 export const markedRowKeys = (state: UiState): readonly string[] => state.marks[state.pane] ?? [];
 
-export function toggleRowMark(state: UiState, shown: ScreenLayout): UiState {
-  const key = selectedRowKey(state, shown.keys);
+export function toggleRowMark(state: UiState, layout: ScreenLayout): UiState {
+  const key = selectedRowKey(state, layout.keys);
   if (key === undefined) return state;
   const before = markedRowKeys(state);
-  return withMarks(state, before.includes(key) ? before.filter((one) => one !== key) : [...before, key]);
+  return withMarks(state, before.includes(key) ? before.filter((other) => other !== key) : [...before, key]);
 }
 
 export const clearRowMarks = (state: UiState): UiState => withMarks(state, []);

@@ -14,13 +14,10 @@ export function drawConnectionStringsMenu(layer: Layer, model: ScreenModel, room
   const { columns, theme } = model;
   const connections = model.connections ?? [];
   const inner = columns - 4;
-  const rows = connections.map(({ title, redacted }): readonly [Spans, Spans] => [
-    [
-      span(`${padToWidth(sanitizeText(title), titleColumns)} `),
-      span(sanitizeText(redacted.replaceAll('\n', ' ')), 'faint'),
-    ],
-    [],
-  ]);
+  const rows = connections.map(({ title, redacted }): readonly [Spans, Spans] => {
+    const name = span(`${padToWidth(sanitizeText(title), titleColumns)} `);
+    return [[name, span(sanitizeText(redacted.replaceAll('\n', ' ')), 'faint')], []];
+  });
   const chosen = connections[Math.min(layer.index, connections.length - 1)];
   const details: readonly Spans[] =
     layer.message !== null

@@ -28,9 +28,7 @@ export const connectionsFeature: Feature = {
     },
     console: { isAvailable: ({ actions }) => actions, isEnabled: canActOnRow },
   },
-  scopes: {
-    connections: () => ['dialog', 'list', 'global'],
-  },
+  scopes: { connections: () => ['dialog', 'list', 'global'] },
   createEffects: consoleEffects,
 };
 

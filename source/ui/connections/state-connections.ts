@@ -7,10 +7,10 @@ export function withCopyResult(state: UiState, message: string): UiState {
 }
 
 /** Marks the connection list as loaded and shows the error message, if there is one. */
-export function withConnectionsLoaded(state: UiState, trouble: string | null): UiState {
+export function withConnectionsLoaded(state: UiState, errorMessage: string | null): UiState {
   const top = state.layers.at(-1);
   return top?.kind === 'connections'
-    ? replaceTopLayer(state, { ...top, isLoading: false, message: trouble ?? top.message })
+    ? replaceTopLayer(state, { ...top, isLoading: false, message: errorMessage ?? top.message })
     : state;
 }
 

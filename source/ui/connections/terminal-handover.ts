@@ -14,7 +14,6 @@ export type TerminalSession = {
 };
 
 export type TerminalHandover = {
-  /** Whether the terminal is currently handed over. */
   readonly isHandedOver: () => boolean;
   /**
    * Hands the terminal over while `during` runs. `suspend` is Ink's function that releases and reacquires the screen.
@@ -57,8 +56,7 @@ export const disableMouseAndFocusReports = '\x1b[?9;1000;1001;1002;1003;1004;100
 export const defaultTerminalModes = `${disableMouseAndFocusReports}\x1b[?7h`;
 /**
  * Sets the modes the UI needs. Line wrap is off: if the terminal measures a line wider than we do and wraps it, all
- * later updates land one row too low. Only clicks and the wheel are reported, in SGR encoding, which has no width
- * limit.
+ * later updates land a row too low. Only clicks and the wheel are reported, in SGR encoding, which has no width limit.
  */
 export const uiTerminalModes = (mouse: boolean): string => `${mouse ? '\x1b[?1000;1006h' : ''}\x1b[?7l`;
 

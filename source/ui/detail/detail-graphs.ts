@@ -92,14 +92,8 @@ export function drawMetricGraphs(
       .slice(row * graphsPerRow, (row + 1) * graphsPerRow)
       .map(({ metric, drawn, value }) => drawGraph(metric, drawn, value, columns)),
   );
-  return [
-    [
-      span('History', 'strong'),
-      span(` ── ${spanNames[timeSpan]} until ${formatTimeOfDay(first.to).slice(0, 5)}`, 'faint'),
-    ],
-    ...rows.flatMap((row) => sideBySide(row, columns)),
-    [],
-  ];
+  const period = ` ── ${spanNames[timeSpan]} until ${formatTimeOfDay(first.to).slice(0, 5)}`;
+  return [[span('History', 'strong'), span(period, 'faint')], ...rows.flatMap((row) => sideBySide(row, columns)), []];
 }
 
 /**

@@ -12,27 +12,22 @@ import { type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf, wrapText } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
-import type { Layer } from '../layers.ts';
+import type { LayerOfKind } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';
 import { paneOf } from '../overview/panes.ts';
 import { drawMetricGraphs, formatMetricValue, type GraphTarget } from './detail-graphs.ts';
 import { type DetailBlock, type DetailEntry, type DetailTable, toDetailBlocks } from './values.ts';
 
-type Detail = Extract<Layer, { kind: 'detail' }>;
+type Detail = LayerOfKind<'detail'>;
 
 /** Draws the details of one member or container: its readings and their ages, metric history and peer reports. */
 export function drawDetailScreen(layer: Detail, model: ScreenModel, body: ScreenArea): RenderedScreen {
   const { view, now } = model;
   const subject = layer.pane === 'containers' ? { system: null, name: layer.key } : parseMemberRowKey(layer.key);
   const filter = createTextFilter(layer.filter);
+  const graphArea = { columns: body.columns - 4, lines: body.lines, braille: model.theme.braille };
   const graphsOf = (owners: readonly GraphTarget[]): readonly Spans[] =>
-    view === null
-      ? []
-      : drawMetricGraphs(view, owners, model.state.graphSpan, filter, {
-          columns: body.columns - 4,
-          lines: body.lines,
-          braille: model.theme.braille,
-        });
+    view === null ? [] : drawMetricGraphs(view, owners, model.state.graphSpan, filter, graphArea);
   const parts =
     view === null
       ? []
@@ -44,10 +39,7 @@ export function drawDetailScreen(layer: Detail, model: ScreenModel, body: Screen
     body.lines >= minLinesForGroupedGraphs
       ? [{ graphs: parts.flatMap(({ graphs }) => graphs), blocks: [] }, ...parts.map(withoutGraphs)]
       : parts;
-  const width = nameWidth(
-    parts.flatMap(({ blocks }) => blocks),
-    body.columns,
-  );
+  const width = nameWidth(parts, body.columns);
   const lines = shown.flatMap(({ graphs, blocks }) => [
     ...graphsOf(graphs),
     ...blocks.flatMap((block) => blockLines(block, filter, width, body.columns - 4)),
@@ -65,27 +57,21 @@ const withoutGraphs = ({ blocks }: DetailSection): DetailSection => ({ graphs: [
 const isEntry = (entry: DetailEntry | DetailTable): entry is DetailEntry => Array.isArray(entry);
 
 /** Returns a common width for all names, so that the values line up. Longer names are truncated. */
-function nameWidth(blocks: readonly DetailBlock[], columns: number): number {
+function nameWidth(sections: readonly DetailSection[], columns: number): number {
+  const blocks = sections.flatMap((section) => section.blocks);
   const names = blocks.flatMap(({ entries }) => entries.filter(isEntry).map(([name]) => widthOf(sanitizeText(name))));
   return Math.min(columns >= 100 ? 30 : 22, Math.max(16, ...names));
 }
 
-function blockLines(
-  { title, note, entries }: DetailBlock,
-  filter: TextFilter,
-  width: number,
-  columns: number,
-): Spans[] {
+function blockLines(block: DetailBlock, filter: TextFilter, width: number, columns: number): Spans[] {
+  const { title, note, entries } = block;
   const lines = entries.flatMap((entry) => {
     if (!isEntry(entry)) return tableLines(title, entry, filter, width, columns);
     return filter.matches(`${title} ${entry.join(' ')}`) ? entryLines(entry, width, columns) : [];
   });
   if (lines.length === 0) return [];
-  const heading = [
-    span(sanitizeText(title), 'strong'),
-    span(note === undefined ? '' : ` ── ${sanitizeText(note)}`, 'faint'),
-  ];
-  return [heading, ...lines, []];
+  const suffix = note === undefined ? '' : ` ── ${sanitizeText(note)}`;
+  return [[span(sanitizeText(title), 'strong'), span(suffix, 'faint')], ...lines, []];
 }
 
 const entryLines = ([name, value]: DetailEntry, width: number, columns: number): readonly Spans[] =>
@@ -152,15 +138,10 @@ const memberEntries = (member: ProbedMember<unknown>): readonly DetailEntry[] =>
 /** Builds the blocks for a reading: its status and age, its error if any, and every field of the last response. */
 function readingBlocks(title: string, reading: Reading<object>, kind: MetricKind, now: number): readonly DetailBlock[] {
   const age = ageMs(reading, now);
-  const last =
-    age === null
-      ? 'never answered'
-      : `answered ${formatDuration(age)} ago in ${formatMetricValue(reading.tookMs, 'ms')}`;
-  const [first, ...rest] = toDetailBlocks(title, reading.value ?? {}, {
-    now,
-    kind,
-    note: `${reading.status} · ${last}`,
-  });
+  const took = formatMetricValue(reading.tookMs, 'ms');
+  const last = age === null ? 'never answered' : `answered ${formatDuration(age)} ago in ${took}`;
+  const note = `${reading.status} · ${last}`;
+  const [first, ...rest] = toDetailBlocks(title, reading.value ?? {}, { now, kind, note });
   const { problem } = reading;
   const problemEntries: DetailEntry[] =
     problem === null

@@ -8,39 +8,32 @@ import { eventIdOf, type ScreenLayout, selectedRowKey, type UiState } from '../l
 import { containerKeyOf } from '../overview/containers.ts';
 
 /** Returns the targets of a key press: the marked rows in marking order, or else the selected row. May be empty. */
-export function markedOrSelectedTargets(
-  state: UiState,
-  shown: ScreenLayout,
-  view: StackView | null,
-): readonly RowTarget[] {
+export function markedOrSelectedTargets(state: UiState, layout: ScreenLayout, view: StackView | null): RowTarget[] {
   if (view === null) return [];
   const marked = state.layers.length === 0 ? (state.marks[state.pane] ?? []) : [];
   const subjects =
-    marked.length > 0 ? marked.map((key) => targetOfRow(view, state.pane, key)) : [selectedTarget(state, shown, view)];
+    marked.length > 0 ? marked.map((key) => targetOfRow(view, state.pane, key)) : [selectedTarget(state, layout, view)];
   return subjects.filter((subject) => subject !== null);
 }
 
-/** Returns the selected subject of a pane, the timeline or an overlay, or the service of a single-service log; or null. */
-export function selectedTarget(state: UiState, shown: ScreenLayout, view: StackView | null): RowTarget | null {
+/** Returns the selected target of a pane, the timeline or a layer, or the service of a single-service log; or null. */
+export function selectedTarget(state: UiState, layout: ScreenLayout, view: StackView | null): RowTarget | null {
   if (view === null) return null;
   const top = state.layers.at(-1);
   if (top?.kind === 'log') {
     const [service, ...others] = top.services ?? [];
-    return service === undefined || others.length > 0 ? null : subjectNamed(view, service);
+    return service === undefined || others.length > 0 ? null : findTargetByName(view, service);
   }
-  const place = selectedRowOf(state, shown);
+  const place = selectedRowOf(state, layout);
   return place === null ? null : targetOfRow(view, place.pane, place.key);
 }
 
 /** Returns the pane and row key of the selection, also from a layer opened from a pane. Null if nothing is selected. */
-export function selectedRowOf(
-  state: UiState,
-  shown: ScreenLayout,
-): { readonly pane: PaneId; readonly key: string } | null {
+export function selectedRowOf(state: UiState, layout: ScreenLayout): Readonly<{ pane: PaneId; key: string }> | null {
   const top = state.layers.at(-1);
   if (top?.kind === 'detail') return { pane: top.pane, key: top.key };
   const pane = top?.kind === 'events' ? 'timeline' : state.pane;
-  const key = selectedRowKey({ ...state, pane }, shown.keys);
+  const key = selectedRowKey({ ...state, pane }, layout.keys);
   return key === undefined ? null : { pane, key };
 }
 
@@ -49,47 +42,47 @@ export function targetOfRow(view: StackView, pane: PaneId, key: string): RowTarg
   const { snapshot } = view;
   if (pane === 'timeline') {
     const event = view.events.find(({ id }) => String(id) === eventIdOf(key));
-    return event?.subject == null ? null : subjectNamed(view, event.subject);
+    return event?.subject == null ? null : findTargetByName(view, event.subject);
   }
   if (pane === 'containers') {
     const row = snapshot.containers.find((container) => containerKeyOf(container) === key);
-    return row === undefined ? null : containerSubject(view, row);
+    return row === undefined ? null : containerTarget(view, row);
   }
   const { system, name } = parseMemberRowKey(key);
-  const member = membersOf(view, system).find((one) => one.name === name);
-  return member === undefined ? null : memberSubject(system, member);
+  const member = membersOf(view, system).find((member) => member.name === name);
+  return member === undefined ? null : memberTarget(system, member);
 }
 
-/** Returns a subject for every container, including the member that runs in it. */
+/** Returns a target for every container, including the member that runs in it. */
 export const allContainerTargets = (view: StackView): readonly RowTarget[] =>
-  view.snapshot.containers.map((row) => containerSubject(view, row));
+  view.snapshot.containers.map((row) => containerTarget(view, row));
 
-/** Finds a subject by member, service or container name, as used in events and logs. */
-function subjectNamed(view: StackView, name: string): RowTarget | null {
+/** Finds a target by member, service or container name, as used in events and logs. */
+function findTargetByName(view: StackView, name: string): RowTarget | null {
   for (const system of systemNames) {
-    const member = membersOf(view, system).find((one) => one.name === name);
-    if (member !== undefined) return memberSubject(system, member);
+    const member = membersOf(view, system).find((member) => member.name === name);
+    if (member !== undefined) return memberTarget(system, member);
   }
   const { containers } = view.snapshot;
   const row =
-    containers.find((one) => one.name === name || one.replica === name) ??
-    containers.find((one) => one.service === name);
-  return row === undefined ? null : containerSubject(view, row);
+    containers.find((row) => row.name === name || row.replica === name) ??
+    containers.find((row) => row.service === name);
+  return row === undefined ? null : containerTarget(view, row);
 }
 
 type Row = StackView['snapshot']['containers'][number];
 
-function containerSubject(view: StackView, row: Row): RowTarget {
+function containerTarget(view: StackView, row: Row): RowTarget {
   const container = containerKeyOf(row);
-  const system = systemNames.find((one) => one === row.role) ?? null;
-  const member = system === null ? undefined : membersOf(view, system).find((one) => one.container === row.name);
-  if (system !== null && member !== undefined) return memberSubject(system, member);
+  const system = systemNames.find((name) => name === row.role) ?? null;
+  const member = system === null ? undefined : membersOf(view, system).find((each) => each.container === row.name);
+  if (system !== null && member !== undefined) return memberTarget(system, member);
   const sameService = view.snapshot.containers.filter(({ service }) => service === row.service);
   const name = row.replica ?? (row.service !== null && sameService.length === 1 ? row.service : container);
   return { name, system, member: null, container };
 }
 
-const memberSubject = (system: SystemName, { name, container }: ProbedMember<unknown>): RowTarget => ({
+const memberTarget = (system: SystemName, { name, container }: ProbedMember<unknown>): RowTarget => ({
   name,
   system,
   member: name,

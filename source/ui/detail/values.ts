@@ -25,11 +25,7 @@ type BlockOptions = { readonly now: number; readonly kind: MetricKind | null; re
  * Converts any object into blocks with readable labels, keeping the field order. A list of flat objects becomes a
  * table. A list of nested objects becomes one block per item.
  */
-export function toDetailBlocks(
-  title: string,
-  value: object,
-  { now, kind, note }: BlockOptions,
-): readonly DetailBlock[] {
+export function toDetailBlocks(title: string, value: object, { now, kind, note }: BlockOptions): DetailBlock[] {
   const entries: (DetailEntry | DetailTable)[] = [];
   const below: DetailBlock[] = [];
   const visit = (path: string, item: unknown): void => {
@@ -64,11 +60,8 @@ function tableOf(name: string, items: readonly object[], now: number): DetailTab
   const fields = keys.map((key) => describeField(key, null));
   const cell = (item: object, index: number) =>
     formatFieldValue((item as Record<string, unknown>)[keys[index] ?? ''], fields[index]?.unit ?? null, now);
-  return {
-    name,
-    fields: fields.map((field) => field.name),
-    rows: items.map((item) => keys.map((_, at) => cell(item, at))),
-  };
+  const rows = items.map((item) => keys.map((_, index) => cell(item, index)));
+  return { name, fields: fields.map((field) => field.name), rows };
 }
 
 /** Formats a field value: `192M`, `3.9 %`, `yes`. Timestamps are followed by their age. */

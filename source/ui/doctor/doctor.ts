@@ -7,14 +7,10 @@ import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spa
 import { padToWidth } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
-import type { Layer } from '../layers.ts';
+import type { LayerOfKind } from '../layers.ts';
 
 /** Draws the doctor's findings, worst first, with impact and fix. The previous findings stay visible during a rerun. */
-export function drawDoctorScreen(
-  layer: Extract<Layer, { kind: 'doctor' }>,
-  model: ScreenModel,
-  body: ScreenArea,
-): RenderedScreen {
+export function drawDoctorScreen(layer: LayerOfKind<'doctor'>, model: ScreenModel, body: ScreenArea): RenderedScreen {
   const { isRunning, error } = model.doctor?.status() ?? { isRunning: false, error: null };
   const diagnosis = model.doctor?.latest.get() ?? null;
   const title: Spans = [
@@ -26,7 +22,7 @@ export function drawDoctorScreen(
   const width = body.columns - 4;
   const waitText = 'Checking the host, the container engine, the containers and all members. This takes a few seconds.';
   const lines: Spans[] = [
-    ...(error === null || isRunning ? [] : [...withLevelMark('bad', error, width), []]),
+    ...(error === null || isRunning ? [] : [...markedLines('bad', error, width), []]),
     ...(diagnosis === null ? [] : diagnosisLines(diagnosis, layer.filter, width)),
     ...(diagnosis === null && isRunning ? hangingIndentSpans([], waitText, width) : []),
   ];
@@ -55,10 +51,10 @@ function diagnosisLines({ findings, unread, checks, stack }: Diagnosis, typed: s
 }
 
 function findingLines({ label, level, text }: FindingLine, width: number): Spans[] {
-  if (label === null) return withLevelMark(level, text, width);
+  if (label === null) return markedLines(level, text, width);
   const isFix = label === 'fix' || label === '';
   return hangingIndentSpans([span(`  ${padToWidth(label, 6)}`, 'faint')], text, width, isFix ? 'strong' : 'plain');
 }
 
-const withLevelMark = (level: FindingLine['level'], text: string, width: number): Spans[] =>
+const markedLines = (level: FindingLine['level'], text: string, width: number): Spans[] =>
   hangingIndentSpans([levelMark(level === 'bad' ? 'down' : 'degraded'), span(' ')], text, width, 'strong');

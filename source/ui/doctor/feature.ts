@@ -22,7 +22,7 @@ export const doctorFeature: Feature = {
   },
   createEffects: ({ dependencies, monitor: { store }, clock, state, redraw }) => {
     const { doctor, drills, actions } = dependencies;
-    // The result and any error are published through `latest` and `doing`.
+    // The result and any error are published through `latest` and `status`.
     const examine = (): void => {
       doctor?.examine().catch(() => {});
     };

@@ -9,7 +9,7 @@ import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn 
 import { padToWidth } from '../../text/text.ts';
 import { drawListWithDetails } from '../frame/list-with-details.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
-import type { Layer } from '../layers.ts';
+import type { LayerOfKind } from '../layers.ts';
 import {
   describeFaults,
   describeHealing,
@@ -19,7 +19,7 @@ import {
 } from './drill-text.ts';
 import { formatDrillTargets, selectedPlan } from './state-drills.ts';
 
-type Menu = Extract<Layer, { kind: 'drills' }>;
+type Menu = LayerOfKind<'drills'>;
 
 /** Draws the drill menu: all drills planned against the current stack, and the details of the selected one. */
 export function drawDrillMenu(layer: Menu, model: ScreenModel, body: ScreenArea): RenderedScreen {

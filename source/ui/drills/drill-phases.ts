@@ -44,8 +44,8 @@ function phaseCell({ phases, elapsedMs, isFinished }: DrillSystemRow, phase: Pha
   return ticks ? span(`${formatTimer(elapsedMs)}…`, 'strong') : span('·', 'faint');
 }
 
-const phaseColumn = (phase: Phase, title: string, keep: number): Column<DrillSystemRow> =>
-  rightAlignedColumn(phase, title, 9, keep, { cell: (row) => phaseCell(row, phase) });
+const phaseColumn = (phase: Phase, title: string, priority: number): Column<DrillSystemRow> =>
+  rightAlignedColumn(phase, title, 9, priority, { cell: (row) => phaseCell(row, phase) });
 
 const phaseTableColumns: readonly Column<DrillSystemRow>[] = [
   leftAlignedColumn('system', 'SYSTEM', 8, 9, { cell: ({ system }) => span(systemTitle(system), 'strong') }),
@@ -60,10 +60,8 @@ const phaseTableColumns: readonly Column<DrillSystemRow>[] = [
 const noPhasesReached: RecoveryPhases = { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null };
 
 /** Returns a row for each system that a running drill measures. */
-export function drillRowsFromProgress(
-  { plan, phases, injectedAt, stage, lanes, counts }: DrillProgress,
-  now: number,
-): readonly DrillSystemRow[] {
+export function drillRowsFromProgress(progress: DrillProgress, now: number): readonly DrillSystemRow[] {
+  const { plan, phases, injectedAt, stage, lanes, counts } = progress;
   return measuredSystems().flatMap((system) => {
     const expected = plan.drill.expects[system];
     if (expected === undefined) return [];

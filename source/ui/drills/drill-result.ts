@@ -15,12 +15,9 @@ export function drawDrillVerdict(report: DrillReport, columns: number): readonly
   const recoveredApps = apps.filter((app) => !isAppFailing(app));
   const why = recoveredApps.reduce((text, app) => text.replace(` ${describeAppResult(app)}`, ''), report.why);
   const verdictLabel = verdict === 'not-run' ? 'NOT RUN' : verdict.toUpperCase();
+  const subject = sanitizeText(`${fault} of ${target}`);
   return [
-    [
-      drillVerdictSymbols[verdict],
-      span(` ${verdictLabel}`, 'strong'),
-      span(` · ${sanitizeText(`${fault} of ${target}`)}`),
-    ],
+    [drillVerdictSymbols[verdict], span(` ${verdictLabel}`, 'strong'), span(` · ${subject}`)],
     ...wrapText(sanitizeText(why, 2_000), columns - 2).map((line) => [span(`  ${line}`)]),
     ...overloadNotes(report).flatMap((text) => hangingIndentSpans([span('▲', 'warning'), span(' ')], text, columns)),
     ...(healed || verdict === 'not-run'

@@ -6,7 +6,7 @@ import { joinSpans, paintLine, type Spans, span, spansWidth, titleSpans } from '
 import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawWriteChart, slicesPerGlyph, writeChartLegend } from '../frame/write-chart.ts';
-import { emptyLayout, type Layer } from '../layers.ts';
+import { emptyLayout, type LayerOfKind } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
 import {
   type DrillSystemRow,
@@ -18,7 +18,7 @@ import {
 import { drawDrillResults, drawDrillVerdict } from './drill-result.ts';
 import { drillStageLabels, formatTimer, summarizeFaults } from './drill-text.ts';
 
-type DrillScreenLayer = Extract<Layer, { kind: 'drill' }>;
+type DrillScreenLayer = LayerOfKind<'drill'>;
 
 /**
  * Draws a running drill: stage, phases, writes and timeline. A finished or recorded drill shows its verdict and results
@@ -87,11 +87,8 @@ function reportParts(report: DrillReport, columns: number): readonly (readonly S
 
 function headLines({ plan, stage, injectedAt, waitsFor }: DrillProgress, now: number, columns: number): Spans[] {
   const elapsed = injectedAt === null ? [] : [span(formatTimer(now - injectedAt), 'strong')];
-  const line = (since: Spans) =>
-    joinSpans(
-      [[span(summarizeFaults(plan), 'strong')], [span(drillStageLabels[stage])], [...elapsed, ...since]],
-      ' · ',
-    );
+  const status = [[span(summarizeFaults(plan), 'strong')], [span(drillStageLabels[stage])]];
+  const line = (since: Spans) => joinSpans([...status, [...elapsed, ...since]], ' · ');
   const full = line(injectedAt === null ? [] : [span(' since the fault')]);
   return [
     spansWidth(full) <= columns ? full : line([]),
@@ -121,13 +118,10 @@ function laneLines(rows: readonly DrillSystemRow[], columns: number, injected: b
 }
 
 function legend(columns: number): Spans {
-  const legendItems = (wide: boolean) =>
-    joinSpans(
-      writeChartLegend.map(([glyph, long, short]) => [glyph, span(` ${wide ? long : short}`, 'faint')]),
-      '  ',
-    );
-  const wide: Spans = [span('Writes  ', 'strong'), ...legendItems(true)];
-  return spansWidth(wide) <= columns ? wide : legendItems(false);
+  const items = (isWide: boolean) =>
+    writeChartLegend.map(([glyph, long, short]) => [glyph, span(` ${isWide ? long : short}`, 'faint')]);
+  const wide: Spans = [span('Writes  ', 'strong'), ...joinSpans(items(true), '  ')];
+  return spansWidth(wide) <= columns ? wide : joinSpans(items(false), '  ');
 }
 
 const countSpans = (counts: WriteCounts | undefined): readonly Spans[] =>

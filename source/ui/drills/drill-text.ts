@@ -27,10 +27,8 @@ export const describeFaults = ({ breaks }: DrillPlan): readonly string[] =>
 function faultSentence(fault: Fault, targets: readonly DrillTarget[]): string {
   const memberNames = formatList(targets.map(({ name }) => name));
   const containers = formatList(targets.map(({ container }) => container));
-  const named =
-    containers === memberNames
-      ? memberNames
-      : `${memberNames} (${targets.length === 1 ? 'container' : 'containers'} ${containers})`;
+  const noun = targets.length === 1 ? 'container' : 'containers';
+  const named = containers === memberNames ? memberNames : `${memberNames} (${noun} ${containers})`;
   switch (fault.kind) {
     case 'kill':
       return `Kills ${named} with SIGKILL.`;

@@ -19,11 +19,11 @@ import {
 /** Runs failure drills and heals their faults. */
 export const drillsFeature: Feature = {
   keys: {
-    break: { isAvailable: ({ drills }) => drills, reduce: (state, _, shown) => toggleDrillScreen(state, shown) },
+    break: { isAvailable: ({ drills }) => drills, reduce: (state, _, layout) => toggleDrillScreen(state, layout) },
     choose: {
       isAvailable: ({ drills }) => drills,
       isEnabled: ({ layers }) => layers.at(-1)?.kind === 'drills',
-      reduce: (state, _, shown) => openDrillConfirmation(state, shown),
+      reduce: (state, _, layout) => openDrillConfirmation(state, layout),
     },
     heal: { isAvailable: ({ drills }) => drills, reduce: toggleHealDialog },
   },
@@ -40,14 +40,14 @@ export const drillsFeature: Feature = {
     const effects = drillEffects(context);
     return {
       perform: ({ ui }) => ui === 'accept' && effects.accept(),
-      afterIntent: (before, after) => effects.follow(before, after, drillStage(drills?.progress.get() ?? null)),
+      afterIntent: (before, after) => effects.afterIntent(before, after, drillStage(drills?.progress.get() ?? null)),
       useFrame() {
         const progress = useProgress(drills, clock, state().layers.at(-1)?.kind === 'drill');
         // Check for leftover faults when a drill ends. Those of earlier runs were checked before the UI opened.
-        const over = progress?.stage === 'done';
+        const isDone = progress?.stage === 'done';
         useEffect(() => {
-          if (over) effects.refresh();
-        }, [over, effects.refresh]);
+          if (isDone) effects.refresh();
+        }, [isDone, effects.refresh]);
         useEffect(effects.updatePrerequisites);
       },
     };
@@ -55,14 +55,8 @@ export const drillsFeature: Feature = {
 };
 
 /** Side effects of the drill keys. The reducer handles their effect on the screen. */
-function drillEffects({
-  dependencies: { drills, actions },
-  monitor: { store },
-  state,
-  setState,
-  redraw,
-}: FeatureContext) {
-  const busy = () => runningActionReason(actions);
+function drillEffects({ dependencies: { drills, actions }, monitor, state, setState, redraw }: FeatureContext) {
+  const busyReason = () => runningActionReason(actions);
 
   const refresh = (): void => {
     // Errors are ignored here because they appear as missing prerequisites in the affected plans.
@@ -73,32 +67,32 @@ function drillEffects({
   };
 
   /** Plans from the latest stack state, not the displayed one, because roles may have changed since the dialog opened. */
-  const currentPlan = (current: DrillController, id: string): DrillPlan | undefined => {
-    const latest = store.get();
-    return latest === null ? undefined : current.plans(latest)?.find(({ drill }) => drill.id === id);
+  const currentPlan = (controller: DrillController, id: string): DrillPlan | undefined => {
+    const latest = monitor.store.get();
+    return latest === null ? undefined : controller.plans(latest)?.find(({ drill }) => drill.id === id);
   };
 
-  const start = (current: DrillController, id: string): void => {
-    const next = confirmDrill(state(), currentPlan(current, id));
-    const blockReason = next.start === null ? null : busy();
+  const start = (controller: DrillController, id: string): void => {
+    const next = confirmDrill(state(), currentPlan(controller, id));
+    const blockReason = next.start === null ? null : busyReason();
     if (blockReason !== null) {
       setState(withDrillRefusal(state(), blockReason));
       return;
     }
     try {
-      if (next.start !== null) current.start(next.start);
+      if (next.start !== null) controller.start(next.start);
       setState(next.state);
     } catch (error) {
       setState(withDrillRefusal(state(), toProblem(error).message));
     }
   };
 
-  const heal = (current: DrillController): void => {
+  const heal = (controller: DrillController): void => {
     setState(withHealStage(state(), 'healing', []));
-    const id = isDrillRunning(current) ? (current.progress.get()?.plan.drill.id ?? null) : null;
+    const id = isDrillRunning(controller) ? (controller.progress.get()?.plan.drill.id ?? null) : null;
     const healing = async () => {
-      if (id !== null) await current.stop();
-      const messages = await current.heal();
+      if (id !== null) await controller.stop();
+      const messages = await controller.heal();
       return id === null ? messages : [`Stopped and healed the drill ${id}.`, ...messages];
     };
     healing()
@@ -115,13 +109,13 @@ function drillEffects({
       if (drills === null) return false;
       if (top?.kind === 'confirm') start(drills, top.plan.drill.id);
       else if (top?.kind === 'heal' && top.stage === 'confirming') {
-        const blockReason = busy(); // a running action reverts its own temporary changes
+        const blockReason = busyReason(); // a running action reverts its own temporary changes
         if (blockReason === null) heal(drills);
         else setState(withHealStage(state(), 'done', [blockReason]));
       } else return false;
       return true;
     },
-    /** Keeps the dialog's list of missing prerequisites current. Once none is missing, it asks for confirmation. */
+    /** Keeps the dialog's list of missing prerequisites current. Once none is missing, the dialog asks for confirmation. */
     updatePrerequisites(): void {
       const top = state().layers.at(-1);
       if (drills === null || top?.kind !== 'confirm' || top.plan.missing.length === 0) return;
@@ -130,7 +124,7 @@ function drillEffects({
         setState(replaceTopLayer(state(), { ...top, plan }));
     },
     /** Reacts to a layer change: refreshes the menu or heal dialog when it opens, and dismisses a closed result. */
-    follow(before: UiState, after: UiState, drill: ScreenLayout['drill']): void {
+    afterIntent(before: UiState, after: UiState, drill: ScreenLayout['drill']): void {
       const [from, to] = [before.layers.at(-1)?.kind, after.layers.at(-1)?.kind];
       if (from === to) return;
       if (from === 'drill' && to === 'drills' && drill === 'done') drills?.dismiss();

@@ -1,17 +1,9 @@
 import { formatList } from '../../base/format.ts';
 import type { DrillController, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
-import {
-  type ConfirmError,
-  clampIndex,
-  closeTopLayer,
-  type Layer,
-  replaceTopLayer,
-  type ScreenLayout,
-  toggleLayer,
-  type UiState,
-} from '../layers.ts';
+import type { ConfirmError, Layer, LayerOfKind, ScreenLayout, UiState } from '../layers.ts';
+import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer } from '../layers.ts';
 
-type Confirm = Extract<Layer, { kind: 'confirm' }>;
+type Confirm = LayerOfKind<'confirm'>;
 
 /** Returns whether a drill is running or is done and not yet dismissed; null if neither. */
 export const drillStage = (progress: DrillProgress | null): ScreenLayout['drill'] =>
@@ -27,11 +19,11 @@ export const drillBusyReason = (drills: Pick<DrillController, 'progress'> | null
     : null;
 
 /** Handles `!`: opens the running or just finished drill, or else the drill menu. A second press closes it. */
-export function toggleDrillScreen(state: UiState, shown: ScreenLayout): UiState {
+export function toggleDrillScreen(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1)?.kind;
-  if (shown.drill === null)
+  if (layout.drill === null)
     return toggleLayer(withoutDrillLayers(state, top), { kind: 'drills', drill: null, filter: '' });
-  if (top === 'drill') return closeDrill(state, shown);
+  if (top === 'drill') return closeDrill(state, layout);
   return toggleLayer(withoutDrillLayers(state, top), { kind: 'drill', top: null });
 }
 
@@ -45,31 +37,31 @@ export const toggleHealDialog = (state: UiState): UiState =>
   toggleLayer(state, { kind: 'heal', stage: 'confirming', message: [] });
 
 /** Closes the drill screen. If the drill has finished, the drill menu replaces it. */
-export const closeDrill = (state: UiState, shown: ScreenLayout): UiState =>
-  shown.drill === 'done' ? replaceTopLayer(state, { kind: 'drills', drill: null, filter: '' }) : closeTopLayer(state);
+export const closeDrill = (state: UiState, layout: ScreenLayout): UiState =>
+  layout.drill === 'done' ? replaceTopLayer(state, { kind: 'drills', drill: null, filter: '' }) : closeTopLayer(state);
 
 /** Returns the plan selected in the menu, defaulting to the first. */
 export const selectedPlan = (drill: string | null, plans: readonly DrillPlan[]): DrillPlan | undefined =>
   plans.find((plan) => plan.drill.id === drill) ?? plans[0];
 
-export function openDrillConfirmation(state: UiState, shown: ScreenLayout): UiState {
+export function openDrillConfirmation(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  const plan = top?.kind === 'drills' ? selectedPlan(top.drill, shown.plans) : undefined;
+  const plan = top?.kind === 'drills' ? selectedPlan(top.drill, layout.plans) : undefined;
   return plan === undefined ? state : toggleLayer(state, { kind: 'confirm', plan, typed: '', error: null });
 }
 
 /** Moves the selection or scrolls in a drill layer. Returns null if the top layer is not a drill layer. */
-export function moveInDrillLayer(state: UiState, by: number, shown: ScreenLayout): UiState | null {
+export function moveInDrillLayer(state: UiState, by: number, layout: ScreenLayout): UiState | null {
   const top = state.layers.at(-1);
   if (top?.kind === 'drills') {
-    const picked = selectedPlan(top.drill, shown.plans);
-    const at = picked === undefined ? 0 : shown.plans.indexOf(picked);
-    const drill = shown.plans[clampIndex(at + by, shown.plans.length - 1)]?.drill.id ?? top.drill;
+    const picked = selectedPlan(top.drill, layout.plans);
+    const at = picked === undefined ? 0 : layout.plans.indexOf(picked);
+    const drill = layout.plans[clampIndex(at + by, layout.plans.length - 1)]?.drill.id ?? top.drill;
     return replaceTopLayer(state, { ...top, drill });
   }
   if (top?.kind !== 'drill')
     return top?.kind === 'confirm' || top?.kind === 'heal' || top?.kind === 'leave' ? state : null;
-  const last = Math.max(0, shown.lines - shown.page);
+  const last = Math.max(0, layout.lines - layout.page);
   const to = clampIndex((top.top ?? 0) + by, last);
   return replaceTopLayer(state, { ...top, top: to === 0 ? null : to });
 }
@@ -78,27 +70,19 @@ export function moveInDrillLayer(state: UiState, by: number, shown: ScreenLayout
  * Handles Enter in the confirmation dialog, given a fresh plan. Returns the drill to start, or the dialog with an
  * error. Changed targets are checked first, because the typed confirmation then names the wrong member.
  */
-export function confirmDrill(
-  state: UiState,
-  currentPlan: DrillPlan | undefined,
-): { state: UiState; start: DrillPlan | null } {
+export function confirmDrill(state: UiState, plan: DrillPlan | undefined): { state: UiState; start: DrillPlan | null } {
   const top = state.layers.at(-1);
   if (top?.kind !== 'confirm') return { state, start: null };
-  if (currentPlan === undefined)
-    return {
-      state: withConfirmError(state, top, { kind: 'refused', text: 'the stack state is unknown' }),
-      start: null,
-    };
-  if (targetIds(currentPlan) !== targetIds(top.plan)) {
+  if (plan === undefined) return { state: withDrillRefusal(state, 'the stack state is unknown'), start: null };
+  if (targetIds(plan) !== targetIds(top.plan)) {
     const error = { kind: 'moved', from: formatDrillTargets(top.plan) } as const;
-    return { state: withConfirmError(state, { ...top, plan: currentPlan, typed: '' }, error), start: null };
+    return { state: withConfirmError(state, { ...top, plan, typed: '' }, error), start: null };
   }
-  if (currentPlan.missing.length > 0)
-    return { state: replaceTopLayer(state, { ...top, plan: currentPlan, error: null }), start: null };
-  if (top.typed.trim() !== currentPlan.confirm) {
-    return { state: withConfirmError(state, { ...top, plan: currentPlan }, { kind: 'wrong' }), start: null };
+  if (plan.missing.length > 0) return { state: replaceTopLayer(state, { ...top, plan, error: null }), start: null };
+  if (top.typed.trim() !== plan.confirm) {
+    return { state: withConfirmError(state, { ...top, plan }, { kind: 'wrong' }), start: null };
   }
-  return { state: toggleLayer(withoutDrillLayers(state, undefined), { kind: 'drill', top: null }), start: currentPlan };
+  return { state: toggleLayer(withoutDrillLayers(state, undefined), { kind: 'drill', top: null }), start: plan };
 }
 
 /** Shows in the confirmation dialog why the drill did not start. */

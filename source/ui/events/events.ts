@@ -10,7 +10,7 @@ import { verdictReasonsOf } from '../frame/header.ts';
 import { withIncidentLink, withReasonLink } from '../frame/links.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable, type LazyLines, type LineRange } from '../frame/scroll.ts';
-import { incidentKey, type Layer, type ScreenLayout, selectedEventKey } from '../layers.ts';
+import { incidentKey, type LayerOfKind, type ScreenLayout, selectedEventKey } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
 import {
   eventLines,
@@ -23,7 +23,7 @@ import {
 
 /** Draws all events and incidents, newest last and with the selected one expanded, followed by the verdict's reasons. */
 export function drawEventsScreen(
-  layer: Extract<Layer, { kind: 'help' | 'events' }>,
+  layer: LayerOfKind<'help' | 'events'>,
   model: ScreenModel,
   body: ScreenArea,
 ): RenderedScreen {
@@ -70,9 +70,9 @@ export function drawEventsScreen(
   const content = picked < 0 ? lines : withExpandedLine(lines, open.from, expandedLinesOf(picked));
   const drawn = drawScrollable(title, content, layer.top, model, body, open);
   const mouseTargetAt: ScreenLayout['mouseTargetAt'] = (row, column) => {
-    const spot = drawn.layout.mouseTargetAt(row, column);
-    if (spot?.pane !== null || spot.index === null) return spot;
-    const line = spot.index;
+    const target = drawn.layout.mouseTargetAt(row, column);
+    if (target?.pane !== null || target.index === null) return target;
+    const line = target.index;
     const at = line < open.to ? Math.min(line, open.from) : line - Math.max(0, open.to - open.from - 1);
     const index = at < events.length ? at : at < firstIncident ? -1 : at - between.length;
     return { pane: null, index: index >= 0 && index < keys.length ? index : null };

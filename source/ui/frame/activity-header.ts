@@ -4,7 +4,7 @@ import { sanitizeText } from '../../text/text.ts';
 import { drillStage } from '../drills/state-drills.ts';
 import type { ScreenModel } from './screen.ts';
 
-/** Returns the header status of the drill or the action. A running one takes priority; otherwise the action does. */
+/** Returns the header status of the drill or the action. If there are both, the drill is shown only while it runs. */
 export function activityHeader(drawn: ScreenModel): readonly Spans[] {
   // Drills and actions run in real time, even while the screen shows the past.
   const model = { ...drawn, now: drawn.clock ?? drawn.now };

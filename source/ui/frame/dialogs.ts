@@ -6,7 +6,7 @@ import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spa
 import { sanitizeText, truncateStart } from '../../text/text.ts';
 import { describeFaults, describeHealing } from '../drills/drill-text.ts';
 import { drillStage, formatDrillTargets } from '../drills/state-drills.ts';
-import type { Layer } from '../layers.ts';
+import type { LayerOfKind } from '../layers.ts';
 import { findLogLayer } from '../logs/state-logs.ts';
 import { pendingQuitMessage } from './activity-header.ts';
 import { drawPanel } from './panel.ts';
@@ -18,7 +18,7 @@ export function drawDialog(layer: Dialog, model: ScreenModel, room: number): rea
   // A dialog ends with its prompt, so the end must stay visible at any height.
   return drawPanel({ title, text: [], top: 0, footer: lines.map((spans) => ({ spans })) }, model, room).lines;
 }
-type Dialog = Extract<Layer, { kind: 'confirm' | 'heal' | 'leave' | 'log-time' | 'log-save' }>;
+type Dialog = LayerOfKind<'confirm' | 'heal' | 'leave' | 'log-time' | 'log-save'>;
 type Content = { readonly title: Spans; readonly lines: readonly Spans[] };
 
 function contentOf(layer: Dialog, model: ScreenModel, columns: number, room: number): Content {
@@ -50,13 +50,9 @@ const missingPrerequisitesDialog = (plan: DrillPlan, columns: number): Content =
 });
 
 /** Builds the drill confirmation: the faults and their targets, predicted downtime, healing, and the text to type. */
-function confirmDrillDialog(
-  { plan, typed, error }: Extract<Layer, { kind: 'confirm' }>,
-  { drills }: ScreenModel,
-  columns: number,
-  room: number,
-): Content {
-  const apps = drills?.checkedApps?.() ?? [];
+function confirmDrillDialog(layer: LayerOfKind<'confirm'>, model: ScreenModel, columns: number, room: number): Content {
+  const { plan, typed, error } = layer;
+  const apps = model.drills?.checkedApps?.() ?? [];
   const paragraph = (text: string) => hangingIndentSpans([], text, columns);
   const warning = (text: string) => hangingIndentSpans([span('▲ ', 'warning')], text, columns);
   const predicted = (withReasons: boolean) =>
@@ -87,17 +83,12 @@ function confirmDrillDialog(
   return { title: heading(plan), lines };
 }
 
-function confirmErrorSpans(trouble: Extract<Layer, { kind: 'confirm' }>['error'], { confirm }: DrillPlan): Spans {
-  if (trouble?.kind === 'wrong')
-    return [span(' ✖', 'bad'), span(` does not match "${sanitizeText(confirm)}"`, 'strong')];
-  return trouble?.kind === 'refused' ? [span(' ✖', 'bad'), span(` ${sanitizeText(trouble.text)}`, 'strong')] : [];
+function confirmErrorSpans(error: LayerOfKind<'confirm'>['error'], { confirm }: DrillPlan): Spans {
+  if (error?.kind === 'wrong') return [span(' ✖', 'bad'), span(` does not match "${sanitizeText(confirm)}"`, 'strong')];
+  return error?.kind === 'refused' ? [span(' ✖', 'bad'), span(` ${sanitizeText(error.text)}`, 'strong')] : [];
 }
 
-function healDialog(
-  { stage, message }: Extract<Layer, { kind: 'heal' }>,
-  { drills, now }: ScreenModel,
-  columns: number,
-): Content {
+function healDialog({ stage, message }: LayerOfKind<'heal'>, { drills, now }: ScreenModel, columns: number): Content {
   const title = [span('Heal now', 'strong')];
   if (stage === 'healing') return { title, lines: [[span('healing …')]] };
   if (stage === 'done') {

@@ -61,29 +61,24 @@ export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen
       return drawSessionDetails(top, model, body);
     case 'actions': {
       const actionMenuItems = visibleActionMenuItems(top, model);
-      const menu = drawActionMenu(top, actionMenuItems, model, Math.min(maxLines, maxMenuLines));
-      return over(
-        withoutTopActionLayers(model.state),
-        menu.lines,
-        { lines: menu.choices, actionMenuItems },
-        menu.choiceAt,
+      const { lines, choices, choiceAt } = drawActionMenu(
+        top,
+        actionMenuItems,
+        model,
+        Math.min(maxLines, maxMenuLines),
       );
+      return over(withoutTopActionLayers(model.state), lines, { lines: choices, actionMenuItems }, choiceAt);
     }
     case 'action-input':
     case 'action':
     case 'action-progress': {
-      const panel =
+      const { lines, lineCount, page, choiceAt } =
         top.kind === 'action'
           ? drawActionDialog(top, model, body.lines)
           : top.kind === 'action-input'
             ? drawActionInputDialog(top, model, body.lines)
             : drawActionProgress(top, model, body.lines);
-      return over(
-        withoutTopActionLayers(model.state),
-        panel.lines,
-        { lines: panel.lineCount, page: panel.page },
-        panel.choiceAt,
-      );
+      return over(withoutTopActionLayers(model.state), lines, { lines: lineCount, page }, choiceAt);
     }
     case 'log':
       // Logs always use the real clock, even when they are opened at a past moment.

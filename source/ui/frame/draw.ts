@@ -26,14 +26,8 @@ export function drawScreen(model: ScreenModel): RenderedScreen {
     return { lines: tooSmall(model), layout: { ...emptyLayout, panes } };
 
   const { refreshing, readOnly } = model;
-  const status = {
-    time: timeOf(model),
-    isPaused: state.isPaused,
-    refreshing,
-    readOnly,
-    activity: activityHeader(model),
-  };
-  const header = drawHeader(view, { columns, ...status }, theme);
+  const status = { time: timeOf(model), isPaused: state.isPaused, activity: activityHeader(model) };
+  const header = drawHeader(view, { columns, refreshing, readOnly, ...status }, theme);
   const reasons = [...noticeLines(model), ...drawVerdictReasons(view, columns, rows >= 50 ? 3 : 1, now, theme)];
   const body: ScreenArea = { columns, lines: rows - 2 - reasons.length };
   const { lines, layout } =
@@ -49,7 +43,7 @@ function timeOf({ state, now, clock = now, play = null, recording = null }: Scre
   return { at: now, clock, past: state.past !== null, play, recorded: recording };
 }
 
-/** Notices shown above the verdict reasons: the current note, a pending quit, and unhealed faults. */
+/** Notices shown above the verdict reasons: the status message, a pending quit, and unhealed faults. */
 function noticeLines(model: ScreenModel): string[] {
   const { drills, isExitPending, columns, theme, state } = model;
   const { journal, progress } = drills ?? { journal: [], progress: null };
@@ -94,12 +88,10 @@ function footerOf(model: ScreenModel): string {
   const problem = state.layers.at(-1)?.kind === 'log' ? searchNote(model, typed) : createTextFilter(typed).error;
   // Keep the end of the typed text visible, along with the message about it.
   const room = columns - 5 - (problem === null ? 0 : widthOf(problem) + 1);
+  const visibleText = truncateStart(sanitizeText(typed, 4_000), Math.max(8, room));
   const before: Spans = [
     span('/', 'strong'),
-    span(
-      truncateStart(sanitizeText(typed, 4_000), Math.max(8, room)),
-      state.typing === 'replace' ? 'inverse' : 'plain',
-    ),
+    span(visibleText, state.typing === 'replace' ? 'inverse' : 'plain'),
     span('▏'),
     ...(problem === null ? [] : [span(` ${problem}`, 'strong')]),
   ];

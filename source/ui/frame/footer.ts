@@ -4,24 +4,21 @@ import type { KeyBinding, KeyScope } from '../../keys/types.ts';
 import { joinSpans, paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
 import type { Theme } from '../../text/theme.ts';
 
-/**
- * Draws the footer with hints for the active keys, dropping the least important ones when it is too narrow. `offered`
- * returns a binding as it should be displayed now, or null if it is disabled.
- */
+/** Returns a binding as it should be displayed now, or null if it is disabled. */
+type DisplayBinding = (binding: KeyBinding) => KeyBinding | null;
+
+/** Draws the footer with hints for the active keys, dropping the least important ones when it is too narrow. */
 export function drawFooter(
   scopes: readonly KeyScope[],
-  offered: (binding: KeyBinding) => KeyBinding | null,
+  toDisplayed: DisplayBinding,
   columns: number,
   theme: Theme,
   before: Spans = [],
 ): string {
   const width = columns - 2 - (before.length === 0 ? 0 : spansWidth(before) + 2);
-  let hints = hintsFor(scopes, offered);
-  const spansFor = () =>
-    joinSpans(
-      hints.map((binding) => hintSpans(binding, theme)),
-      '  ',
-    );
+  let hints = hintsFor(scopes, toDisplayed);
+  const toSpans = (binding: KeyBinding) => hintSpans(binding, theme);
+  const spansFor = () => joinSpans(hints.map(toSpans), '  ');
   while (hints.length > 0 && spansWidth(spansFor()) > width) {
     const minPriority = Math.min(...hints.map((binding) => binding.hint?.priority ?? 0));
     hints = hints.filter((binding) => (binding.hint?.priority ?? 0) > minPriority);
@@ -30,17 +27,14 @@ export function drawFooter(
 }
 
 /** Returns the hints of the active scopes, minus keys shadowed by an inner scope. Dialogs and text input show only theirs. */
-function hintsFor(
-  scopes: readonly KeyScope[],
-  offered: (binding: KeyBinding) => KeyBinding | null,
-): readonly KeyBinding[] {
+function hintsFor(scopes: readonly KeyScope[], toDisplayed: DisplayBinding): readonly KeyBinding[] {
   const live = scopes.includes('dialog') ? (['dialog'] as const) : scopes[0] === 'text' ? (['text'] as const) : scopes;
   const taken = new Set<string>();
   const hints: KeyBinding[] = [];
   for (const scope of live) {
     for (const binding of bindingsInScope(scope)) {
       const first = binding.chords[0] ?? '';
-      const displayed = offered(binding);
+      const displayed = toDisplayed(binding);
       if (taken.has(first) || (scope === 'past' && displayed === null)) continue;
       for (const chord of binding.chords) taken.add(chord);
       if (displayed?.hint !== undefined) hints.push(displayed);

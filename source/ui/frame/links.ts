@@ -6,15 +6,12 @@ import type { Reason } from '../../stack/report.ts';
 import type { Spans } from '../../text/spans.ts';
 
 type LinkView = Pick<StackView, 'snapshot' | 'incidents'>;
+type IncidentPeriod = Pick<Incident, 'system' | 'from' | 'to'>;
 
 const minuteMs = 60_000;
 
 /** Turns a line into a hyperlink to the graphs for the incident's period, if the `observe` services are running. */
-export function withIncidentLink(
-  spans: Spans,
-  view: LinkView | null,
-  incident: Pick<Incident, 'system' | 'from' | 'to'>,
-): Spans {
+export function withIncidentLink(spans: Spans, view: LinkView | null, incident: IncidentPeriod): Spans {
   if (view?.snapshot.graphs === undefined) return spans;
   const { graphs, at } = view.snapshot;
   const from = Math.round(incident.from - minuteMs);
@@ -25,17 +22,14 @@ export function withIncidentLink(
       : graphPath(incident.system, from, to);
   // The port may come from an untrusted recording, so force it to a number.
   const link = `http://127.0.0.1:${Number(graphs.port)}/${path}`;
-  return spans.map((one) => (/\w/.test(one.text) && one.style === 'plain' ? { ...one, link } : one));
+  return spans.map((span) => (/\w/.test(span.text) && span.style === 'plain' ? { ...span, link } : span));
 }
 
 /** Links a verdict reason to the graphs for its open incident, or else for the last ten minutes. */
 export function withReasonLink(spans: Spans, view: LinkView | null, { system }: Reason): Spans {
   const open = view?.incidents.findLast((incident) => incident.open.includes(system));
-  return withIncidentLink(
-    spans,
-    view,
-    open ?? { system, from: minuteOf(view?.snapshot.at ?? 0) - 10 * minuteMs, to: null },
-  );
+  const tenMinutesAgo = minuteOf(view?.snapshot.at ?? 0) - 10 * minuteMs;
+  return withIncidentLink(spans, view, open ?? { system, from: tenMinutesAgo, to: null });
 }
 
 /** Rounds down to the minute. A link that changed on every frame would be resent to the terminal on every frame. */

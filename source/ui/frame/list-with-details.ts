@@ -21,11 +21,8 @@ type ListWithDetails = {
 };
 
 /** Draws a full-screen list with the details of the selected row below it. */
-export function drawListWithDetails(
-  { title, table, selectedKey, filter, empty, details: about }: ListWithDetails,
-  model: ScreenModel,
-  body: ScreenArea,
-): RenderedScreen {
+export function drawListWithDetails(list: ListWithDetails, model: ScreenModel, body: ScreenArea): RenderedScreen {
+  const { title, table, selectedKey, filter, empty } = list;
   const { theme } = model;
   const { keys } = table;
   const frame = frameStyleFor(model);
@@ -45,11 +42,11 @@ export function drawListWithDetails(
   const listed = drawFrame({ frame, columns: body.columns, lines: top, focused: true, title, corner }, painted, theme);
 
   const area = frameInnerSize(frame, body.columns, body.lines - top);
-  const details = about?.lines(area) ?? [];
+  const details = list.details?.lines(area) ?? [];
   const hidden = Math.max(0, details.length - area.lines);
   const more = hidden === 0 ? [] : [span(plural(hidden, 'more line'), 'faint')];
   const described = drawFrame(
-    { ...body, frame, lines: body.lines - top, focused: false, title: about?.title ?? [], corner: more },
+    { ...body, frame, lines: body.lines - top, focused: false, title: list.details?.title ?? [], corner: more },
     details.slice(0, area.lines).map((line) => paintLine(line, area.columns, theme)),
     theme,
   );

@@ -1,12 +1,6 @@
 import { plural } from '../../base/format.ts';
-import {
-  hangingIndentSpans,
-  paintLeftAndRight,
-  paintLine,
-  paintSelectedLine,
-  type Spans,
-  span,
-} from '../../text/spans.ts';
+import type { Spans } from '../../text/spans.ts';
+import { hangingIndentSpans, paintLeftAndRight, paintLine, paintSelectedLine, span } from '../../text/spans.ts';
 import type { ScreenModel } from './screen.ts';
 
 /** A panel at the bottom of the screen: its lines, and the sizes that the reducer needs for scrolling. */
@@ -31,11 +25,8 @@ type Content = {
 };
 
 /** Draws the title, body and footer in at most `maxLines` lines. A body that does not fit is shown from `top`. */
-export function drawPanel(
-  { title, text, top, footer }: Content,
-  { columns, theme }: ScreenModel,
-  maxLines: number,
-): Panel {
+export function drawPanel(content: Content, { columns, theme }: ScreenModel, maxLines: number): Panel {
+  const { title, text, top, footer } = content;
   const inner = columns - 4;
   const page = Math.max(1, maxLines - 2 - footer.length);
   const last = Math.max(0, text.length - page);

@@ -7,25 +7,22 @@ import { withoutLogMessage } from '../logs/state-logs.ts';
 import { focusMouseTarget, reduceClick, reduceWheel } from '../state-mouse.ts';
 
 /** Lets the mouse select and scroll. It never triggers an action; only keys do. */
-export function useMouse(
-  mouse: MouseEmitter | null,
-  { state, setState, layout }: FeatureContext,
-  take: InputQueue['enqueue'],
-): void {
-  const follow = useEffectEvent(({ row, column, wheelSteps }: MouseAction) => {
-    const now = layout();
-    const spot = now.mouseTargetAt(row, column);
-    if (spot === null) return;
+export function useMouse(mouse: MouseEmitter | null, context: FeatureContext, enqueue: InputQueue['enqueue']): void {
+  const { state, setState, layout } = context;
+  const handleMouse = useEffectEvent(({ row, column, wheelSteps }: MouseAction) => {
+    const current = layout();
+    const target = current.mouseTargetAt(row, column);
+    if (target === null) return;
     const before = withoutStatusMessage(withoutLogMessage(state()));
     if (wheelSteps === 0) {
-      setState(reduceClick(before, spot, now));
+      setState(reduceClick(before, target, current));
       return;
     }
-    const next = focusMouseTarget(before, spot, now);
+    const next = focusMouseTarget(before, target, current);
     // A pane that is collapsed to one line has nothing to scroll.
-    if (next !== before && spot.pane !== null && spot.summary) return;
+    if (next !== before && target.pane !== null && target.summary) return;
     setState(next);
     setState(reduceWheel(next, wheelSteps, layout()));
   });
-  useEffect(() => mouse?.subscribe((event) => take(() => follow(event))), [mouse, take]);
+  useEffect(() => mouse?.subscribe((event) => enqueue(() => handleMouse(event))), [mouse, enqueue]);
 }

@@ -44,10 +44,10 @@ export function useScreen(props: ScreenProps): {
   const isExitPending = useSyncExternalStore(props.exitPending.subscribe, props.exitPending.get);
 
   const at = timeTravel?.position().at ?? clock.now();
-  const modelOf = (of: UiState): ScreenModel => ({
+  const modelOf = (uiState: UiState): ScreenModel => ({
     ...loaded.current,
     view,
-    state: of,
+    state: uiState,
     columns,
     rows,
     now: at,
@@ -55,7 +55,7 @@ export function useScreen(props: ScreenProps): {
     play: playbackStateOf(timeTravel),
     recordedDrillReport: () => reportAt?.(at) ?? null,
     recording: recording?.state() ?? null,
-    refreshing: of.refreshing,
+    refreshing: uiState.refreshing,
     readOnly,
     theme,
     drills: drills && {
@@ -75,7 +75,7 @@ export function useScreen(props: ScreenProps): {
   const frame = useRef({ state: storedState, shown: drawn.layout, view, modelOf });
   frame.current = { state: storedState, shown: drawn.layout, view, modelOf };
 
-  const [made] = useState(() => {
+  const [{ context, effects }] = useState(() => {
     const layout = (): ScreenLayout => {
       if (frame.current.state !== latest.current) {
         const { modelOf: model } = frame.current;
@@ -94,7 +94,7 @@ export function useScreen(props: ScreenProps): {
       state: () => latest.current,
       setState(wanted) {
         const before = latest.current;
-        latest.current = hands.reduce((after, effects) => effects.adjust?.(before, after) ?? after, wanted);
+        latest.current = effects.reduce((after, feature) => feature.adjust?.(before, after) ?? after, wanted);
         pacer.scheduleKeyFrame(() => setState(latest.current));
       },
       view: () => frame.current.view,
@@ -103,34 +103,30 @@ export function useScreen(props: ScreenProps): {
       redraw,
       loaded,
     };
-    const hands: readonly FeatureEffects[] = [
+    const effects: readonly FeatureEffects[] = [
       layerLoaderEffects(context),
-      ...features.map(({ createEffects: make }) => make(context)),
+      ...features.map(({ createEffects }) => createEffects(context)),
     ];
-    return { context, effects: hands };
+    return { context, effects };
   });
-  const { effects: hands } = made;
   useEffect(() => {
-    const cleanups = hands.map((effects) => effects.start?.());
+    const cleanups = effects.map((feature) => feature.start?.());
     return () => {
       for (const cleanup of cleanups) cleanup?.();
     };
-  }, [hands]);
+  }, [effects]);
   // biome-ignore lint/correctness/useHookAtTopLevel: the effects and their order never change
-  for (const effects of hands) effects.useFrame?.({ state: storedState, shown: drawn.layout });
-  return { ...made, drawn };
+  for (const feature of effects) feature.useFrame?.({ state: storedState, shown: drawn.layout });
+  return { context, effects, drawn };
 }
 
-/**
- * Loads the code that draws layers in the background, after the first frame. Keys pressed before it is loaded wait for
- * it, except the quit keys.
- */
+/** Loads the code that draws layers after the first frame. Keys other than the quit keys wait until it is loaded. */
 function layerLoaderEffects({ loaded }: FeatureContext): FeatureEffects {
   let loading: Promise<void> | null = null;
   const load = async (): Promise<void> => {
     try {
       const { drawLayers } = await import('./draw-layers.ts');
-      loaded.current = { ...loaded.current, drawLayers: drawLayers };
+      loaded.current = { ...loaded.current, drawLayers };
     } finally {
       loading = null;
     }

@@ -2,11 +2,11 @@ import { useEffect, useReducer, useRef, useSyncExternalStore } from 'react';
 import type { MonitorStore, StackView } from '../../monitor/types.ts';
 
 /** Returns the latest view or, while the display is paused, the view from when the pause began. */
-export function useStackView(store: MonitorStore, holding: boolean): StackView | null {
+export function useStackView(store: MonitorStore, isPaused: boolean): StackView | null {
   const latest = useSyncExternalStore(store.subscribe, store.get);
-  const held = useRef<StackView | null>(null);
-  held.current = holding ? (held.current ?? (latest && freezeView(latest))) : null;
-  return held.current ?? latest;
+  const frozen = useRef<StackView | null>(null);
+  frozen.current = isPaused ? (frozen.current ?? (latest && freezeView(latest))) : null;
+  return frozen.current ?? latest;
 }
 
 /** Freezes a view. Only its history keeps growing; everything else is immutable. */

@@ -19,16 +19,13 @@ export const writeChartLegend: readonly (readonly [TextSpan, wide: string, narro
 ];
 
 type Slice = { readonly acked: number; readonly failed: number; readonly indeterminate: number };
+type ChartOptions = { readonly columns: number; readonly injected: boolean; readonly whole: boolean };
 
 /**
  * Draws write outcomes as a strip with one glyph per time slice, newest last, and a bar at the fault injection. With
  * `whole`, slices are merged until the entire lane fits. Otherwise the newest slices are shown, right-aligned.
  */
-export function drawWriteChart(
-  lane: WriteHistogram,
-  options: { columns: number; injected: boolean; whole: boolean },
-): Spans {
-  const { columns, injected, whole } = options;
+export function drawWriteChart(lane: WriteHistogram, { columns, injected, whole }: ChartOptions): Spans {
   const slices = slicesOf(lane);
   const at = injected ? Math.max(0, Math.min(slices.length, Math.round(-lane.fromMs / lane.sliceMs))) : slices.length;
   const size = whole ? slicesPerGlyph(lane, columns) : 1;
@@ -60,7 +57,7 @@ function slicesOf(lane: WriteHistogram): Slice[] {
 
 function grouped(slices: readonly Slice[], size: number): Slice[] {
   if (size === 1) return [...slices];
-  const sum = (group: readonly Slice[], of: keyof Slice) => group.reduce((total, slice) => total + slice[of], 0);
+  const sum = (group: readonly Slice[], field: keyof Slice) => group.reduce((total, slice) => total + slice[field], 0);
   return Array.from({ length: Math.ceil(slices.length / size) }, (_, index) => {
     const group = slices.slice(index * size, (index + 1) * size);
     return { acked: sum(group, 'acked'), failed: sum(group, 'failed'), indeterminate: sum(group, 'indeterminate') };

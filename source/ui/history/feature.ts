@@ -6,24 +6,12 @@ import type { RecordingControls, TimePosition, TimeTravel } from '../../monitor/
 import { withoutStatusMessage, withStatusMessage } from '../connections/state-connections.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import type { PlaybackState } from '../frame/screen.ts';
-import {
-  activeFilterText,
-  closeTopLayer,
-  eventIdOf,
-  type ScreenLayout,
-  selectedEventKey,
-  toggleLayer,
-  type UiState,
-} from '../layers.ts';
+import type { ScreenLayout, UiState } from '../layers.ts';
+import { activeFilterText, closeTopLayer, eventIdOf, selectedEventKey, toggleLayer } from '../layers.ts';
 import { withoutLogMessage } from '../logs/state-logs.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
-import {
-  blockedIntentReason,
-  canControlPlayback,
-  type HistoryIntent,
-  isHistoryLayerOnTop,
-  withDisplayedTime,
-} from './state-history.ts';
+import type { HistoryIntent } from './state-history.ts';
+import { blockedIntentReason, canControlPlayback, isHistoryLayerOnTop, withDisplayedTime } from './state-history.ts';
 
 /** Browses the stack's history, replays recordings and makes new ones. */
 export const historyFeature: Feature = {
@@ -52,7 +40,7 @@ export const historyFeature: Feature = {
   createEffects: (context) => {
     const { dependencies, state, setState, layout, redraw } = context;
     const { timeTravel, recording } = dependencies;
-    const { perform } = pastEffects(context);
+    const { perform } = historyEffects(context);
     const showError = (text: string): void => setState(withStatusMessage(state(), text, true));
     return {
       perform: (intent) => perform(intent, layout()),
@@ -85,16 +73,16 @@ export function playbackStateOf(travel: TimeTravel | null): PlaybackState | null
 }
 
 /** Side effects of the history keys. It also refuses the keys that are unavailable in the past. */
-function pastEffects({ dependencies: { timeTravel, recording }, view, state, setState, env }: FeatureContext) {
+function historyEffects({ dependencies: { timeTravel, recording }, view, state, setState, env }: FeatureContext) {
   const showNote = (text: string): void => setState(withStatusMessage(withoutLogMessage(state()), text));
 
-  /** Moves in time and updates the state. If the position did not change, shows the message `none`. */
-  const move = (service: TimeTravel, by: () => void, none: string): void => {
+  /** Moves in time and updates the state. If the position did not change, shows `message`. */
+  const move = (service: TimeTravel, navigate: () => void, message: string): void => {
     const before = service.position();
-    by();
+    navigate();
     const after = service.position();
     const next = withDisplayedTime(withoutStatusMessage(withoutLogMessage(state())), displayedHistoryTime(service));
-    setState(hasMoved(before, after) ? next : withStatusMessage(next, none));
+    setState(hasMoved(before, after) ? next : withStatusMessage(next, message));
   };
 
   /** Whether an event or incident predates the retained history. It is listed, but cannot be navigated to. */
@@ -130,8 +118,8 @@ function pastEffects({ dependencies: { timeTravel, recording }, view, state, set
     setState({ ...next, selected: { ...next.selected, timeline: String(event.id) } });
   };
 
-  const play = (by: () => void): void => {
-    by();
+  const play = (control: () => void): void => {
+    control();
     setState(withoutStatusMessage(withoutLogMessage(state())));
   };
 

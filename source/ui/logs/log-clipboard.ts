@@ -6,11 +6,7 @@ type Env = Readonly<Record<string, string | undefined>>;
 const maxBase64Length = 74_000;
 
 /** Returns as many whole lines as fit in the clipboard. If even the first line is too long, it is truncated. */
-export function fitToClipboard(lines: readonly string[]): {
-  readonly text: string;
-  readonly lines: number;
-  readonly isTruncated: boolean;
-} {
+export function fitToClipboard(lines: readonly string[]): { text: string; lines: number; isTruncated: boolean } {
   const maxBytes = Math.floor(maxBase64Length / 4) * 3;
   const kept: string[] = [];
   let size = 0;
@@ -24,11 +20,8 @@ export function fitToClipboard(lines: readonly string[]): {
   if (kept.length > 0 || lines.length === 0)
     return { text: kept.join('\n'), lines: kept.length, isTruncated: kept.length < lines.length };
   // Drop a multi-byte character that the truncation split.
-  const text = Buffer.from(first)
-    .subarray(0, maxBytes)
-    .toString()
-    .replace(/\ufffd$/, '');
-  return { text, lines: 1, isTruncated: true };
+  const start = Buffer.from(first).toString('utf8', 0, maxBytes);
+  return { text: start.replace(/\ufffd$/, ''), lines: 1, isTruncated: true };
 }
 
 /** Builds the sequence that sets the user's terminal clipboard, even over SSH (OSC 52; see xterm's ctlseqs). */
@@ -48,8 +41,8 @@ export function wrapForMultiplexer(plain: string, env: Env): string {
 }
 
 /**
- * Sets the terminal's clipboard. Inside tmux it runs tmux itself, which works regardless of options (by default, 3.3
- * accepts neither sequence from a program). If that fails, or outside tmux, it uses OSC 52.
+ * Sets the terminal's clipboard. Inside tmux, runs the `tmux` command, which works regardless of options (by default,
+ * tmux 3.3 ignores OSC 52 from programs, plain or wrapped). If that fails, or outside tmux, sends OSC 52.
  */
 export async function setClipboard(text: string, env: Env, write: (sequence: string) => void): Promise<void> {
   if (env.TMUX && (await loadBuffer(text, env))) return;

@@ -19,6 +19,7 @@ import {
   openLogLayer,
   openSavePrompt,
   reduceLog,
+  resumeFollowing,
   updateLogLayer,
   withLogMessage,
   withoutLogMessage,
@@ -45,16 +46,8 @@ function currentFolder(): string {
 export type LogEffects = ReturnType<typeof createLogEffects>;
 
 /** Side effects of the log keys. The reducer handles their effect on the screen. */
-export function createLogEffects({
-  logs,
-  view,
-  state,
-  setState,
-  now,
-  write,
-  env,
-  folder = currentFolder,
-}: LogEffectsContext) {
+export function createLogEffects(context: LogEffectsContext) {
+  const { logs, view, state, setState, now, write, env, folder = currentFolder } = context;
   const showMessage = (text: string): void => setState(withLogMessage(state(), text));
 
   /** Returns the marked lines that are still in the buffer, in log order. Null if no line is marked. */
@@ -73,8 +66,8 @@ export function createLogEffects({
       ? 'the marked lines are no longer in the buffer'
       : `no lines to ${verb}`;
 
-  const copy = (shown: ScreenLayout): void => {
-    const cursor = shown.log?.step(findLogLayer(state())?.cursor ?? null, 0) ?? null;
+  const copy = (layout: ScreenLayout): void => {
+    const cursor = layout.log?.step(findLogLayer(state())?.cursor ?? null, 0) ?? null;
     const chosen = markedLines() ?? (cursor === null ? [] : [cursor]);
     if (chosen.length === 0) {
       showMessage(noLinesMessage('copy'));
@@ -91,9 +84,9 @@ export function createLogEffects({
     void setClipboard(clipping.text, env, write);
   };
 
-  const save = (shown: ScreenLayout, typed: string): void => {
+  const save = (layout: ScreenLayout, typed: string): void => {
     const path = resolveTypedPath(typed, folder(), env.HOME ?? homedir());
-    const slots = markedLines()?.map(({ slot }) => slot) ?? shown.log?.slots() ?? [];
+    const slots = markedLines()?.map(({ slot }) => slot) ?? layout.log?.slots() ?? [];
     if (slots.length === 0) {
       setState(withLogMessage(closeTopLayer(state()), noLinesMessage('save')));
       return;
@@ -106,42 +99,40 @@ export function createLogEffects({
       .then(showMessage);
   };
 
-  const goTo = (shown: ScreenLayout, typed: string): void => {
+  const goTo = (layout: ScreenLayout, typed: string): void => {
     const top = state().layers.at(-1);
     const moment = parseTimeInput(typed, now());
     if (top?.kind !== 'log-time') return;
-    if (moment === null || shown.log === null) {
+    if (moment === null || layout.log === null) {
       setState(withPromptError(state(), top, 'invalid time; use 21:04, 21:04:11, 10m, 1h30m or 2026-11-23T21:04:11'));
       return;
     }
-    setState(scrollToTime(closeTopLayer(state()), moment.ms, shown.log));
+    setState(scrollToTime(closeTopLayer(state()), moment.ms, layout.log));
   };
 
   /** Scrolls the log to a time, or as close to it as the buffered lines allow. */
-  const scrollToTime = (before: UiState, ms: number, shown: LogLayout): UiState => {
-    const line = shown.at(ms);
+  const scrollToTime = (before: UiState, ms: number, layout: LogLayout): UiState => {
+    const line = layout.at(ms);
     if (line === null) return withLogMessage(before, `no log lines at or after ${formatTimeOfDay(ms)}`);
-    return updateLogLayer(
-      { ...moveToLogLine(before, line, shown), pendingLogTime: null },
-      { message: startsLaterMessage(shown, ms) },
-    );
+    const moved = { ...moveToLogLine(before, line, layout), pendingLogTime: null };
+    return updateLogLayer(moved, { message: startsLaterMessage(layout, ms) });
   };
 
   /** Returns a message if the buffer starts after the requested time, otherwise null. */
-  const startsLaterMessage = (shown: LogLayout, ms: number): string | null => {
-    const first = shown.first();
-    const oldest = first === null ? null : shown.ms(first);
+  const startsLaterMessage = (layout: LogLayout, ms: number): string | null => {
+    const first = layout.first();
+    const oldest = first === null ? null : layout.ms(first);
     return oldest !== null && oldest > ms ? `the log buffer starts at ${formatTimeOfDay(oldest)}` : null;
   };
 
-  const jump = (shown: ScreenLayout): void => {
+  const jump = (layout: ScreenLayout): void => {
     const log = state().layers.at(-1);
     if (log?.kind !== 'log') {
-      setState(openLogLayer(state(), null, selectedEventTime(state(), shown, view())));
+      setState(openLogLayer(state(), null, selectedEventTime(state(), layout, view())));
       return;
     }
-    const line = shown.log?.step(log.cursor, 0) ?? null;
-    const ms = (line === null ? null : shown.log?.ms(line)) ?? now();
+    const line = layout.log?.step(log.cursor, 0) ?? null;
+    const ms = (line === null ? null : layout.log?.ms(line)) ?? now();
     const next = selectNearestEvent(state(), view()?.events ?? [], ms);
     if (next === null) showMessage('the timeline has no events yet');
     else setState(next);
@@ -151,25 +142,25 @@ export function createLogEffects({
     model: createLogsModel(logs),
 
     /** Handles a key that has side effects. Returns false to leave the key to the reducer. */
-    perform(intent: KeyIntent, shown: ScreenLayout): boolean {
+    perform(intent: KeyIntent, layout: ScreenLayout): boolean {
       const top = state().layers.at(-1);
       switch (intent.ui) {
         case 'logs': {
           if (top?.kind === 'log') {
             setState(closeTopLayer(state()));
           } else {
-            const { services, at } = selectedLogTarget(state(), shown, view());
+            const { services, at } = selectedLogTarget(state(), layout, view());
             setState(openLogLayer(state(), services, at));
           }
           return true;
         }
         case 'log-jump':
-          jump(shown);
+          jump(layout);
           return true;
         case 'log-hit': {
           const search = logs.finder.state;
           if (search === null || search.caughtUp) return false;
-          const next = reduceLog(withoutLogMessage(state()), intent, shown);
+          const next = reduceLog(withoutLogMessage(state()), intent, layout);
           const message = findLogLayer(next)?.message ?? null;
           setState(message === null ? next : withLogMessage(next, `${message} (still searching)`));
           return true;
@@ -183,22 +174,17 @@ export function createLogEffects({
           return true;
         case 'log-clear':
           logs.buffer.clear();
-          setState(
-            updateLogLayer(
-              { ...state(), pendingLogTime: null },
-              { cursor: null, top: null, marked: [], message: 'log cleared' },
-            ),
-          );
+          setState(updateLogLayer(resumeFollowing(state()), { marked: [], message: 'log cleared' }));
           return true;
         case 'log-copy':
-          copy(shown);
+          copy(layout);
           return true;
         case 'log-save':
           setState(openSavePrompt(state(), defaultLogFilePath(now(), folder(), tmpdir())));
           return true;
         case 'accept':
-          if (top?.kind === 'log-save') save(shown, top.typed);
-          else if (top?.kind === 'log-time') goTo(shown, top.typed);
+          if (top?.kind === 'log-save') save(layout, top.typed);
+          else if (top?.kind === 'log-time') goTo(layout, top.typed);
           else return false;
           return true;
         default:
@@ -226,11 +212,11 @@ export function createLogEffects({
       return stopped ? updateLogLayer(after, { pausedAt: logs.buffer.counts.added }) : after;
     },
 
-    /** Scrolls the log to the time in `pendingLogTime` once its lines have loaded. Call it for as long as `pendingLogTime` is set. */
-    scrollToPendingTime(shown: ScreenLayout): void {
+    /** Scrolls the log to `pendingLogTime` as its lines load. Call this repeatedly while that time is set. */
+    scrollToPendingTime(layout: ScreenLayout): void {
       const [goal, log] = [state().pendingLogTime, findLogLayer(state())];
-      if (goal === null || log === null || shown.log === null) return;
-      const line = shown.log.at(goal);
+      if (goal === null || log === null || layout.log === null) return;
+      const line = layout.log.at(goal);
       const { services } = log;
       const states = logs.follower.sources
         .filter(({ source }) => isLogSourceSelected(source, services))
@@ -244,9 +230,9 @@ export function createLogEffects({
       const moved = log.cursor === null || !isSameLogLine(log.cursor, line);
       if (!moved && !done) return;
       // The lines read so far do not count as new.
-      const next = updateLogLayer(moved ? moveToLogLine(state(), line, shown.log) : state(), {
+      const next = updateLogLayer(moved ? moveToLogLine(state(), line, layout.log) : state(), {
         pausedAt: logs.buffer.counts.added,
-        message: done ? startsLaterMessage(shown.log, goal) : null,
+        message: done ? startsLaterMessage(layout.log, goal) : null,
       });
       setState(done ? { ...next, pendingLogTime: null } : next);
     },

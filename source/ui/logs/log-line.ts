@@ -65,12 +65,9 @@ export type LogLineFlags = {
 };
 
 /** Renders a log line as rows, each exactly as wide as the gutter plus the painter's columns. */
-export function drawLogLine(
-  slot: number,
-  flags: LogLineFlags,
-  { buffer, gutter, painter, theme, columns }: LogLineContext,
-): readonly string[] {
-  if (buffer.kind(slot) === 'note') return [noteRow(slot, flags, { buffer, gutter, painter, theme, columns })];
+export function drawLogLine(slot: number, flags: LogLineFlags, context: LogLineContext): readonly string[] {
+  const { buffer, gutter, painter, theme } = context;
+  if (buffer.kind(slot) === 'note') return [noteRow(slot, flags, context)];
   const before = gutterSpans(slot, flags, buffer, gutter);
   const blank: Spans = [span(' '.repeat(gutter.columns))];
   const level = buffer.level(slot);

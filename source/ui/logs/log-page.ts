@@ -15,7 +15,7 @@ const empty: LogPage = { slots: [], above: 0, cursor: null };
 export function logPageOf(
   layer: Pick<LogLayer, 'cursor' | 'top'>,
   buffer: LogBuffer,
-  window: FilteredLogView,
+  view: FilteredLogView,
   rows: number,
   heightOf: (slot: number) => number,
 ): LogPage {
@@ -24,7 +24,7 @@ export function logPageOf(
   /** Collects lines backwards from a position until `maxRows` rows are filled. */
   const collectBackwards = (from: number, maxRows: number): { readonly positions: number[]; readonly used: number } => {
     const positions: number[] = [];
-    const next = window.walk(from, -1);
+    const next = view.walk(from, -1);
     let used = 0;
     while (used < maxRows) {
       const position = next();
@@ -42,7 +42,7 @@ export function logPageOf(
       : { slots: slotsOf(positions), above: Math.max(0, used - rows), cursor: null };
   }
 
-  const cursor = window.nearestPosition(layer.cursor);
+  const cursor = view.nearestPosition(layer.cursor);
   if (cursor < 0) return empty;
   const cursorSlot = buffer.slotAt(cursor);
 
@@ -63,7 +63,7 @@ export function logPageOf(
       cursor: cursorSlot,
     };
   };
-  const from = (first: number): LogPage => filled(first, [], window.walk(first - 1, 1), 0);
+  const from = (first: number): LogPage => filled(first, [], view.walk(first - 1, 1), 0);
   const centered = (): LogPage => {
     const maxRows = Math.max(0, Math.min(Math.floor(rows / 2), rows - heightOf(cursorSlot)));
     const before = collectBackwards(cursor, maxRows);
@@ -71,9 +71,9 @@ export function logPageOf(
   };
 
   if (layer.top === null) return centered();
-  const top = window.nearestPosition(layer.top);
+  const top = view.nearestPosition(layer.top);
   const forward = cursor >= top;
-  const next = window.walk(forward ? top - 1 : cursor - 1, 1);
+  const next = view.walk(forward ? top - 1 : cursor - 1, 1);
   const goal = forward ? cursor : top;
   const visited: number[] = [];
   let used = 0;

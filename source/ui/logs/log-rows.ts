@@ -17,7 +17,7 @@ export type LogDisplayText = {
   readonly omittedBytes: number;
 };
 
-/** One screen row of a log line: a range of its text, with a prefix (`prefix`) and a suffix (`hint`). */
+/** One screen row of a log line: a range of its text, between `prefix` and a `hint` about hidden text. */
 export type LogTextRow = {
   readonly from: number;
   readonly to: number;
@@ -107,11 +107,8 @@ export type RowPaintOptions = {
 };
 
 /** Renders a row at exactly the width it was laid out for. */
-export function paintRow(
-  { text, runs }: LogDisplayText,
-  row: LogTextRow,
-  { theme, base, marks, isSelected }: RowPaintOptions,
-): string {
+export function paintRow({ text, runs }: LogDisplayText, row: LogTextRow, options: RowPaintOptions): string {
+  const { theme, base, marks, isSelected } = options;
   const { paint } = theme;
   const faint = isSelected ? paint.inverse : paint.faint;
   const rest = isSelected ? paint.inverse : (blank: string) => blank;

@@ -18,15 +18,15 @@ const boilerplateFields = new Set(['pid', 'role']);
 export function logDisplayTextOf(
   buffer: LogBuffer,
   slot: number,
-  look: LogDisplayOptions,
+  display: LogDisplayOptions,
   columns: number,
 ): LogDisplayText {
   const original = buffer.bytes(slot);
   // If a line overwrites itself with carriage returns, like a progress bar, show its last state as a terminal would.
-  const bytes = look.raw || original.length < 2 ? original : original.subarray(original.lastIndexOf(13, -2) + 1);
+  const bytes = display.raw || original.length < 2 ? original : original.subarray(original.lastIndexOf(13, -2) + 1);
   // A character can take four bytes, and invisible escape codes take more.
   const maxBytes = columns * 4 + 1024;
-  const asObject = !look.raw && bytes[0] === brace && bytes.length <= maxJsonLineBytes;
+  const asObject = !display.raw && bytes[0] === brace && bytes.length <= maxJsonLineBytes;
   let end = asObject || bytes.length <= maxBytes ? bytes.length : maxBytes;
   // Never cut inside a UTF-8 character.
   while (end < bytes.length && ((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
@@ -34,10 +34,10 @@ export function logDisplayTextOf(
   const line = bytes.toString('utf8', 0, end);
 
   const maxLength = columns * 2 + 64;
-  if (look.raw) return { ...joined(piecesFor(line, look.ansi, maxLength)), omittedBytes };
+  if (display.raw) return { ...joined(piecesFor(line, display.ansi, maxLength)), omittedBytes };
   const { message, format, fields: all } = parseLogLine(line);
   const fields = format === 'json' ? all : all.filter(([name]) => !boilerplateFields.has(name));
-  const shown = joined(piecesFor(message, look.ansi, maxLength));
+  const shown = joined(piecesFor(message, display.ansi, maxLength));
   if (fields.length === 0) return { ...shown, omittedBytes };
   let { text } = shown;
   const from = text.length;

@@ -31,17 +31,10 @@ export function logTitleAndPosition(
     (text): Spans => [span('Logs', 'strong'), span(' ── ', 'faint'), span(text), span(' · '), ...state],
   );
   const evicted = counts.lost;
-  const lost = evicted === 0 ? [''] : [` · ${formatCount(evicted)} evicted`];
+  const suffix = evicted === 0 ? '' : ` · ${formatCount(evicted)} evicted`;
+  const end = range === null ? '' : `${formatCount(range.last)} of ${formatCount(range.of)}`;
   const corners =
-    range === null
-      ? lost.map((text) => text.slice(3))
-      : [
-          ...lost.map(
-            (text) => `${formatCount(range.first)}–${formatCount(range.last)} of ${formatCount(range.of)}${text}`,
-          ),
-          ...lost.map((text) => `${formatCount(range.last)} of ${formatCount(range.of)}${text}`),
-          ...(evicted === 0 ? [] : [`${formatCount(range.last)} of ${formatCount(range.of)}`]),
-        ];
+    range === null ? [suffix.slice(3)] : [`${formatCount(range.first)}–${end}${suffix}`, end + suffix, end];
   // Shorten the service list first, then the counts. Drop the counts before truncating the shortest service list.
   for (const corner of [...corners, ''])
     for (const title of titles)
@@ -58,12 +51,9 @@ function describeServices(chosen: readonly string[] | null, known: readonly stri
   if (names.length < 2) return [names[0] ?? 'no service'];
   const hidden = known.filter((name) => !chosen.includes(name));
   const few = hidden.length > 0 && hidden.length < 3 && hidden.length < names.length;
-  return [
-    ...(few
-      ? [`all but ${formatList(hidden.map((name) => sanitizeText(name)))}`]
-      : [names.join(', '), formatList(names)]),
-    plural(names.length, 'service'),
-  ];
+  const count = plural(names.length, 'service');
+  if (few) return [`all but ${formatList(hidden.map((name) => sanitizeText(name)))}`, count];
+  return [names.join(', '), formatList(names), count];
 }
 
 /** Describes a level filter: `warning and above`, `only error`, `all levels but debug`. */
@@ -80,7 +70,7 @@ function levelsText(shown: readonly LogLevel[]): string {
 /** Builds the status line of messages, errors and active filters, most important first. Empty if there are none. */
 export function logStatusLine(
   layer: LogLayer,
-  look: LogDisplayOptions,
+  display: LogDisplayOptions,
   logs: LogPipeline,
   hidden: 'left' | 'right' | 'raw' | null,
 ): Spans {
@@ -92,23 +82,14 @@ export function logStatusLine(
     ...(layer.levels === null ? [] : [[span(levelsText(layer.levels))]]),
     ...(layer.marked.length === 0 ? [] : [[span(`${formatCount(layer.marked.length)} marked`)]]),
   ];
-  return joinSpans(
-    [
-      message,
-      streamError,
-      ...searchSpans(layer, look, logs),
-      hiddenSpans(hidden, look),
-      ...filters,
-      streamSpans(layer.services, logs),
-    ],
-    ' · ',
-  );
+  const search = [...searchSpans(layer, display, logs), hiddenSpans(hidden, display)];
+  return joinSpans([message, streamError, ...search, ...filters, streamSpans(layer.services, logs)], ' · ');
 }
 
 /** The displayed pattern is truncated to this length, so that the hit count after it stays visible. */
 const maxPatternColumns = 32;
 
-function searchSpans(layer: LogLayer, look: LogDisplayOptions, { finder }: LogPipeline): Spans[] {
+function searchSpans(layer: LogLayer, display: LogDisplayOptions, { finder }: LogPipeline): Spans[] {
   if (layer.filter === '') return [];
   const search = finder.state;
   const pattern = span(`/${truncateEnd(sanitizeText(layer.filter), maxPatternColumns)}`, 'strong');
@@ -116,7 +97,9 @@ function searchSpans(layer: LogLayer, look: LogDisplayOptions, { finder }: LogPi
   if (search.error !== null)
     return [[pattern, span(' '), levelMark('degraded'), span(` ${sanitizeText(search.error)}`, 'strong')]];
   const hits = ` ${formatCount(search.hits)} ${search.hits === 1 ? 'match' : 'matches'}`;
-  const only = layer.onlyMatches ? [[span(look.context === 0 ? 'only matches' : `only matches ±${look.context}`)]] : [];
+  const only = layer.onlyMatches
+    ? [[span(display.context === 0 ? 'only matches' : `only matches ±${display.context}`)]]
+    : [];
   return [[pattern, span(search.caughtUp ? hits : `${hits} so far`)], ...only];
 }
 

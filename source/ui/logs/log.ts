@@ -32,7 +32,7 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
   const framed = (content: readonly string[], { title, corner }: ReturnType<typeof logTitleAndPosition>) =>
     drawFrame({ frame, columns: body.columns, lines: body.lines, focused: true, title, corner }, content, theme);
   const { buffer, finder, follower } = logs;
-  const window = logWindowOf(layer, display.context, logs);
+  const view = filterLog(layer, display.context, logs);
   // A search always has a status line, so the page content cannot make that line appear or disappear.
   const hasStatus = logStatusLine(layer, display, logs, null).length > 0;
   const rows = Math.max(1, inside.lines - (hasStatus ? 1 : 0));
@@ -48,16 +48,10 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
   );
   const gutter = createLogGutter(chosen, stamps, body.columns);
   const columns = Math.max(1, inside.columns - gutter.columns);
-  const painter = createLogPainter(buffer, finder, {
-    display,
-    theme,
-    columns,
-    rows,
-    shift: display.wrap ? 0 : layer.scrollX,
-  });
-  const page = logPageOf(layer, buffer, window, rows, (slot) =>
-    buffer.kind(slot) === 'note' ? 1 : painter.height(slot),
-  );
+  const shift = display.wrap ? 0 : layer.scrollX;
+  const painter = createLogPainter(buffer, finder, { display, theme, columns, rows, shift });
+  const heightOf = (slot: number) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot));
+  const page = logPageOf(layer, buffer, view, rows, heightOf);
 
   const marked = new Set(layer.marked.flatMap((line) => (buffer.contains(line) ? [line.slot] : [])));
   const searching = finder.state !== null && finder.state.error === null;
@@ -65,12 +59,8 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
   const owners: number[] = [];
   const painted = page.slots.flatMap((slot, index) => {
     const hit = searching && finder.matches(slot);
-    const flags = {
-      marked: marked.has(slot),
-      hit,
-      cursor: slot === page.cursor,
-      context: searching && layer.onlyMatches && !hit,
-    };
+    const context = searching && layer.onlyMatches && !hit;
+    const flags = { marked: marked.has(slot), hit, cursor: slot === page.cursor, context };
     const drawn = drawLogLine(slot, flags, { buffer, gutter, painter, theme, columns: inside.columns });
     for (const _ of drawn) owners.push(index);
     return drawn;
@@ -97,7 +87,7 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
       ...emptyLayout,
       lines: buffer.size,
       page: Math.max(1, page.slots.length - 1),
-      log: { ids: idsOf(page, buffer), ...window.layout },
+      log: { ids: idsOf(page, buffer), ...view.layout },
       services: logServiceNames(logs),
       mouseTargetAt: (row) => ({
         pane: null,
@@ -108,14 +98,10 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
 }
 
 /** Filters the buffer by the layer's services and levels, and by the search if it is valid and matches-only mode is on. */
-function logWindowOf(layer: LogLayer, context: number, { buffer, finder, follower }: LogPipeline): FilteredLogView {
+function filterLog(layer: LogLayer, context: number, { buffer, finder, follower }: LogPipeline): FilteredLogView {
   const { services, levels, onlyMatches } = layer;
-  const sources =
-    services === null
-      ? null
-      : new Set(
-          follower.sources.flatMap(({ source }) => (isLogSourceSelected(source, services) ? [source.index] : [])),
-        );
+  const selected = follower.sources.filter(({ source }) => isLogSourceSelected(source, services));
+  const sources = services === null ? null : new Set(selected.map(({ source }) => source.index));
   const search = finder.state;
   const matches = search !== null && search.error === null ? (slot: number) => finder.matches(slot) : null;
   return createFilteredLogView(buffer, { sources, levels, matches, context: onlyMatches ? context : null });

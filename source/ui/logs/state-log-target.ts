@@ -16,18 +16,18 @@ export type LogTarget = {
 };
 
 /** Returns the selected row's service (all if it has none), at the selected event's time or else the displayed time. */
-export function selectedLogTarget(state: UiState, shown: ScreenLayout, view: StackView | null): LogTarget {
-  const selectedRow = selectedRowOf(state, shown);
+export function selectedLogTarget(state: UiState, layout: ScreenLayout, view: StackView | null): LogTarget {
+  const selectedRow = selectedRowOf(state, layout);
   if (view === null || selectedRow === null) return { services: null, at: state.past };
-  const at = selectedRow.pane === 'timeline' ? selectedEventTime(state, shown, view) : state.past;
+  const at = selectedRow.pane === 'timeline' ? selectedEventTime(state, layout, view) : state.past;
   const name = targetOfRow(view, selectedRow.pane, selectedRow.key)?.container;
   const container = view.snapshot.containers.find((row) => containerKeyOf(row) === name);
   return { services: container === undefined ? null : [displayName(container)], at };
 }
 
 /** Returns the time of the selected event, or null if there is none. */
-export function selectedEventTime(state: UiState, shown: ScreenLayout, view: StackView | null): number | null {
-  const key = selectedEventKey(state, shown.keys);
+export function selectedEventTime(state: UiState, layout: ScreenLayout, view: StackView | null): number | null {
+  const key = selectedEventKey(state, layout.keys);
   return view?.events.find(({ id }) => key !== undefined && String(id) === eventIdOf(key))?.at ?? null;
 }
 

@@ -1,14 +1,7 @@
 import type { KeyIntent } from '../../keys/types.ts';
 import { type LogLineId, logLevels } from '../../logs/types.ts';
-import {
-  clampIndex,
-  closeTopLayer,
-  type LogDialogLayer,
-  replaceTopLayer,
-  type ScreenLayout,
-  toggleLayer,
-  type UiState,
-} from '../layers.ts';
+import type { LogDialogLayer, ScreenLayout, UiState } from '../layers.ts';
+import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer } from '../layers.ts';
 import type { LogDisplayOptions, LogFilterMenuLayer, LogIntent, LogLayer, LogLayout } from './log-types.ts';
 
 type Prompt = Extract<LogDialogLayer, { typed: string }>;
@@ -35,7 +28,7 @@ const newLog = (services: readonly string[] | null): LogLayer => ({
 export const findLogLayer = (state: UiState): LogLayer | null =>
   state.layers.find((layer) => layer.kind === 'log') ?? null;
 
-const onTop = (state: UiState): LogLayer | null => {
+const topLogLayer = (state: UiState): LogLayer | null => {
   const top = state.layers.at(-1);
   return top?.kind === 'log' ? top : null;
 };
@@ -52,8 +45,8 @@ export const updateLogLayer = (state: UiState, change: Partial<LogLayer>): UiSta
 export const withLogMessage = (state: UiState, message: string): UiState => updateLogLayer(state, { message });
 
 export const withoutLogMessage = (state: UiState): UiState => {
-  const said = findLogLayer(state)?.message ?? null;
-  return said === null ? state : updateLogLayer(state, { message: null });
+  const message = findLogLayer(state)?.message ?? null;
+  return message === null ? state : updateLogLayer(state, { message: null });
 };
 
 /** Opens a log for `services` (null for all) at time `at` (null to follow the newest line). */
@@ -65,7 +58,7 @@ export const openLogLayer = (state: UiState, services: readonly string[] | null,
 export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
   const top = state.layers.at(-1);
   if (intent.ui === 'toggle' || intent.ui === 'all') return top?.kind === 'log-levels' || top?.kind === 'log-services';
-  const log = onTop(state);
+  const log = topLogLayer(state);
   const isLogOrEvents = top?.kind === 'events' || log !== null;
   if (intent.ui === 'logs') return state.logs && (top === undefined || top.kind === 'detail' || isLogOrEvents);
   if (intent.ui === 'log-jump')
@@ -87,45 +80,38 @@ export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
 }
 
 /** Returns the state after a log key. The logs feature handles its side effects. */
-export function reduceLog(state: UiState, intent: LogIntent, shown: ScreenLayout): UiState {
+export function reduceLog(state: UiState, intent: LogIntent, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return applyToggle(state, top, intent, shown);
-  const log = onTop(state);
+  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return applyToggle(state, top, intent, layout);
+  const log = topLogLayer(state);
   if (log === null) return state;
-  const withOptions = (change: Partial<LogDisplayOptions>): UiState => ({
-    ...state,
-    logDisplay: { ...state.logDisplay, ...change },
-  });
+  const { logDisplay } = state;
+  const { timestamps, wrap, raw, ansi, context } = logDisplay;
+  const withOptions = (change: Partial<LogDisplayOptions>) => ({ ...state, logDisplay: { ...logDisplay, ...change } });
   switch (intent.ui) {
     case 'log-follow':
-      return log.cursor === null ? pauseLog(state, shown.log) : resumeFollowing(state);
+      return log.cursor === null ? pauseLog(state, layout.log) : resumeFollowing(state);
     case 'log-stamps':
-      return withOptions({ timestamps: nextStamps[state.logDisplay.timestamps] });
+      return withOptions({ timestamps: nextStamps[timestamps] });
     case 'log-wrap':
-      return replaceTopLayer(withOptions({ wrap: !state.logDisplay.wrap }), { ...log, scrollX: 0 });
+      return replaceTopLayer(withOptions({ wrap: !wrap }), { ...log, scrollX: 0 });
     case 'log-raw':
-      return withLogMessage(
-        withOptions({ raw: !state.logDisplay.raw }),
-        state.logDisplay.raw ? 'showing parsed lines' : 'showing raw lines',
-      );
+      return withLogMessage(withOptions({ raw: !raw }), raw ? 'showing parsed lines' : 'showing raw lines');
     case 'log-ansi':
-      return withLogMessage(
-        withOptions({ ansi: !state.logDisplay.ansi }),
-        state.logDisplay.ansi ? 'ANSI colours off' : 'ANSI colours on',
-      );
+      return withLogMessage(withOptions({ ansi: !ansi }), ansi ? 'ANSI colours off' : 'ANSI colours on');
     case 'log-context':
-      return withOptions({ context: clampIndex(state.logDisplay.context + intent.by, maxContextLines) });
+      return withOptions({ context: clampIndex(context + intent.by, maxContextLines) });
     case 'log-shift':
       return replaceTopLayer(state, { ...log, scrollX: Math.max(0, log.scrollX + intent.by * shiftBy) });
     case 'log-only':
       return replaceTopLayer(state, { ...log, onlyMatches: !log.onlyMatches });
     case 'log-hit':
-      return toHit(state, log, intent.by, shown.log);
+      return moveToMatch(state, log, intent.by, layout.log);
     case 'log-mark':
-      return toggleLineMark(state, log, shown.log);
+      return toggleLineMark(state, log, layout.log);
     case 'log-levels':
     case 'log-services':
-      return toggleLayer(state, { kind: intent.ui, index: initialMenuIndex(intent.ui, log, shown), changed: false });
+      return toggleLayer(state, { kind: intent.ui, index: initialMenuIndex(intent.ui, log, layout), changed: false });
     case 'log-time':
       return toggleLayer(state, { kind: 'log-time', typed: '', error: null });
     default:
@@ -136,26 +122,26 @@ export function reduceLog(state: UiState, intent: LogIntent, shown: ScreenLayout
 const nextStamps = { none: 'time', time: 'full', full: 'relative', relative: 'none' } as const;
 
 /** Switches to follow mode, which keeps the newest line visible. */
-const resumeFollowing = (state: UiState): UiState => ({
+export const resumeFollowing = (state: UiState): UiState => ({
   ...updateLogLayer(state, { cursor: null, top: null }),
   pendingLogTime: null,
 });
 
 /** Pauses following at the lines currently on screen. */
-export function pauseLog(state: UiState, shown: LogLayout | null): UiState {
+export function pauseLog(state: UiState, layout: LogLayout | null): UiState {
   const log = findLogLayer(state);
-  const cursor = shown?.last() ?? null;
-  if (log === null || log.cursor !== null || shown === null || cursor === null) return state;
+  const cursor = layout?.last() ?? null;
+  if (log === null || log.cursor !== null || layout === null || cursor === null) return state;
   return {
-    ...updateLogLayer(state, { cursor: shown.ids.at(-1) ?? cursor, top: shown.ids[0] ?? cursor }),
+    ...updateLogLayer(state, { cursor: layout.ids.at(-1) ?? cursor, top: layout.ids[0] ?? cursor }),
     pendingLogTime: null,
   };
 }
 
 /** Moves the cursor to a line, scrolling only if the line is not already visible. */
-export function moveToLogLine(state: UiState, line: LogLineId, shown: LogLayout): UiState {
-  const visible = shown.ids.some((id) => isSameLogLine(id, line));
-  const top = visible ? shown.ids[0] : shown.step(line, -Math.floor(shown.ids.length / 3));
+export function moveToLogLine(state: UiState, line: LogLineId, layout: LogLayout): UiState {
+  const visible = layout.ids.some((id) => isSameLogLine(id, line));
+  const top = visible ? layout.ids[0] : layout.step(line, -Math.floor(layout.ids.length / 3));
   return updateLogLayer(state, { cursor: line, top: top ?? line });
 }
 
@@ -165,100 +151,96 @@ type Move = Extract<KeyIntent, { ui: 'move' | 'page' | 'jump' }>;
  * Moves the cursor in a log. Moving up pauses following, and moving down past the newest line resumes it. Paging
  * scrolls the view together with the cursor.
  */
-export function moveInLog(state: UiState, log: LogLayer, intent: Move, shown: LogLayout | null): UiState {
-  if (shown === null) return state;
+export function moveInLog(state: UiState, log: LogLayer, intent: Move, layout: LogLayout | null): UiState {
+  if (layout === null) return state;
   if (intent.ui === 'jump') {
-    const first = shown.first();
+    const first = layout.first();
     if (intent.to === 'last' || first === null) return resumeFollowing(state);
     return { ...updateLogLayer(state, { cursor: first, top: first }), pendingLogTime: null };
   }
-  if (intent.ui === 'move') return stepInLog(state, log, intent.by, false, shown);
-  const lines = Math.max(1, shown.ids.length - 1);
-  return stepInLog(state, log, Math.trunc(intent.by * lines) || Math.sign(intent.by), true, shown);
+  if (intent.ui === 'move') return stepInLog(state, log, intent.by, false, layout);
+  const lines = Math.max(1, layout.ids.length - 1);
+  return stepInLog(state, log, Math.trunc(intent.by * lines) || Math.sign(intent.by), true, layout);
 }
 
 /** Scrolls the view and the cursor together by `by` lines. */
-export const scrollLog = (state: UiState, log: LogLayer, by: number, shown: LogLayout | null): UiState =>
-  shown === null ? state : stepInLog(state, log, by, true, shown);
+export const scrollLog = (state: UiState, log: LogLayer, by: number, layout: LogLayout | null): UiState =>
+  layout === null ? state : stepInLog(state, log, by, true, layout);
 
-function stepInLog(state: UiState, log: LogLayer, by: number, scrolls: boolean, shown: LogLayout): UiState {
+function stepInLog(state: UiState, log: LogLayer, by: number, scrolls: boolean, layout: LogLayout): UiState {
   if (log.cursor === null && by > 0) return state;
-  const [here, to] = [shown.step(log.cursor, 0), shown.step(log.cursor, by)];
+  const [here, to] = [layout.step(log.cursor, 0), layout.step(log.cursor, by)];
   if (here === null || to === null) return state;
   if (by > 0 && isSameLogLine(here, to)) return resumeFollowing(state);
-  const first = shown.ids[0] ?? to;
-  const top = scrolls ? (shown.step(first, by) ?? first) : first;
+  const first = layout.ids[0] ?? to;
+  const top = scrolls ? (layout.step(first, by) ?? first) : first;
   return { ...updateLogLayer(state, { cursor: to, top }), pendingLogTime: null };
 }
 
-function toHit(state: UiState, log: LogLayer, by: 1 | -1, shown: LogLayout | null): UiState {
-  if (shown === null) return state;
+function moveToMatch(state: UiState, log: LogLayer, by: 1 | -1, layout: LogLayout | null): UiState {
+  if (layout === null) return state;
   // In follow mode, search backwards from the newest line.
-  const line = log.cursor === null ? shown.nextMatch(null, -1) : shown.nextMatch(log.cursor, by);
+  const line = log.cursor === null ? layout.nextMatch(null, -1) : layout.nextMatch(log.cursor, by);
   if (line === null) {
-    const elsewhere = log.cursor !== null && shown.nextMatch(log.cursor, by === 1 ? -1 : 1) !== null;
-    if (!elsewhere) return withLogMessage(state, 'no match');
+    const hasOppositeMatch = log.cursor !== null && layout.nextMatch(log.cursor, by === 1 ? -1 : 1) !== null;
+    if (!hasOppositeMatch) return withLogMessage(state, 'no match');
     return withLogMessage(state, by > 0 ? 'no newer match; press N for older' : 'no older match; press n for newer');
   }
-  return { ...moveToLogLine(state, line, shown), pendingLogTime: null };
+  return { ...moveToLogLine(state, line, layout), pendingLogTime: null };
 }
 
 /** Applies a typed search. Follow mode continues; otherwise the cursor moves to a visible match, or else to the next one. */
-export function applyLogSearch(state: UiState, { cursor, filter }: LogLayer, shown: LogLayout | null): UiState {
-  if (shown === null || cursor === null || filter === '') return state;
-  const [older, newer] = [shown.nextMatch(cursor, -1), shown.nextMatch(cursor, 1)];
-  const isVisible = (line: LogLineId | null) => line !== null && shown.ids.some((id) => isSameLogLine(id, line));
+export function applyLogSearch(state: UiState, { cursor, filter }: LogLayer, layout: LogLayout | null): UiState {
+  if (layout === null || cursor === null || filter === '') return state;
+  const [older, newer] = [layout.nextMatch(cursor, -1), layout.nextMatch(cursor, 1)];
+  const isVisible = (line: LogLineId | null) => line !== null && layout.ids.some((id) => isSameLogLine(id, line));
   const line = [older, newer].find(isVisible) ?? newer ?? older;
-  return line === null ? state : { ...moveToLogLine(state, line, shown), pendingLogTime: null };
+  return line === null ? state : { ...moveToLogLine(state, line, layout), pendingLogTime: null };
 }
 
 /** Toggles the mark on the cursor's line and advances, so that consecutive lines are easy to mark. */
-function toggleLineMark(state: UiState, log: LogLayer, shown: LogLayout | null): UiState {
-  const line = shown?.step(log.cursor, 0) ?? null;
-  if (shown === null || line === null) return state;
+function toggleLineMark(state: UiState, log: LogLayer, layout: LogLayout | null): UiState {
+  const line = layout?.step(log.cursor, 0) ?? null;
+  if (layout === null || line === null) return state;
   const rest = log.marked.filter((id) => !isSameLogLine(id, line));
   const marked = rest.length < log.marked.length ? rest : [...log.marked, line];
-  const next = log.cursor === null ? line : (shown.step(line, 1) ?? line);
-  return { ...updateLogLayer(state, { marked, cursor: next, top: shown.ids[0] ?? next }), pendingLogTime: null };
+  const next = log.cursor === null ? line : (layout.step(line, 1) ?? line);
+  return { ...updateLogLayer(state, { marked, cursor: next, top: layout.ids[0] ?? next }), pendingLogTime: null };
 }
 
 /** Returns the menu's initial index: the first enabled item, so that pressing Enter at once does what the user expects. */
-function initialMenuIndex(menu: LogFilterMenuLayer['kind'], log: LogLayer, shown: ScreenLayout): number {
-  const all: readonly string[] = menu === 'log-levels' ? logLevels : shown.services;
+function initialMenuIndex(menu: LogFilterMenuLayer['kind'], log: LogLayer, layout: ScreenLayout): number {
+  const all: readonly string[] = menu === 'log-levels' ? logLevels : layout.services;
   const enabled: readonly string[] = (menu === 'log-levels' ? log.levels : log.services) ?? all;
   const first = all.findIndex((name) => enabled.includes(name));
   return Math.max(0, first);
 }
 
-/** Returns a menu's items and the enabled ones (null means all). */
-function togglesOf(
-  state: UiState,
-  menu: LogFilterMenuLayer,
-  shown: ScreenLayout,
-): { all: readonly string[]; on: readonly string[] | null } {
+/** A menu's items and the enabled ones (null means all). */
+type MenuToggles = { readonly all: readonly string[]; readonly on: readonly string[] | null };
+
+function togglesOf(state: UiState, menu: LogFilterMenuLayer, layout: ScreenLayout): MenuToggles {
   const log = findLogLayer(state);
   if (menu.kind === 'log-levels') return { all: logLevels, on: log?.levels ?? null };
-  return { all: shown.services, on: log?.services ?? null };
+  return { all: layout.services, on: log?.services ?? null };
 }
 
-function applyToggle(state: UiState, menu: LogFilterMenuLayer, intent: LogIntent, shown: ScreenLayout): UiState {
+function applyToggle(state: UiState, menu: LogFilterMenuLayer, intent: LogIntent, layout: ScreenLayout): UiState {
   if (intent.ui === 'all') return replaceTopLayer(withSelection(state, menu, null), { ...menu, changed: true });
-  const { all, on } = togglesOf(state, menu, shown);
+  const { all, on } = togglesOf(state, menu, layout);
   const name = all[menu.index];
   if (intent.ui !== 'toggle' || name === undefined) return state;
   const now = on ?? all;
   const next = now.includes(name) ? now.filter((other) => other !== name) : [...now, name];
   // Use a canonical order so that equal selections compare equal. Selected items that are not listed stay selected.
   const kept = [...all.filter((other) => next.includes(other)), ...next.filter((other) => !all.includes(other))];
-  return replaceTopLayer(withSelection(state, menu, kept.length === all.length ? null : kept), {
-    ...menu,
-    changed: true,
-  });
+  const selection = kept.length === all.length ? null : kept;
+  return replaceTopLayer(withSelection(state, menu, selection), { ...menu, changed: true });
 }
 
 /** Handles Enter in a checkbox menu. If nothing was toggled, selects only this service, or this level and above. */
-export function acceptLogFilterMenu(state: UiState, menu: LogFilterMenuLayer, shown: ScreenLayout): UiState {
-  const { all } = togglesOf(state, menu, shown);
+export function acceptLogFilterMenu(state: UiState, menu: LogFilterMenuLayer, layout: ScreenLayout): UiState {
+  const { all } = togglesOf(state, menu, layout);
   const name = all[menu.index];
   if (menu.changed || name === undefined) return closeTopLayer(state);
   return closeTopLayer(withSelection(state, menu, menu.kind === 'log-levels' ? all.slice(menu.index) : [name]));

@@ -10,7 +10,7 @@ const hiddenFlushMs = 1_000;
  * Redraws when new lines arrive, as often as the frame pacing allows. Without new lines there are no timers or frames.
  * While the log is hidden (not `active`), lines are merged once per second and nothing is drawn.
  */
-export function useLogFrames(logs: LogPipeline | null, active: boolean, clock: Clock, pace: FramePacer): void {
+export function useLogFrames(logs: LogPipeline | null, active: boolean, clock: Clock, pacer: FramePacer): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   useEffect(() => {
     if (logs === null) return;
@@ -23,9 +23,9 @@ export function useLogFrames(logs: LogPipeline | null, active: boolean, clock: C
     const scheduleFrame = (): void => {
       if (isScheduled) return;
       isScheduled = true;
-      cancel = active ? pace.scheduleFrame(frame) : clock.after(hiddenFlushMs, frame);
+      cancel = active ? pacer.scheduleFrame(frame) : clock.after(hiddenFlushMs, frame);
     };
-    const close = active ? pace.open() : () => {};
+    const close = active ? pacer.open() : () => {};
     const unsubscribe = logs.subscribe(scheduleFrame);
     // Process the lines that arrived before the subscription.
     scheduleFrame();
@@ -34,18 +34,18 @@ export function useLogFrames(logs: LogPipeline | null, active: boolean, clock: C
       cancel();
       close();
     };
-  }, [logs, active, clock, pace]);
+  }, [logs, active, clock, pacer]);
 }
 
 /** Redraws as soon as a search finishes, so that typing does not wait for a throttled frame. '' means no search. */
 export function useRedrawOnSearchResult(logs: LogPipeline | null, pattern: string, draw: () => void): void {
-  const answered = useEffectEvent(draw);
+  const onResult = useEffectEvent(draw);
   useEffect(() => {
     if (logs === null || pattern === '') return;
     const end = logs.finder.subscribe(() => {
       if (logs.finder.state?.caughtUp !== true) return;
       end();
-      answered();
+      onResult();
     });
     return end;
   }, [logs, pattern]);

@@ -113,10 +113,7 @@ function healthCell({ health }: ContainerRow): TextSpan {
 const numeric = <Field extends keyof Row>(
   field: Field,
   format: (value: Row[Field], row: Row) => TextSpan | string,
-) => ({
-  cell: (row: Row) => format(row[field], row),
-  sort: (row: Row) => row[field],
-});
+) => ({ cell: (row: Row) => format(row[field], row), sort: (row: Row) => row[field] });
 
 const hostColumn = leftAlignedColumn<Row>('host', 'HOST', 5, 75, {
   grows: { by: 'content', max: 16 },

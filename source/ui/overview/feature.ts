@@ -5,16 +5,14 @@ import { withoutStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
 import { withAvailablePane, withSelectionPinned } from '../layers.ts';
 
-const noteMs = 15_000;
+const statusMessageMs = 15_000;
 
-/** Handles manual refresh, clears notes, and keeps the selection and marks consistent with the data. */
+/** Handles manual refresh, clears status messages, and keeps the selection and marks consistent with the data. */
 export const overviewFeature: Feature = {
-  scopes: {
-    sort: () => ['dialog', 'list', 'global'],
-  },
+  scopes: { sort: () => ['dialog', 'list', 'global'] },
   createEffects: ({ monitor, clock, state, setState, view }) => ({
     perform({ ui }) {
-      // Any key clears the previous note, regardless of which feature handles the key.
+      // Any key clears the previous status message, regardless of which feature handles the key.
       if (state().statusMessage !== null) setState(withoutStatusMessage(state()));
       if (ui !== 'refresh') return false;
       setState({ ...state(), refreshing: true });
@@ -23,13 +21,11 @@ export const overviewFeature: Feature = {
     },
     useFrame({ state: drawn, shown }) {
       const { statusMessage, past } = drawn;
-      // Ordinary notes expire. Error notes stay until the user presses a key.
+      // Ordinary messages expire. Errors stay until the user presses a key.
       useEffect(() => {
         if (statusMessage === null || statusMessage.isError) return;
-        return clock.after(
-          noteMs,
-          () => state().statusMessage === statusMessage && setState({ ...state(), statusMessage: null }),
-        );
+        const clear = () => state().statusMessage === statusMessage && setState({ ...state(), statusMessage: null });
+        return clock.after(statusMessageMs, clear);
       }, [statusMessage, clock.after, state, setState]);
       // Drop the marks of rows that no longer exist, and keep the selection on the row that was shown as selected.
       useEffect(() => {

@@ -112,10 +112,7 @@ function widthsOf(weights: readonly number[], columns: number): readonly number[
 
 /** Builds a one-line band with the summaries of these panes side by side. */
 function summaryBand(panes: Group, columns: number): LayoutRow {
-  const widths = widthsOf(
-    panes.map(() => 1),
-    columns,
-  );
+  const widths = widthsOf(Array<number>(panes.length).fill(1), columns);
   return {
     columns: panes.map(({ id }, column) => ({
       width: widths[column] ?? 0,

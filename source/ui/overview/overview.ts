@@ -30,10 +30,7 @@ export function drawOverview(model: ScreenModel, body: ScreenArea): RenderedScre
     focused,
     zoomed: state.zoomed,
     preferredLines: Object.fromEntries(
-      present.map((pane) => [
-        pane.id,
-        view === null ? pane.typicalLines : preferredHeightOf(pane, contents.get(pane.id) ?? null, model, view),
-      ]),
+      present.map((pane) => [pane.id, preferredHeightOf(pane, contents.get(pane.id) ?? null, model)]),
     ),
   });
 
@@ -142,12 +139,9 @@ export function paneContentOf(pane: OverviewPane, { state, now }: ScreenModel, v
 }
 
 /** Returns a pane's preferred height. The filter is ignored, so that the layout does not jump while the user types. */
-function preferredHeightOf(
-  pane: OverviewPane,
-  content: PaneContent | null,
-  model: ScreenModel,
-  view: StackView,
-): number {
+function preferredHeightOf(pane: OverviewPane, content: PaneContent | null, model: ScreenModel): number {
+  const { view } = model;
+  if (view === null) return pane.typicalLines;
   const filtered = (model.state.filters[pane.id] ?? '') !== '';
   const whole = filtered ? paneContentOf(pane, { ...model, state: { ...model.state, filters: {} } }, view) : content;
   const sections = whole?.sections ?? [];

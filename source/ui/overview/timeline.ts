@@ -43,10 +43,8 @@ const marks: Record<StackEvent['level'], TextSpan> = {
  * Events from before startup are dimmed and marked `‹`. Narrow screens omit the milliseconds and the source.
  */
 export function eventSpans(event: StackEvent, columns: number, incidents: readonly Incident[] = []): Spans {
-  const line = [
-    ...eventPrefix(event, columns, incidents),
-    span(sanitizeText(event.text), event.id < 0 ? 'faint' : 'plain'),
-  ];
+  const text = span(sanitizeText(event.text), event.id < 0 ? 'faint' : 'plain');
+  const line = [...eventPrefix(event, columns, incidents), text];
   const [took, by] = [durationSpans(event, incidents), initiatorSpans(event)];
   const fits = (more: Spans): boolean => spansWidth([...line, ...more]) <= columns;
   return [...line, ...([[...took, ...by], took, by].find(fits) ?? [])];
@@ -73,7 +71,7 @@ const sourceSpans = (source: string, columns: number): Spans =>
   columns >= 56 ? [span(` ${padToWidth(sanitizeText(source), 8)} `, 'faint')] : [span(' ')];
 
 function durationSpans({ id }: StackEvent, incidents: readonly Incident[]): Spans {
-  const incident = incidents.find((one) => one.id === id);
+  const incident = incidents.find((incident) => incident.id === id);
   return incident?.to == null
     ? []
     : [span(` · resolved after ${formatIncidentDuration(incident.to - incident.from)}`, 'strong')];
@@ -92,7 +90,8 @@ const formatIncidentDuration = (ms: number): string =>
 function barOf({ id }: StackEvent, incidents: readonly Incident[]): Spans {
   if (incidents.length === 0) return [];
   const known =
-    incidentByEventCache.get(incidents) ?? new Map(incidents.flatMap((one) => one.events.map((event) => [event, one])));
+    incidentByEventCache.get(incidents) ??
+    new Map(incidents.flatMap((incident) => incident.events.map((eventId) => [eventId, incident])));
   incidentByEventCache.set(incidents, known);
   const incident = known.get(id);
   return [incident === undefined ? span(' ') : span('│', incident.to === null ? 'bad' : 'faint')];

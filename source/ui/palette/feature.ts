@@ -2,9 +2,7 @@ import type { Feature } from '../feature.ts';
 
 /** The command palette. Enter closes it and runs the selected command. */
 export const paletteFeature: Feature = {
-  scopes: {
-    palette: () => ['text', 'dialog', 'global'],
-  },
+  scopes: { palette: () => ['text', 'dialog', 'global'] },
   createEffects: ({ state, layout }) => ({
     perform({ ui }) {
       const top = state().layers.at(-1);

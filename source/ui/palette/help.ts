@@ -6,14 +6,14 @@ import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spa
 import { padToWidth } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
-import type { Layer } from '../layers.ts';
+import type { LayerOfKind } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
 import { targetsMissingPane } from '../overview/panes.ts';
 import { activeKeyScopes, isBindingAvailable } from '../state-keys.ts';
 
 /** Draws the help screen: all key bindings grouped by scope, and a legend of the symbols. */
 export function drawHelpScreen(
-  layer: Extract<Layer, { kind: 'help' | 'events' }>,
+  layer: LayerOfKind<'help' | 'events'>,
   model: ScreenModel,
   body: ScreenArea,
 ): RenderedScreen {

@@ -9,7 +9,7 @@ import { listActionTargetPairs } from '../actions/action-menu-items.ts';
 import { allContainerTargets } from '../detail/targets.ts';
 import { drawMenu, type Menu } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
-import { closeTopLayer, type Layer, type ScreenLayout, sortTargetOf } from '../layers.ts';
+import { closeTopLayer, type LayerOfKind, type ScreenLayout, sortTargetOf } from '../layers.ts';
 import { findLogLayer } from '../logs/state-logs.ts';
 import { paneOf, targetsMissingPane } from '../overview/panes.ts';
 import { sessionTabs } from '../sessions/tabs.ts';
@@ -59,7 +59,7 @@ function actionCommands({ actions, view }: ScreenModel): readonly Command[] {
 }
 
 export function drawCommandPalette(
-  layer: Extract<Layer, { kind: 'palette' }>,
+  layer: LayerOfKind<'palette'>,
   model: ScreenModel,
   maxLines: number,
 ): Menu & Pick<ScreenLayout, 'commands'> {
@@ -75,7 +75,7 @@ export function drawCommandPalette(
 }
 
 export function drawSortMenu(
-  layer: Extract<Layer, { kind: 'sort' }>,
+  layer: LayerOfKind<'sort'>,
   columns: ScreenLayout['sortable'],
   model: ScreenModel,
   maxLines: number,

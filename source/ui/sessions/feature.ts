@@ -35,7 +35,7 @@ export type SessionIntent =
 const listOf = ({ layers }: UiState): SessionListLayer | undefined => layers.find((layer) => layer.kind === 'sessions');
 const isAvailable = ({ sessions }: UiState): boolean => sessions;
 const isListOnTop = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'sessions';
-const cycle = <T>(all: readonly T[], one: T, by: number): T => all.at((all.indexOf(one) + by) % all.length) ?? one;
+const cycle = <T>(all: readonly T[], item: T, by: number): T => all.at((all.indexOf(item) + by) % all.length) ?? item;
 
 function updateListLayer(state: UiState, change: (layer: SessionListLayer) => Partial<SessionListLayer>): UiState {
   const top = state.layers.at(-1);
@@ -128,8 +128,8 @@ export const sessionsFeature: Feature = {
       return { ui: 'act', actions: [action], on: [{ name: member, system, member, container }], input: id };
     }
 
-    function follow(now: UiState): void {
-      const wanted = listOf(now)?.view;
+    function watchOpenView(current: UiState): void {
+      const wanted = listOf(current)?.view;
       if (wanted === watched?.view) return;
       watched?.leave();
       watched = wanted && sessions ? { view: wanted, leave: sessions.watch(wanted, () => state().isPaused) } : null;
@@ -145,7 +145,7 @@ export const sessionsFeature: Feature = {
         open(layer, ui === 'session-explain');
         return true;
       },
-      afterIntent: (_, now) => follow(now),
+      afterIntent: (_, after) => watchOpenView(after),
       start() {
         let before = 0;
         const unsubscribe = sessions?.latest.subscribe(() => {

@@ -10,32 +10,31 @@ import type { RowDetails } from './tab.ts';
 import { sessionTabs } from './tabs.ts';
 
 /** Draws client activity in all databases, one tab at a time, with the selected row's details below. */
-export function drawSessionsScreen(
-  { view, onlyMatches, filter, session }: SessionListLayer,
-  model: ScreenModel,
-  body: ScreenArea,
-): RenderedScreen {
+export function drawSessionsScreen(layer: SessionListLayer, model: ScreenModel, body: ScreenArea): RenderedScreen {
+  const { view, onlyMatches, filter, session } = layer;
   const { sessions = null, state, theme } = model;
-  const listing = sessionTabs[view];
-  const seen = sessions ?? { rows: [], readFailures: [] };
-  const table = listing.table(seen, { onlyMatches, filter, sort: state.sorts[view] });
+  const tab = sessionTabs[view];
+  const response = sessions ?? { rows: [], readFailures: [] };
+  const table = tab.table(response, { onlyMatches, filter, sort: state.sorts[view] });
   const selectedKey = table.keys.find((key) => key === session) ?? table.keys[0];
   const subset = view === 'sessions' && onlyMatches !== 'all' ? [`only ${onlyMatches}`] : [];
   const title = [
-    ...titleSpans(listing.title, ...(sessions === null ? [] : listing.summary(seen, state.isPaused)), ...subset),
-    ...seen.readFailures.flatMap((text) => [span(' ── ', 'faint'), span('? ', 'warning'), span(sanitizeText(text))]),
+    ...titleSpans(tab.title, ...(sessions === null ? [] : tab.summary(response, state.isPaused)), ...subset),
+    ...response.readFailures.flatMap((text) => [
+      span(' ── ', 'faint'),
+      span('? ', 'warning'),
+      span(sanitizeText(text)),
+    ]),
   ];
-  const none = seen.readFailures.length > 0 ? 'no results from the members that answered' : listing.empty;
+  const none = response.readFailures.length > 0 ? 'no results from the members that answered' : tab.empty;
   const empty = sessions === null ? 'loading …' : filter === '' && subset.length === 0 ? none : 'no row matches';
-  const known = listing.details(seen, selectedKey);
+  const known = tab.details(response, selectedKey);
   const details = known && {
     title: titleSpans(...known.title),
     lines: ({ columns }: ScreenArea) => linesOf(known, columns),
   };
-  const { lines, layout } = drawListWithDetails({ title, table, selectedKey, filter, empty, details }, model, {
-    ...body,
-    lines: body.lines - 1,
-  });
+  const area = { ...body, lines: body.lines - 1 };
+  const { lines, layout } = drawListWithDetails({ title, table, selectedKey, filter, empty, details }, model, area);
   const tabs = sessionViews.map((each) =>
     each === view ? span(`[${sessionTabs[each].title}]`, 'strong') : span(` ${sessionTabs[each].title} `, 'faint'),
   );
@@ -56,17 +55,14 @@ const wrappedLinesCache = new WeakMap<
 >();
 
 /** Draws the details of one row on the full screen. */
-export function drawSessionDetails(
-  { view, sessionsState, key, fetched, top }: SessionDetailLayer,
-  model: ScreenModel,
-  body: ScreenArea,
-): RenderedScreen {
-  const about = sessionTabs[view].details(sessionsState, key, fetched) ?? { title: [], facts: [] };
+export function drawSessionDetails(layer: SessionDetailLayer, model: ScreenModel, body: ScreenArea): RenderedScreen {
+  const { view, sessionsState, key, fetched, top } = layer;
+  const details = sessionTabs[view].details(sessionsState, key, fetched) ?? { title: [], facts: [] };
   const { columns } = frameInnerSize(frameStyleFor(model), body.columns, body.lines);
   const known = wrappedLinesCache.get(fetched);
-  const lines = known?.columns === columns ? known.lines : linesOf(about, columns);
+  const lines = known?.columns === columns ? known.lines : linesOf(details, columns);
   wrappedLinesCache.set(fetched, { columns, lines });
-  return drawScrollable(titleSpans(...about.title), lines, top, model, body);
+  return drawScrollable(titleSpans(...details.title), lines, top, model, body);
 }
 
 const nameColumns = 11;

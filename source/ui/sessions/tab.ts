@@ -23,12 +23,12 @@ export type SessionTab = {
   readonly title: string;
   readonly empty: string;
   /** Returns the summary shown after the title. */
-  summary(response: SessionsState, isHeld: boolean): readonly string[];
+  summary(response: SessionsState, isPaused: boolean): readonly string[];
   table(response: SessionsState, options: TableOptions): TableSection;
   details(response: SessionsState, key: string | undefined, more?: SessionDetailLayer['fetched']): RowDetails | null;
 };
 
-type ListingDefinition<Row> = Pick<SessionTab, 'title' | 'empty'> & {
+type TabDefinition<Row> = Pick<SessionTab, 'title' | 'empty'> & {
   readonly summary?: SessionTab['summary'];
   readonly columns: readonly Column<Row>[];
   readonly rows: (response: SessionsState) => readonly Row[];
@@ -39,7 +39,7 @@ type ListingDefinition<Row> = Pick<SessionTab, 'title' | 'empty'> & {
   readonly details: (row: Row, response: SessionsState, more: SessionDetailLayer['fetched']) => RowDetails;
 };
 
-export function createSessionTab<Row extends RowMember>(parts: ListingDefinition<Row>): SessionTab {
+export function createSessionTab<Row extends RowMember>(parts: TabDefinition<Row>): SessionTab {
   const { title, empty, columns, rows, searchTexts, shown = (all) => all, dim = () => false } = parts;
   // Cache the table per response instead of rebuilding it for each frame.
   const tableCache = new WeakMap<SessionsState, { readonly key: string; readonly table: TableSection }>();
@@ -59,31 +59,40 @@ export function createSessionTab<Row extends RowMember>(parts: ListingDefinition
       return table;
     },
     details(response, key, more = {}) {
-      const row = rows(response).find((one) => one.key === key);
+      const row = rows(response).find((row) => row.key === key);
       return row === undefined ? null : parts.details(row, response, more);
     },
   };
 }
 
 /** A column as wide as its longest text, up to `max`. */
-export const nameColumn = <Row>(title: string, keep: number, max: number, read: (row: Row) => string): Column<Row> =>
-  leftAlignedColumn(title, title, title.length + 1, keep, { grows: { by: 'content', max }, cell: read, sort: read });
+export const nameColumn = <Row>(
+  title: string,
+  priority: number,
+  max: number,
+  read: (row: Row) => string,
+): Column<Row> =>
+  leftAlignedColumn(title, title, title.length + 1, priority, {
+    grows: { by: 'content', max },
+    cell: read,
+    sort: read,
+  });
 
 /** A column that takes the remaining width. */
-export const textColumn = <Row>(title: string, keep: number, read: (row: Row) => string): Column<Row> => ({
-  ...nameColumn(title, keep, 0, (row: Row) => read(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
+export const textColumn = <Row>(title: string, priority: number, read: (row: Row) => string): Column<Row> => ({
+  ...nameColumn(title, priority, 0, (row: Row) => read(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
   width: 16,
   grows: { by: 'room', max: 300 },
 });
 
 export const numberColumn = <Row>(
   title: string,
-  keep: number,
+  priority: number,
   width: number,
   read: (row: Row) => number | null,
   format: (value: number) => string,
 ): Column<Row> =>
-  rightAlignedColumn(title, title, width, keep, {
+  rightAlignedColumn(title, title, width, priority, {
     sort: read,
     cell(row) {
       const value = read(row);

@@ -76,30 +76,14 @@ const sessions = createSessionTab<BlockingTreeSession>({
     numberColumn('TIME', 6, 4, ({ sinceMs }) => sinceMs, formatAge),
   ],
   dim: ({ state, blockedCount }) => state === 'idle' && blockedCount === 0,
-  searchTexts: (row) => [
-    row.id,
-    row.client,
-    row.user,
-    row.database,
-    row.application,
-    row.state,
-    row.waits ?? '',
-    row.query,
-  ],
+  searchTexts({ id, client, user, database, application, state, waits, query }) {
+    return [id, client, user, database, application, state, waits ?? '', query];
+  },
   details(row, { rows }, { query = row.query, plan = '' }) {
-    const {
-      client,
-      user,
-      database,
-      application,
-      state,
-      sinceMs,
-      ageMs,
-      transactionMs,
-      waits,
-      blockedBy,
-      blockedCount,
-    } = row;
+    const { client, user, database, application, state, waits, blockedBy, blockedCount } = row;
+    const { sinceMs, ageMs, transactionMs } = row;
+    const userText = user === '' ? 'no user' : `user ${user}`;
+    const transaction = transactionMs === undefined ? '' : `, in this transaction for ${formatElapsed(transactionMs)}`;
     const blockers = blockedBy.map((id) => {
       const wanted = sessionKeyOf(row, id);
       const other = rows.find(({ key }) => key === wanted);
@@ -110,19 +94,13 @@ const sessions = createSessionTab<BlockingTreeSession>({
     return {
       title: [row.member, `session ${row.id}`],
       facts: [
-        [
-          'client',
-          `${client}: ${user === '' ? 'no user' : `user ${user}`}, database ${database}${applicationSuffix(application)}`,
-        ],
+        ['client', `${client}: ${userText}, database ${database}${applicationSuffix(application)}`],
         ['state', `${state} for ${formatElapsed(sinceMs)}${waits === null ? '' : `, wait event ${waits}`}`],
         ['blocked by', formatList(blockers)],
         ['blocks', blockedCount === 0 ? '' : plural(blockedCount, 'session')],
         ['plan', plan],
         [state === 'active' ? 'query' : 'last query', query],
-        [
-          'connected',
-          `for ${formatElapsed(ageMs)}${transactionMs === undefined ? '' : `, in this transaction for ${formatElapsed(transactionMs)}`}`,
-        ],
+        ['connected', `for ${formatElapsed(ageMs)}${transaction}`],
       ],
     };
   },
@@ -186,14 +164,11 @@ const refusals = createSessionTab<RefusalCounter & RowMember>({
     numberColumn('COUNT', 8, 11, (row) => row.count, formatCount),
   ],
   searchTexts: ({ id, why }) => [id, why],
-  details: (row) => ({
-    title: [row.member, row.id],
+  details: ({ member, id, why, count, added }) => ({
+    title: [member, id],
     facts: [
-      ['reason', row.why],
-      [
-        'count',
-        `${formatCount(row.count)} since the server started, ${formatCount(row.added)} since this list was opened`,
-      ],
+      ['reason', why],
+      ['count', `${formatCount(count)} since the server started, ${formatCount(added)} since this list was opened`],
     ],
   }),
 });
@@ -202,10 +177,10 @@ const keys = createSessionTab<LargeKey & RowMember>({
   title: 'Largest keys',
   empty: 'the Redis masters have no keys',
   rows: (response) => response.keys ?? [],
-  summary({ scans = [], readFailures }, isHeld) {
-    const sum = (of: 'scanned' | 'total'): string => formatCount(scans.reduce((all, scan) => all + scan[of], 0));
+  summary({ scans = [], readFailures }, isPaused) {
+    const sum = (field: 'scanned' | 'total') => formatCount(scans.reduce((total, scan) => total + scan[field], 0));
     if (scans.every(({ done }) => done)) return [`${readFailures.length === 0 ? 'all ' : ''}${sum('scanned')} scanned`];
-    return [`${sum('scanned')} of ${sum('total')} scanned`, isHeld ? 'paused' : 'Space pauses'];
+    return [`${sum('scanned')} of ${sum('total')} scanned`, isPaused ? 'paused' : 'Space pauses'];
   },
   columns: [
     memberColumn,
@@ -224,10 +199,4 @@ const keys = createSessionTab<LargeKey & RowMember>({
   }),
 });
 
-export const sessionTabs: Readonly<Record<SessionView, SessionTab>> = {
-  sessions,
-  clients,
-  slow,
-  refusals,
-  keys,
-};
+export const sessionTabs: Readonly<Record<SessionView, SessionTab>> = { sessions, clients, slow, refusals, keys };

@@ -81,11 +81,8 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
 
   const interval = (): number => {
     const byBytes = Math.min(maxIntervalMs, frameBytes / bytesPerMs);
-    return Math.max(
-      terminal === 'unresponsive' ? maxIntervalMs : minIntervalMs,
-      byBytes,
-      roundTripMs * roundTripFactor,
-    );
+    const minMs = terminal === 'unresponsive' ? maxIntervalMs : minIntervalMs;
+    return Math.max(minMs, byBytes, roundTripMs * roundTripFactor);
   };
   const isBusy = (): boolean =>
     terminal === 'responsive' && expecting && inFlight.reduce((sum, frame) => sum + frame.bytes, 0) > maxBytesInFlight;

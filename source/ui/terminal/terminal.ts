@@ -11,7 +11,7 @@ import {
 import type { FramePacer } from './frame-pacer.ts';
 import { interceptTerminalReports } from './intercept-reports.ts';
 
-/** Why the UI exits. `error` is printed after the terminal is restored. `isTerminalGone` means there is no terminal to restore. */
+/** Why the UI exits. `error` is printed after the terminal is restored, which is skipped if `isTerminalGone`. */
 export type ExitReason = { readonly code: number; readonly error?: unknown; readonly isTerminalGone?: true };
 export const hangupExit: ExitReason = { code: 128 + constants.signals.SIGHUP, isTerminalGone: true };
 
@@ -59,7 +59,7 @@ const terminalGoneCodes = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM
 export function guardTerminal(streams: Streams): GuardedTerminal {
   const { stdin, stdout, stderr, exit, healOrStop, after, pacer, mouse = null } = streams;
   const modes = uiTerminalModes(mouse !== null);
-  const lending =
+  const handover =
     streams.handover ?? createTerminalHandover({ stdin, stdout, modes, ...(pacer === undefined ? {} : { pacer }) });
   const { promise: ended, resolve } = Promise.withResolvers<number>();
   let app: Pick<Instance, 'unmount' | 'waitUntilExit'> | null = null;
@@ -91,29 +91,29 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
   /** Drains pending terminal reports before exiting. Otherwise they would appear as input at the shell prompt. */
   const drainAndEnd = (reason: ExitReason): void => {
     if (!hasExited && !reason.isTerminalGone) stdout.write(disableMouseAndFocusReports);
-    const quiet = hasExited || reason.isTerminalGone ? null : (pacer?.drain() ?? null);
-    isDraining = quiet !== null;
-    if (quiet === null) end(reason);
-    else void quiet.then(() => end(reason));
+    const drained = hasExited || reason.isTerminalGone ? null : (pacer?.drain() ?? null);
+    isDraining = drained !== null;
+    if (drained === null) end(reason);
+    else void drained.then(() => end(reason));
   };
   /** A closed terminal triggers several events. The repeats must not count as the user forcing an immediate exit. */
   const hangUp = (): void => exitGracefully(hangupExit, false);
 
   /** Exits, after first ending any console that has the terminal and resetting the terminal. */
   const end = (reason: ExitReason): void => {
-    const back = hasExited || reclaiming ? null : lending.reclaim();
-    if (back === null) {
+    const reclaimed = hasExited || reclaiming ? null : handover.reclaim();
+    if (reclaimed === null) {
       finish(reason);
       return;
     }
     reclaiming = true;
-    void back.then(() => finish(reason));
+    void reclaimed.then(() => finish(reason));
   };
 
   const finish = (reason: ExitReason): void => {
     if (hasExited) return;
     hasExited = true;
-    lending.resetNow();
+    handover.resetNow();
     // Force the process to exit within a second, whatever is still running.
     setTimeout(() => exit(reason.code), 800).unref();
     // Deferred because Ink's signal handler runs after ours, and would kill the process at once if ours were removed.
@@ -129,22 +129,20 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     resolve(reason.code);
   };
 
+  const fail = (error: unknown): void => end({ code: 1, error });
+  const onSignal = (signal: (typeof signals)[number]): void => {
+    // While a console is open, Ctrl+C and Ctrl+\ are meant for the program running in it.
+    if (handover.isHandedOver() && (signal === 'SIGINT' || signal === 'SIGQUIT')) handover.handleInterrupt();
+    else exitGracefully({ code: 128 + constants.signals[signal] }, signal !== 'SIGHUP');
+  };
   const handlers: [NodeJS.EventEmitter, string, (...values: never[]) => void][] = [
-    ...signals.map((signal): [NodeJS.EventEmitter, string, () => void] => [
-      process,
-      signal,
-      () => {
-        // While a console is open, Ctrl+C and Ctrl+\ are meant for the program running in it.
-        if (lending.isHandedOver() && (signal === 'SIGINT' || signal === 'SIGQUIT')) lending.handleInterrupt();
-        else exitGracefully({ code: 128 + constants.signals[signal] }, signal !== 'SIGHUP');
-      },
-    ]),
-    [process, 'uncaughtException', (error: unknown) => end({ code: 1, error })],
-    [process, 'unhandledRejection', (error: unknown) => end({ code: 1, error })],
+    ...signals.map((signal): [NodeJS.EventEmitter, string, () => void] => [process, signal, () => onSignal(signal)]),
+    [process, 'uncaughtException', fail],
+    [process, 'unhandledRejection', fail],
     [
       stdout,
       'error',
-      (error: NodeJS.ErrnoException) => (terminalGoneCodes.has(error.code ?? '') ? hangUp() : end({ code: 1, error })),
+      (error: NodeJS.ErrnoException) => (terminalGoneCodes.has(error.code ?? '') ? hangUp() : fail(error)),
     ],
     [stdin, 'error', hangUp],
     [stdin, 'end', hangUp],
@@ -163,7 +161,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
 
   /** Takes the terminal back from the shell after SIGCONT and redraws everything, which Ink does on a resize. */
   const repaint = () => {
-    if (hasExited || lending.isHandedOver()) return;
+    if (hasExited || handover.isHandedOver()) return;
     if (stdin.isTTY) {
       stdin.setRawMode(false);
       stdin.setRawMode(true);
@@ -182,7 +180,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     ended,
     end,
     exitGracefully,
-    handOver: lending.handOver,
+    handOver: handover.handOver,
     exitPending: {
       get: () => waiting,
       subscribe(listener) {
@@ -199,10 +197,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
           if (!isDraining) mouse?.handleReport(report, times);
         });
       }
-      instance.waitUntilExit().then(
-        () => end({ code: 0 }),
-        (error: unknown) => end({ code: 1, error }),
-      );
+      instance.waitUntilExit().then(() => end({ code: 0 }), fail);
     },
   };
 }

@@ -224,8 +224,8 @@ describe('checkbox menus', () => {
   });
 
   test('a selected service that is not listed stays selected', () => {
-    const elsewhere = openLogLayer({ ...initialState, logs: true }, ['gone'], null);
-    expect(log(press(elsewhere, 'log-services', 'toggle')).services).toEqual(['etcd1', 'gone']);
+    const unlisted = openLogLayer({ ...initialState, logs: true }, ['gone'], null);
+    expect(log(press(unlisted, 'log-services', 'toggle')).services).toEqual(['etcd1', 'gone']);
   });
 
   test('only the menu keys are enabled in a menu, and they are disabled outside it', () => {
