@@ -21,7 +21,7 @@ const results: readonly DrillVerdict[] = ['passed', 'failed', 'inconclusive', 'n
 /** Caps the label cardinality, because users choose the names of their drill files. */
 const maxDrillNames = 40;
 
-function causeOf({ cause }: Incident): string {
+function causeLabel(cause: Incident['cause']): string {
   if (cause === null) return 'unknown';
   if (cause.by?.startsWith('drill')) return 'drill';
   if (cause.by?.startsWith('action')) return 'planned';
@@ -54,14 +54,14 @@ export function createMetricCounters(): MetricCounters {
   const drills = createCounter('drills', 'Number of finished drills.');
   const drillOutage = createCounter('drill_outage_seconds', 'Total downtime measured by drills.');
   for (const result of results) drills.add({ result }, 0);
-  const parts = new Set<StackComponent>();
+  const components = new Set<StackComponent>();
   const lastRuns = new Map<string, DrillReport>();
   let before: { readonly at: number; readonly down: readonly MetricLabels[] } = { at: 0, down: [] };
   let known: readonly Incident[] = [];
 
   function initSystemSeries(system: StackComponent): void {
-    if (parts.has(system)) return;
-    parts.add(system);
+    if (components.has(system)) return;
+    components.add(system);
     for (const cause of causes) ended.add({ system, cause }, 0);
     if (systemByName(system)?.writes !== undefined) drillOutage.add({ system }, 0);
   }
@@ -81,8 +81,8 @@ export function createMetricCounters(): MetricCounters {
       if (incidents === known) return;
       // Count an incident when it ends, because its cause may be reported late.
       const counted = new Set(known.flatMap(({ id, to }) => (to === null ? [] : id)));
-      for (const one of incidents) {
-        if (one.to !== null && !counted.has(one.id)) ended.add({ system: one.system, cause: causeOf(one) }, 1);
+      for (const { id, to, system, cause } of incidents) {
+        if (to !== null && !counted.has(id)) ended.add({ system, cause: causeLabel(cause) }, 1);
       }
       known = incidents;
     },
@@ -95,19 +95,13 @@ export function createMetricCounters(): MetricCounters {
     },
     families() {
       const runs = [...lastRuns.values()];
-      const open = [...parts].map(
-        (system): MetricSample => [{ system }, known.some((one) => one.system === system && one.to === null)],
-      );
-      const began = runs.map(
-        ({ drill, verdict, injectedAt, startedAt }): MetricSample => [
-          { drill, result: verdict },
-          Date.parse(injectedAt ?? startedAt) / 1_000,
-        ],
-      );
+      const withOpenIncident = new Set(known.filter(({ to }) => to === null).map(({ system }) => system));
+      const open = [...components].map((system): MetricSample => [{ system }, withOpenIncident.has(system)]);
+      const began = runs.map(({ drill, verdict, injectedAt, startedAt }): MetricSample => {
+        return [{ drill, result: verdict }, Date.parse(injectedAt ?? startedAt) / 1_000];
+      });
       const outages = runs.flatMap(({ drill, systems }) =>
-        systems.map(
-          ({ system, outageMs }): MetricSample => [{ drill, system }, outageMs === null ? null : outageMs / 1_000],
-        ),
+        systems.map(({ system, outageMs: ms }): MetricSample => [{ drill, system }, ms === null ? null : ms / 1_000]),
       );
       return [
         ...[unwritable, ended, drills, drillOutage].map(({ family }) => family()),

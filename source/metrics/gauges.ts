@@ -32,17 +32,14 @@ const verdictLegend = Object.entries(levelRanks)
   .map(([level, rank]) => `${rank} ${level}`)
   .join(', ');
 
-/** Returns the gauges that describe the current state of the stack. */
-export function stackGaugesOf({
-  report: stack,
-  snapshot,
-}: Pick<StackView, 'report' | 'snapshot'>): readonly MetricFamily[] {
+export function stackGaugesOf(view: Pick<StackView, 'report' | 'snapshot'>): readonly MetricFamily[] {
+  const { report: stack, snapshot } = view;
   const clusters = labelledClustersOf(stack);
   const perCluster = (read: (cluster: Cluster) => MetricSample[1]) =>
-    clusters.map((one): MetricSample => [one.labels, read(one)]);
+    clusters.map((cluster): MetricSample => [cluster.labels, read(cluster)]);
   const perMember = (read: (row: RowReading, cluster: Cluster) => MetricSample[1]) =>
-    clusters.flatMap((one) =>
-      one.report.members.map((row): MetricSample => [{ ...one.labels, member: row.name }, read(row, one)]),
+    clusters.flatMap((cluster) =>
+      cluster.report.members.map((row): MetricSample => [{ ...cluster.labels, member: row.name }, read(row, cluster)]),
     );
   const memberMetric = (name: string) =>
     perMember((row, { definition }) => definition.metrics.find(({ field }) => field === name)?.read(row) ?? null);
@@ -55,6 +52,7 @@ export function stackGaugesOf({
   const leads = perMember(({ name }, { definition, report }) =>
     definition.leader === undefined ? null : definition.leader(report) === name,
   );
+  const stackVerdict = levelRanks[stack.verdict.level];
   const verdicts = perCluster(({ report }) => levelRanks[report.verdict]);
   const stranded = perCluster(({ definition, labels, report }) => {
     const own = (snapshot.stranded ?? []).filter(
@@ -64,9 +62,7 @@ export function stackGaugesOf({
   });
   return [
     createGauge('stack_info', 'The monitored stack.', [[{ stack: stack.stack, profile: stack.profile ?? '' }, 1]]),
-    createGauge('stack_verdict', `Health of the whole stack: ${verdictLegend}.`, [
-      [{}, levelRanks[stack.verdict.level]],
-    ]),
+    createGauge('stack_verdict', `Health of the whole stack: ${verdictLegend}.`, [[{}, stackVerdict]]),
     createGauge('verdict', `Health of the cluster: ${verdictLegend}.`, verdicts),
     createGauge('tolerance_members', 'Number of members that the cluster can lose at the same time.', tolerance),
     createGauge('writable', 'Whether the cluster accepts writes.', writable),

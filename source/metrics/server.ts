@@ -13,11 +13,8 @@ export async function serveMetrics(
   read: () => readonly MetricFamily[] | null,
 ): Promise<{ readonly url: string; close(): void }> {
   const [, host = '127.0.0.1', port] = /^(?:([\w.-]+|\[[\da-f:.]+\]):)?(\d+)$/i.exec(listen) ?? [];
-  if (!(Number(port) < 65_536))
-    throw new StackError(
-      'usage.invalid-value',
-      'invalid --listen: expected HOST:PORT (such as 0.0.0.0:9464), a port, or "none"',
-    );
+  const invalidAddress = 'invalid --listen: expected HOST:PORT (such as 0.0.0.0:9464), a port, or "none"';
+  if (!(Number(port) < 65_536)) throw new StackError('usage.invalid-value', invalidAddress);
   const server = createServer(({ url = '', headers }, response) => {
     const respond = (status: number, text: string, type = 'text/plain'): void =>
       void response.writeHead(status, { 'content-type': type }).end(text);

@@ -36,10 +36,10 @@ export function createClientNamer(memberAccess: MemberAccess) {
         const found = programsBySession(here, sockets, queriedAtUptimeS);
         known = new Map(sessions.map(({ id }) => [id, found.get(id)]));
       }
-      return (one: Session): string =>
-        byAddress.get(one.address ?? '') ??
-        known.get(one.id) ??
-        (isLocalSession(one) ? memberAccess.member.name : String(one.address));
+      return (session: Session): string =>
+        byAddress.get(session.address ?? '') ??
+        known.get(session.id) ??
+        (isLocalSession(session) ? memberAccess.member.name : String(session.address));
     },
 
     /** Names the clients of a proxy that has no session list, using its sockets. Returns one name per connection. */

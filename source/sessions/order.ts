@@ -25,9 +25,8 @@ export function toBlockingTree(rows: readonly SessionRow[]): readonly BlockingTr
   }
   const waitersOf = Map.groupBy(parentOf.keys(), (row) => parentOf.get(row));
   const flattenSubtree = (row: SessionRow, depth: number): readonly BlockingTreeSession[] => {
-    const waiting = (waitersOf.get(row) ?? [])
-      .toSorted(longestFirst)
-      .flatMap((each) => flattenSubtree(each, depth + 1));
+    const waiters = (waitersOf.get(row) ?? []).toSorted(longestFirst);
+    const waiting = waiters.flatMap((waiter) => flattenSubtree(waiter, depth + 1));
     return [{ ...row, depth, blockedCount: waiting.length }, ...waiting];
   };
   return rows

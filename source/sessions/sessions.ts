@@ -12,7 +12,7 @@ import { systems } from '../systems/systems.ts';
 import type { SessionContext } from './naming.ts';
 import type { SessionSource } from './views.ts';
 
-const everyMs = 1_000;
+const pollIntervalMs = 1_000;
 /** Minimum interval between rediscoveries, which run when a member or client may have moved or appeared. */
 const rediscoverEveryMs = 3_000;
 
@@ -70,7 +70,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
 
     const isWanted = (): boolean => !signal.aborted && (!isPaused() || latest.get() === null);
     while (!signal.aborted) {
-      const nextPoll = sleep(everyMs, undefined, { signal }).catch(() => {}); // the view was closed
+      const nextPoll = sleep(pollIntervalMs, undefined, { signal }).catch(() => {}); // the view was closed
       if (isWanted()) {
         const state = await poll().catch((error: unknown) => ({
           rows: [],
@@ -85,7 +85,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
   }
 
   async function memberOf({ system, member }: SessionRow) {
-    const access = discovered?.access.find((one) => one.member.system === system && one.member.name === member);
+    const access = discovered?.access.find(({ member: found }) => found.system === system && found.name === member);
     if (access === undefined) throw new StackError('precondition.member-gone', `${member} is no longer in the stack`);
     const { clients, title }: System = systems[system];
     return { access, title, ...(await clients?.()) };
@@ -113,7 +113,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
 
 async function updateSources(opened: OpenSources, view: SessionView, access: readonly MemberAccess[]): Promise<void> {
   const { openSessionSource } = await import('./views.ts');
-  const accessByKey = new Map(access.map((way) => [JSON.stringify(way), way]));
+  const accessByKey = new Map(access.map((connection) => [JSON.stringify(connection), connection]));
   for (const [key, { source }] of opened) {
     if (accessByKey.has(key)) continue;
     source.close();
@@ -127,7 +127,7 @@ async function updateSources(opened: OpenSources, view: SessionView, access: rea
 
 function describeMember({ system, name }: Member, report: Report | null): Omit<RowMember, 'key'> {
   const { leader, writes }: System = systems[system];
-  const row = report === null ? undefined : membersIn(report, system).find((one) => one.name === name);
+  const row = report === null ? undefined : membersIn(report, system).find((member) => member.name === name);
   return {
     system,
     member: name,

@@ -18,26 +18,26 @@ import { toBlockingTree } from './order.ts';
 
 const timeoutMs = 1_000;
 
+/** The member that a row comes from. */
+type Origin = Omit<RowMember, 'key'>;
 /** One member's contribution to a sessions view. */
 export type MemberSessionData = Omit<SessionsState, 'readFailures' | 'rows'> & {
   readonly rows?: readonly SessionRow[];
 };
 export type SessionSource = {
-  poll(at: Omit<RowMember, 'key'>, context: SessionContext): Promise<MemberSessionData>;
+  poll(at: Origin, context: SessionContext): Promise<MemberSessionData>;
   close(): void;
 };
 
-const withMember = <T extends { readonly id: string }>(
-  at: Omit<RowMember, 'key'>,
-  all: readonly T[],
-): readonly (T & RowMember)[] => all.map((one) => ({ ...one, ...at, key: sessionKeyOf(at, one.id) }));
+const addOrigin = <T extends { readonly id: string }>(at: Origin, rows: readonly T[]): readonly (T & RowMember)[] =>
+  rows.map((row) => ({ ...row, ...at, key: sessionKeyOf(at, row.id) }));
 
 /** Opens a source that queries a member for only the data of one view. Returns null if the member has no such data. */
 export async function openSessionSource(view: SessionView, access: MemberAccess): Promise<SessionSource | null> {
   const system: System = systems[access.member.system];
   const clients = await system.clients?.();
   const naming = createClientNamer(access);
-  const from = <T>(
+  const sourceFrom = <T>(
     open: OpenProbe<T> | undefined,
     part: (answer: T, ...more: Parameters<SessionSource['poll']>) => MemberSessionData | Promise<MemberSessionData>,
   ): SessionSource | null => {
@@ -51,12 +51,8 @@ export async function openSessionSource(view: SessionView, access: MemberAccess)
     return {
       async poll(at, context) {
         const byClient = [...Map.groupBy(await naming.nameSockets(context), String)];
-        return {
-          connectionGroups: byClient.map(([client, { length }]) => ({
-            ...summarizeClient(at, client, []),
-            connections: length,
-          })),
-        };
+        const toGroup = (client: string, connections: number) => ({ ...summarizeClient(at, client, []), connections });
+        return { connectionGroups: byClient.map(([client, sockets]) => toGroup(client, sockets.length)) };
       },
       close() {},
     };
@@ -64,64 +60,54 @@ export async function openSessionSource(view: SessionView, access: MemberAccess)
   switch (view) {
     case 'sessions':
     case 'clients':
-      return from(clients?.sessions, async (sessions, at, context) => {
+      return sourceFrom(clients?.sessions, async (sessions, at, context) => {
         const clientOf = await naming.nameSessions(sessions, context);
-        const rows = sessions.map((one) => rowOf(one, at, clientOf(one)));
+        const rows = sessions.map((session) => rowOf(session, at, clientOf(session)));
         if (view === 'sessions') return { rows };
-        return {
-          connectionGroups: [...Map.groupBy(rows, ({ client }) => client)].map(([client, of]) =>
-            summarizeClient(at, client, of),
-          ),
-        };
+        const byClient = [...Map.groupBy(rows, ({ client }) => client)];
+        return { connectionGroups: byClient.map(([client, group]) => summarizeClient(at, client, group)) };
       });
     case 'slow':
-      return from(clients?.slow, (slow, at, { containers }) => {
+      return sourceFrom(clients?.slow, (slow, at, { containers }) => {
         const byAddress = containersByAddress(containers);
-        return {
-          slow: withMember(at, slow).map((one) => ({
-            ...one,
-            client: byAddress.get(one.address) ?? (one.application || one.address),
-          })),
-        };
+        const nameOf = ({ address, application }: (typeof slow)[number]) =>
+          byAddress.get(address) ?? (application || address);
+        return { slow: addOrigin(at, slow).map((entry) => ({ ...entry, client: nameOf(entry) })) };
       });
     case 'refusals':
-      return from(clients?.refusals, (refusals, at) => ({ refusals: withMember(at, refusals) }));
+      return sourceFrom(clients?.refusals, (refusals, at) => ({ refusals: addOrigin(at, refusals) }));
     case 'keys':
-      return from(clients?.keys, ({ largest, ...scan }, at) => ({ keys: withMember(at, largest), scans: [scan] }));
+      return sourceFrom(clients?.keys, ({ largest, ...scan }, at) => ({ keys: addOrigin(at, largest), scans: [scan] }));
   }
 }
 
 /** Lists every field, including the tree position: V8 makes a slow dictionary object if this many are spread or added. */
-const rowOf = (one: Session, at: Omit<RowMember, 'key'>, client: string): Required<BlockingTreeSession> => ({
-  key: sessionKeyOf(at, one.id),
+const rowOf = (session: Session, at: Origin, client: string): Required<BlockingTreeSession> => ({
+  key: sessionKeyOf(at, session.id),
   client,
   system: at.system,
   member: at.member,
   isLeader: at.isLeader,
   role: at.role,
-  id: one.id,
-  user: one.user,
-  database: one.database,
-  application: one.application,
-  address: one.address,
-  port: one.port,
-  ageMs: one.ageMs,
-  transactionMs: one.transactionMs,
-  state: one.state,
-  sinceMs: one.sinceMs,
-  waits: one.waits,
-  blockedBy: one.blockedBy,
-  query: one.query,
-  statement: one.statement,
+  id: session.id,
+  user: session.user,
+  database: session.database,
+  application: session.application,
+  address: session.address,
+  port: session.port,
+  ageMs: session.ageMs,
+  transactionMs: session.transactionMs,
+  state: session.state,
+  sinceMs: session.sinceMs,
+  waits: session.waits,
+  blockedBy: session.blockedBy,
+  query: session.query,
+  statement: session.statement,
   depth: 0,
   blockedCount: 0,
 });
 
-function summarizeClient(
-  at: Omit<RowMember, 'key'>,
-  client: string,
-  sessions: readonly SessionRow[],
-): ClientConnectionGroup {
+function summarizeClient(at: Origin, client: string, sessions: readonly SessionRow[]): ClientConnectionGroup {
   const states = Map.groupBy(sessions, ({ state, blockedBy }) => (blockedBy.length > 0 ? 'blocked' : state));
   return {
     ...at,

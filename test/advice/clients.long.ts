@@ -62,7 +62,7 @@ function stringsFor(access: readonly MemberAccess[], address: string | null = nu
 }
 
 const textOf = (all: readonly ConnectionString[], title: string): string =>
-  all.find((one) => one.title.startsWith(title))?.withPassword ?? '';
+  all.find((entry) => entry.title.startsWith(title))?.withPassword ?? '';
 
 async function expectAllToReach(
   all: readonly ConnectionString[],
@@ -152,22 +152,22 @@ test('every setting recommended after a drill is accepted by its clients', { tim
   const { primary, members } = await postgresStack();
   const all = stringsFor(members);
   const base = (title: string): string => textOf(all, title).replace(/&?(target\w+|connect_timeout)=[\w-]+/g, '');
-  const [libpq, jdbc, one] = [base('psql, libpq: writes'), base('JDBC'), base('current leader')];
+  const [libpq, jdbc, leaderUrl] = [base('psql, libpq: writes'), base('JDBC'), base('current leader')];
   const uses: Readonly<Record<string, (setting: string) => readonly Promise<number>[]>> = {
     target_session_attrs: (setting) =>
       [runners.psql, runners.psycopg, runners.pgx].map((runner) => runner(libpq + setting)),
-    connect_timeout: (setting) => [runners.psql, runners.psycopg].map((runner) => runner(one + setting)),
+    connect_timeout: (setting) => [runners.psql, runners.psycopg].map((runner) => runner(leaderUrl + setting)),
     targetServerType: (setting) => [runners.JDBC(`${jdbc}&${setting}`)],
     socketTimeout: (setting) => [runners.JDBC(`${textOf(all, 'JDBC')}&${setting}`)],
     pool_pre_ping: (setting) => [sqlalchemy(textOf(all, 'SQLAlchemy'), setting)],
     connectionTimeoutMillis: (setting) => [
       runners['node-postgres'](
-        `const connect = () => new pg.Pool({ connectionString: "${one}", ${setting} }).connect();`,
+        `const connect = () => new pg.Pool({ connectionString: "${leaderUrl}", ${setting} }).connect();`,
       ),
     ],
     client: (statement) => [
       runners['node-postgres'](`
-        const pool = new pg.Pool({ connectionString: "${one}" });
+        const pool = new pg.Pool({ connectionString: "${leaderUrl}" });
         const client = await pool.connect();
         ${statement};
         const connect = () => (pool.totalCount === 0 ? pool.connect() : null);`),
@@ -207,10 +207,10 @@ test.each([
     masterHost,
   );
   // The Sentinel list is only one property value, so append it to the full properties; the last line for a key wins.
-  const asProperties = (one: ConnectionString): ConnectionString =>
-    one.title === 'inside the network: Sentinels'
-      ? { ...one, withPassword: `${textOf(all, 'Spring')}\nspring.data.redis.sentinel.nodes=${one.withPassword}` }
-      : one;
+  const asProperties = (entry: ConnectionString): ConnectionString =>
+    entry.title === 'inside the network: Sentinels'
+      ? { ...entry, withPassword: `${textOf(all, 'Spring')}\nspring.data.redis.sentinel.nodes=${entry.withPassword}` }
+      : entry;
   await expectAllToReach(all.map(asProperties), () => master, { SSL_CERT_FILE: ca, NODE_EXTRA_CA_CERTS: ca });
 });
 

@@ -4,9 +4,9 @@ import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 
 async function adviceFor(...clients: readonly string[]): Promise<string> {
   const stranded = clients.map((client) => ({ client, system: 'patroni', connections: 1, member: 'a', leader: 'b' }));
-  const { cures = [] } = await withRemedies({ ...patroniLeaderKill, stranded });
-  for (const cure of cures) expect(Object.keys(cure)).toEqual(['of', 'text', 'source']);
-  return cures.map(({ text }) => text).join('\n');
+  const { cures: remedies = [] } = await withRemedies({ ...patroniLeaderKill, stranded });
+  for (const remedy of remedies) expect(Object.keys(remedy)).toEqual(['of', 'text', 'source']);
+  return remedies.map(({ text }) => text).join('\n');
 }
 
 test.each([

@@ -91,8 +91,8 @@ export function dashboard(title: string, rows: readonly (readonly grafana.Panel[
   let y = 0;
   for (const row of rows) {
     const [w, h] = [24 / row.length, row.every(({ type }) => type === 'stat') ? 4 : 7];
-    for (const [index, one] of row.entries())
-      panels.push({ id: panels.length + 1, ...one, gridPos: { x: index * w, y, w, h } });
+    for (const [index, panel] of row.entries())
+      panels.push({ id: panels.length + 1, ...panel, gridPos: { x: index * w, y, w, h } });
     y += h;
   }
   const tags = ['paws-top'];

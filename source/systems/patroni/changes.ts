@@ -9,7 +9,6 @@ import { eventFactFields, formatTransition, pairRowsByName } from '../kit/change
 import type { FactInterpretation } from '../system.ts';
 import { isSyncRole } from './rows.ts';
 
-/** Describes that maintenance mode was turned on or off. */
 export const maintenanceModeEvent = (isOn: boolean) =>
   ({
     code: isOn ? 'patroni.maintenance-on' : 'patroni.maintenance-off',
@@ -31,10 +30,8 @@ export function patroniChanges(old: PatroniReport, now: PatroniReport): ChangeEv
     const oldTimeline = old.timeline ?? maxOrNull(old.members.map((row) => row.timeline));
     const timeline = now.timeline === null ? [] : [{ topic: 'patroni.timeline', value: `${now.timeline}` }];
     const text = `${leader} became leader · timeline ${formatTransition(oldTimeline, now.timeline)}`;
-    add('patroni.leader-changed', 'info', text, {
-      subject: leader,
-      ...eventFactFields('patroni.leader', leader, ...timeline),
-    });
+    const facts = eventFactFields('patroni.leader', leader, ...timeline);
+    add('patroni.leader-changed', 'info', text, { subject: leader, ...facts });
   }
   if (writable !== null && writable !== old.writable) {
     const writes = eventFactFields('patroni.writable', writable ? 'yes' : 'no');

@@ -31,8 +31,8 @@ export function findPostgresClientProblems(
   }
   if (full || crowded) {
     const topClients = (crowded?.by ?? [])
-      .filter((one, index) => index === 0 || one.connections >= connections / 10)
-      .map((one) => `${nameOf(one) || 'a client in its container'} has ${one.connections}`);
+      .filter((client, index) => index === 0 || client.connections >= connections / 10)
+      .map((client) => `${nameOf(client) || 'a client in its container'} has ${client.connections}`);
     const usage = full
       ? `accepts no new clients: all ${maxConnections} connections are in use or reserved for superusers`
       : `is running out of connections: ${connections} of ${crowded?.of} are in use`;
@@ -49,19 +49,15 @@ export function findPostgresClientProblems(
   return [...problems, ...slots.filter(({ name }) => nonMemberSlots.includes(name)).map(slotProblem)];
 }
 
-function slotProblem({
-  name,
-  bytes: retained,
-  limitBytes,
-}: NonNullable<PostgresProbeResult['slots']>[number]): PatroniMemberProblem {
+type Slot = NonNullable<PostgresProbeResult['slots']>[number];
+
+function slotProblem({ name, bytes: retained, limitBytes }: Slot): PatroniMemberProblem {
   const slot = `slot ${sanitizeLine(name)}`;
   if (retained === null)
     return { code: 'patroni.slot-lost', text: `has removed WAL that ${slot} needs: its consumer must start over` };
   const limit = limitBytes === null ? 'until the disk is full' : `up to a limit of ${formatBytes(limitBytes)}`;
-  return {
-    code: 'patroni.slot-unused',
-    text: `retains ${formatBytes(retained)} of WAL for the unused ${slot}, ${limit}`,
-  };
+  const text = `retains ${formatBytes(retained)} of WAL for the unused ${slot}, ${limit}`;
+  return { code: 'patroni.slot-unused', text };
 }
 
 const terminateAdvice = (by: BlockingSession | null): string =>

@@ -16,16 +16,16 @@ export function patroniClusters(snapshot: Snapshot): readonly Cluster[] {
   const unknown = groups.get(null) ?? [];
   groups.delete(null);
   const sorted = [...groups].toSorted(([a], [b]) => ((a ?? '') < (b ?? '') ? -1 : 1));
-  if (sorted.length < 2) return [{ name: sorted[0]?.[0] ?? '', snapshot: withOwnEtcdCluster(snapshot, nodes) }];
+  if (sorted.length < 2) return [{ name: sorted[0]?.[0] ?? '', snapshot: keepOwnEtcdCluster(snapshot, nodes) }];
   return sorted.map(([name, members], index) => {
     const patroni = index === 0 ? nodes.filter((node) => members.includes(node) || unknown.includes(node)) : members;
     const own = { ...snapshot, patroni, ...heartbeatForMembers(snapshot, 'patroni', patroni) };
-    return { name: name ?? '', snapshot: withOwnEtcdCluster(own, patroni) };
+    return { name: name ?? '', snapshot: keepOwnEtcdCluster(own, patroni) };
   });
 }
 
 /** If there are several etcd clusters, keeps only the one named in Patroni's configuration. */
-function withOwnEtcdCluster(snapshot: Snapshot, members: readonly PatroniSnapshotRow[]): Snapshot {
+function keepOwnEtcdCluster(snapshot: Snapshot, members: readonly PatroniSnapshotRow[]): Snapshot {
   const stores = splitEtcdClusters(snapshot);
   if (stores.length < 2) return snapshot;
   const named = members.flatMap(({ keptBy = [] }) => keptBy);

@@ -32,11 +32,13 @@ export const postgresConnectionStrings: ConnectionStringsBuilder = (memberConnec
   return {
     local: [
       ...hostConnectionStrings(here),
-      ...proxies.here.map((place) => singleHostConnection(`through ${place.name}: writes`, here, place, note)),
+      ...proxies.here.map((address) => singleHostConnection(`through ${address.name}: writes`, here, address, note)),
     ],
     inNetwork: [
       ...networkConnectionStrings(inside),
-      ...proxies.inside.map((place) => singleHostConnection(`inside the network: ${place.name}`, inside, place, note)),
+      ...proxies.inside.map((address) =>
+        singleHostConnection(`inside the network: ${address.name}`, inside, address, note),
+      ),
     ],
   };
 };
@@ -80,6 +82,8 @@ const readWriteParameters = `target_session_attrs=read-write&connect_timeout=${c
 function hostConnectionStrings(postgres: PostgresTarget): readonly ConnectionString[] {
   const { addresses, leader } = postgres;
   if (addresses.length === 0) return [];
+  const readParameters = `target_session_attrs=prefer-standby&connect_timeout=${connectTimeoutSeconds}`;
+  const leaderNote = 'This URL does not follow a failover.';
   return [
     buildConnectionString(
       'psql, libpq: writes',
@@ -90,8 +94,7 @@ function hostConnectionStrings(postgres: PostgresTarget): readonly ConnectionStr
     buildConnectionString(
       'psql, libpq: reads',
       multiHostClients,
-      (password) =>
-        libpqUri(postgres, password, `target_session_attrs=prefer-standby&connect_timeout=${connectTimeoutSeconds}`),
+      (password) => libpqUri(postgres, password, readParameters),
       'Connects to a replica, or to the leader if there is none; requires libpq 14 or later. A replica may lag behind.',
     ),
     buildConnectionString('JDBC: writes', ['JDBC'], (password) => jdbcUrl(postgres, password)),
@@ -109,24 +112,15 @@ function hostConnectionStrings(postgres: PostgresTarget): readonly ConnectionStr
     ),
     ...addresses
       .filter(({ name }) => name === leader)
-      .map((place) =>
-        singleHostConnection(`current leader, ${place.name}`, postgres, place, 'This URL does not follow a failover.'),
-      ),
+      .map((address) => singleHostConnection(`current leader, ${address.name}`, postgres, address, leaderNote)),
   ];
 }
 
-const singleHostConnection = (
-  title: string,
-  postgres: PostgresTarget,
-  place: MemberAddress,
-  note: string,
-): ConnectionString =>
-  buildConnectionString(
-    title,
-    anyClient,
-    (password) => libpqUri({ ...postgres, addresses: [place] }, password, `connect_timeout=${connectTimeoutSeconds}`),
-    note,
-  );
+function singleHostConnection(title: string, postgres: PostgresTarget, address: MemberAddress, note: string) {
+  const uri = (password: PasswordFormatter) =>
+    libpqUri({ ...postgres, addresses: [address] }, password, `connect_timeout=${connectTimeoutSeconds}`);
+  return buildConnectionString(title, anyClient, uri, note);
+}
 
 /** See jdbc.postgresql.org/documentation/use, "Connection Fail-over". */
 function jdbcUrl({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
@@ -156,20 +150,14 @@ function nodeSnippet({ addresses, user }: PostgresTarget, password: PasswordForm
   return nodePostgresSnippet({ addresses, options, timeoutMs: connectTimeoutSeconds * 1_000 });
 }
 
-const networkConnectionStrings = (postgres: PostgresTarget): readonly ConnectionString[] =>
-  postgres.addresses.length === 0
-    ? []
-    : [
-        buildConnectionString('inside the network: libpq', multiHostClients, (password) =>
-          libpqUri(postgres, password, readWriteParameters),
-        ),
-      ];
+function networkConnectionStrings(postgres: PostgresTarget): readonly ConnectionString[] {
+  if (postgres.addresses.length === 0) return [];
+  const uri = (password: PasswordFormatter) => libpqUri(postgres, password, readWriteParameters);
+  return [buildConnectionString('inside the network: libpq', multiHostClients, uri)];
+}
 
 /** Returns the HAProxy addresses that route to these members' leader, as seen from this machine and inside the network. */
-function proxiesOf(
-  members: readonly MemberAccess[],
-  memberConnections: MemberConnections,
-): { readonly here: readonly MemberAddress[]; readonly inside: readonly MemberAddress[] } {
+function proxiesOf(members: readonly MemberAccess[], memberConnections: MemberConnections) {
   const patroniMembers = members.map(({ member }) => member);
   const isMember = ([name, address]: readonly [string, string]): boolean =>
     findMemberByAddress(patroniMembers, address) !== null || patroniMembers.some((member) => member.name === name);
@@ -190,8 +178,7 @@ function proxiesOf(
 function endpointForPort(member: MemberAccess, port: number, memberConnections: MemberConnections): Endpoint | null {
   const { endpoint } = member;
   if (endpoint?.via !== 'published') return endpoint && { ...endpoint, port };
-  const published = containerOfMember(member, memberConnections)?.ports.find(
-    (binding) => binding.port === port,
-  )?.hostPort;
+  const container = containerOfMember(member, memberConnections);
+  const published = container?.ports.find((binding) => binding.port === port)?.hostPort;
   return published == null ? null : { ...endpoint, port: published };
 }

@@ -38,9 +38,8 @@ function patch(base: Tree, change: Tree): Tree {
     const old = base[key];
     return [key, isTree(old) && isTree(value) ? patch(old, value) : value] as const;
   });
-  return Object.fromEntries(
-    Object.entries({ ...base, ...Object.fromEntries(changed) }).filter(([, value]) => value !== null),
-  );
+  const merged = { ...base, ...Object.fromEntries(changed) };
+  return Object.fromEntries(Object.entries(merged).filter(([, value]) => value !== null));
 }
 
 const isOn = (value: string | null): boolean => /^(on|true|yes|1)$/i.test(value ?? '');
@@ -64,14 +63,10 @@ export const patroniServerFiles: NonNullable<DiscoveryRules['serverFiles']> = as
     path === null || path.startsWith('/') || dataFolder === null ? path : posix.join(dataFolder, path);
   const rootCert = superuser('sslrootcert');
   const isVerified = superuser('sslmode')?.startsWith('verify-') === true;
+  const restCert = at('restapi', 'certfile');
+  const restCa = isOn(at('ctl', 'insecure')) ? null : at('ctl', 'cacert');
   return {
-    own: !at('restapi', 'certfile')
-      ? null
-      : {
-          cert: at('restapi', 'certfile'),
-          clientCa: at('restapi', 'cafile'),
-          serverCa: isOn(at('ctl', 'insecure')) ? null : at('ctl', 'cacert'),
-        },
+    own: restCert ? { cert: restCert, clientCa: at('restapi', 'cafile'), serverCa: restCa } : null,
     postgres: isOn(parameter('ssl'))
       ? {
           cert: inDataFolder(parameter('ssl_cert_file') ?? 'server.crt'),

@@ -22,19 +22,13 @@ export const patroniDiscovery: DiscoveryRules = {
   cluster({ env, file }) {
     const scope = env.PATRONI_SCOPE ?? stringAtPath(file, 'scope') ?? env.SCOPE ?? null;
     const group = env.PATRONI_CITUS_GROUP ?? stringAtPath(file, 'citus', 'group');
-    const stores = [
-      env.PATRONI_ETCD3_HOSTS,
-      env.PATRONI_ETCD3_HOST,
-      env.PATRONI_ETCD_HOSTS,
-      env.PATRONI_ETCD_HOST,
-      env.ETCD3_HOSTS,
-    ];
+    const inEnv = [env.PATRONI_ETCD3_HOSTS, env.PATRONI_ETCD3_HOST, env.PATRONI_ETCD_HOSTS, env.PATRONI_ETCD_HOST];
     const inFile = ['etcd3', 'etcd'].flatMap((kind) =>
       ['hosts', 'host', 'url'].flatMap((key) => stringsAtPath(file, kind, key)),
     );
     return {
       name: scope === null || group === null ? scope : `${scope}/${group}`,
-      storeAddresses: [...stores, ...inFile]
+      storeAddresses: [...inEnv, env.ETCD3_HOSTS, ...inFile]
         .flatMap((hosts) => hosts?.replace(/['"[\]]/g, '').split(/[,\s]+/) ?? [])
         .filter(Boolean),
     };
@@ -64,14 +58,9 @@ export const patroniDiscovery: DiscoveryRules = {
   },
   serverFiles: async (config, read) => (await import('./discovery-files.ts')).patroniServerFiles(config, read),
   listenConfig({ env, file }) {
-    const password =
-      env.PATRONI_RESTAPI_PASSWORD ??
-      stringAtPath(file, 'restapi', 'authentication', 'password') ??
-      env.RESTAPI_PASSWORD;
-    const username =
-      env.PATRONI_RESTAPI_USERNAME ??
-      stringAtPath(file, 'restapi', 'authentication', 'username') ??
-      env.RESTAPI_USERNAME;
+    const configured = (key: string) => stringAtPath(file, 'restapi', 'authentication', key);
+    const password = env.PATRONI_RESTAPI_PASSWORD ?? configured('password') ?? env.RESTAPI_PASSWORD;
+    const username = env.PATRONI_RESTAPI_USERNAME ?? configured('username') ?? env.RESTAPI_USERNAME;
     return {
       port:
         portOf(env.PATRONI_RESTAPI_LISTEN ?? stringAtPath(file, 'restapi', 'listen')) ?? parsePlainPort(env.APIPORT),

@@ -35,10 +35,8 @@ export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => 
       const replaced = await markers.replace('heartbeat', prefix, text);
       const result = replaced.previous === null ? await create(text) : replaced;
       if (result.outcome !== 'acked') return result.isForbidden ? { ...result, forbidden: true } : result;
-      return {
-        outcome: 'acked',
-        before: result.previous == null ? null : Number(result.previous.slice(prefix.length)),
-      };
+      const before = result.previous == null ? null : Number(result.previous.slice(prefix.length));
+      return { outcome: 'acked', before };
     },
     async sweep(isAbandoned) {
       for (const marker of await markers.list('heartbeat', '')) {

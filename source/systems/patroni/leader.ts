@@ -31,8 +31,8 @@ export function findPatroniNode(
 }
 
 /** Whether a member reports the primary role, called `primary` since Patroni 4 and `master` before. */
-export const reportsPrimary = (claim: PatroniProbeResult | null): boolean =>
-  claim?.role === 'primary' || claim?.role === 'master';
+export const reportsPrimary = (status: PatroniProbeResult | null): boolean =>
+  status?.role === 'primary' || status?.role === 'master';
 
 const isLeaderRole = (role: string): boolean => role === 'leader' || role === 'standby_leader';
 
@@ -50,10 +50,8 @@ export type LeaderLock = {
 export function leaderLockOf(nodes: readonly PatroniNode[]): LeaderLock {
   const votesOf = (some: readonly PatroniNode[]) =>
     some.map((node) => voteOf(node, nodes)).filter((vote) => vote !== undefined);
-  const reporters =
-    votesOf(reportingNodesOf(nodes)).length > 0
-      ? reportingNodesOf(nodes)
-      : nodes.filter((node) => node.status !== null);
+  const reporting = reportingNodesOf(nodes);
+  const reporters = votesOf(reporting).length > 0 ? reporting : nodes.filter((node) => node.status !== null);
   const votes = votesOf(reporters);
   const unlocked = votes.filter((vote) => vote === null).length;
   const named = mostFrequent(votes);
@@ -90,9 +88,8 @@ const isNoPrimary = (node: PatroniNode): boolean =>
 
 /** In failsafe mode the primary keeps its role while the DCS is unreachable (Patroni docs, dcs_failsafe_mode.rst). */
 function failsafePrimary(reporters: readonly PatroniNode[]) {
-  const node =
-    reporters.find((reporter) => reporter.status?.failsafe === true && reportsPrimary(reporter.status)) ?? null;
-  return node === null ? null : { name: node.name, node };
+  const node = reporters.find(({ status }) => status?.failsafe === true && reportsPrimary(status));
+  return node === undefined ? null : { name: node.name, node };
 }
 
 function firstPrimary(reporters: readonly PatroniNode[], tied: readonly (string | null)[]): string | null {
@@ -108,9 +105,8 @@ export function patroniClusterRowsOf(
   const reporters = reportingNodesOf(nodes);
   const own = leader !== null && reporters.includes(leader) ? leader.status?.cluster : null;
   const view = own ?? reporters.find((reporter) => reporter.status?.cluster)?.status?.cluster;
-  return new Map(
-    (view?.members ?? []).map((row) => [findPatroniNode(nodes, row.name, row.host)?.name ?? row.name, row]),
-  );
+  const rows = view?.members ?? [];
+  return new Map(rows.map((row) => [findPatroniNode(nodes, row.name, row.host)?.name ?? row.name, row]));
 }
 
 /** Whether a leader accepts writes. `value` is null if unknown. */
@@ -120,7 +116,7 @@ export type Writability = {
   readonly problem?: PatroniMemberProblem & { readonly level: 'down' | 'degraded' };
 };
 
-/** A verdict reason about one member. `text` is worded to follow the member's name, and `fix` is the fix. */
+/** A verdict reason about one member. `text` is worded to follow the member's name. */
 export type PatroniMemberProblem = { readonly code: `patroni.${string}`; readonly text: string; readonly fix?: string };
 
 const writable: Writability = { value: true };
@@ -143,22 +139,22 @@ const standbyReplacementMs = 10_000;
 export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNode[]): Writability {
   if (leader.presence === 'gone') return { value: false };
   const { status, presence } = leader.database;
-  const but = 'holds the leader key, but its Postgres';
+  const prefix = 'holds the leader key, but its Postgres';
   if (status !== null) {
     if (status.inRecovery && leader.status?.role === 'standby_leader') return { value: false };
-    if (status.inRecovery) return unwritable({ code: 'patroni.in-recovery', text: `${but} is still in recovery` });
+    if (status.inRecovery) return unwritable({ code: 'patroni.in-recovery', text: `${prefix} is still in recovery` });
     if (status.readOnly)
       return unwritable({ code: 'patroni.read-only', text: 'is read-only (default_transaction_read_only)' });
     return assessSyncWaits(leader.name, status, nodes);
   }
   if (leader.presence !== 'current') return { value: presence === 'refusing' ? false : null };
   const state = leader.status?.state ?? 'running';
-  if (state !== 'running') return unwritable({ code: 'patroni.postgres-not-running', text: `${but} is ${state}` });
+  if (state !== 'running') return unwritable({ code: 'patroni.postgres-not-running', text: `${prefix} is ${state}` });
   if (presence === 'refusing')
-    return unwritable({ code: 'patroni.postgres-refused', text: `${but} refuses connections` });
+    return unwritable({ code: 'patroni.postgres-refused', text: `${prefix} refuses connections` });
   if (presence === 'pending' || presence === 'late') return { value: null };
   const cause = leader.postgres.problem?.message ?? 'no answer';
-  return uncertain({ code: 'patroni.postgres-unavailable', text: `${but} cannot be queried: ${cause}` });
+  return uncertain({ code: 'patroni.postgres-unavailable', text: `${prefix} cannot be queried: ${cause}` });
 }
 
 /**
@@ -166,17 +162,17 @@ export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNo
  * `synchronous_commit` is off or local. Without strict mode, Patroni clears the setting when no standby is left
  * (replication_modes.rst).
  */
-function assessSyncWaits(name: string, claim: PostgresProbeResult, nodes: readonly PatroniNode[]): Writability {
-  const wanted = parseSyncNames(claim.synchronousStandbyNames);
-  const confirming = claim.replication.filter(
+function assessSyncWaits(name: string, status: PostgresProbeResult, nodes: readonly PatroniNode[]): Writability {
+  const wanted = parseSyncNames(status.synchronousStandbyNames);
+  const confirming = status.replication.filter(
     (stream) =>
       stream.state === 'streaming' &&
       (stream.syncState === 'sync' || stream.syncState === 'quorum') &&
       // A frozen standby stays listed for another minute (wal_sender_timeout) but confirms nothing, so commits wait.
-      (claim.waitingForSync === 0 || findPatroniNode(nodes, stream.name, stream.address)?.presence !== 'gone'),
+      (status.waitingForSync === 0 || findPatroniNode(nodes, stream.name, stream.address)?.presence !== 'gone'),
   );
-  const waitingCommits = claim.waitingForSync;
-  const heldMs = claim.held?.syncMs ?? 0;
+  const waitingCommits = status.waitingForSync;
+  const heldMs = status.held?.syncMs ?? 0;
   if (waitingCommits > 0 && heldMs > 0 && confirming.length >= wanted.needed) {
     const standbys = formatList(
       confirming.map((stream) => findPatroniNode(nodes, stream.name, stream.address)?.name ?? stream.name),
@@ -187,7 +183,7 @@ function assessSyncWaits(name: string, claim: PostgresProbeResult, nodes: readon
     return heldMs < commitHangMs ? { ...uncertain(problem), value: true } : unwritable(problem);
   }
   if (wanted.mode === 'off' || confirming.length >= wanted.needed) return writable;
-  if (waitingCommits === 0 && ['off', 'local'].includes(claim.synchronousCommit)) return writable;
+  if (waitingCommits === 0 && ['off', 'local'].includes(status.synchronousCommit)) return writable;
   const code = 'patroni.sync-standby-missing';
   if (waitingCommits === 0) return uncertain({ code, text: 'has no sync standby: the next commit will wait for one' });
   const text = `has ${plural(waitingCommits, 'commit')} waiting for a missing sync standby`;
@@ -195,7 +191,7 @@ function assessSyncWaits(name: string, claim: PostgresProbeResult, nodes: readon
     (node) => node.name !== name && node.presence !== 'current' && (node.silentMs ?? Infinity) < standbyReplacementMs,
   );
   if (isRecentlyLost) return uncertain({ code, text: `${text}; Patroni replaces it in its next cycle` });
-  const mend =
+  const fix =
     'Start a replica, or allow commits without one: patronictl edit-config --set synchronous_mode_strict=false';
-  return unwritable({ code, text, fix: mend });
+  return unwritable({ code, text, fix });
 }

@@ -27,20 +27,20 @@ const eligibleReplicas = ({ report: { patroni } }: StackState, excluded: readonl
 export const patroniLeadership: LeadershipOperations = {
   leader: ({ patroni }) => patroni?.leader ?? null,
   /** The failover candidates are the sync standbys or, with asynchronous replication, all eligible replicas. */
-  candidates(seen, excluded) {
-    const rows = eligibleReplicas(seen, excluded);
-    const candidates = seen.report.patroni?.syncMode === 'off' ? rows : rows.filter(({ role }) => isSyncRole(role));
+  candidates(state, excluded) {
+    const rows = eligibleReplicas(state, excluded);
+    const candidates = state.report.patroni?.syncMode === 'off' ? rows : rows.filter(({ role }) => isSyncRole(role));
     return candidates.map(({ name }) => name);
   },
   /** If the sync standby is briefly down, Patroni picks another streaming replica and keeps it. */
-  nextCandidate: (seen, excluded) => eligibleReplicas(seen, excluded).find(({ role }) => role === 'replica')?.name,
+  nextCandidate: (state, excluded) => eligibleReplicas(state, excluded).find(({ role }) => role === 'replica')?.name,
   isSyncStandby: (name, { patroni }) => isSyncRole(patroni?.members.find((row) => row.name === name)?.role),
-  describeLeaderLoss(leader, { outage, hasCandidate }, seen) {
+  describeLeaderLoss(leader, { outage, hasCandidate }, state) {
     if (!hasCandidate)
       return `${leader} is the leader, and no replica can take over: writes stop ${describeDowntimeEnd(outage)}.`;
     if (outage.isGraceful)
       return `${leader} is the leader: writes stop for about 3 s, or 1.5 s if you switch over first.`;
-    const { ttlMs, loopWaitMs } = patroniSettings(seen);
+    const { ttlMs, loopWaitMs } = patroniSettings(state);
     return `${leader} is the leader: writes stop for up to ${formatDuration(ttlMs + loopWaitMs)} until its lease expires, or about 1.5 s if you switch over first.`;
   },
   switchoverImpact: 'is the leader and switches over first: writes stop for about 1.5 s, with no data loss.',
@@ -48,24 +48,19 @@ export const patroniLeadership: LeadershipOperations = {
   async switchover({ dependencies, log, signal }, { leader, candidate }) {
     const { switchOverWithRetry } = await import('./actions/switchover.ts');
     await switchOverWithRetry({ access: await dependencies.access(), leader, candidate }, log);
-    await dependencies.waitUntil(
-      ({ report: { patroni } }) => patroni?.leader !== leader && patroni?.writable === true,
-      {
-        timeoutMs: takeoverTimeoutMs,
-        what: `${candidate} has replaced ${leader} as the leader`,
-        signal,
-      },
-    );
+    const isDone = ({ report: { patroni } }: StackState) => patroni?.leader !== leader && patroni?.writable === true;
+    const what = `${candidate} has replaced ${leader} as the leader`;
+    await dependencies.waitUntil(isDone, { timeoutMs: takeoverTimeoutMs, what, signal });
   },
 };
 
 /** Describes the impact on clients while these replicas are down. */
-export function describeReplicaImpact(names: readonly string[], away: MemberOutage, seen: StackState): string {
-  const { report } = seen;
+export function describeReplicaImpact(names: readonly string[], outage: MemberOutage, state: StackState): string {
+  const { report } = state;
   if (!names.some((name) => patroniLeadership.isSyncStandby?.(name, report)))
-    return describeToleratedLoss(names, 'the leader keeps accepting writes', away);
-  const { ttlMs, loopWaitMs } = patroniSettings(seen);
-  const waitMs = away.isGraceful ? loopWaitMs : ttlMs + loopWaitMs;
+    return describeToleratedLoss(names, 'the leader keeps accepting writes', outage);
+  const { ttlMs, loopWaitMs } = patroniSettings(state);
+  const waitMs = outage.isGraceful ? loopWaitMs : ttlMs + loopWaitMs;
   return `${formatList(names)}: commits wait up to ${formatDuration(waitMs)} until Patroni picks another sync standby; no data is lost.`;
 }
 
@@ -81,8 +76,6 @@ export function isReplicationRestored(before: StackState, { snapshot, report }: 
   const { replication } = leader.postgres.value;
   const hasSyncStandby = replication.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum');
   const hadSyncStandby = before.report.patroni?.members.some(({ role }) => isSyncRole(role));
-  return (
-    replication.filter(({ state }) => state === 'streaming').length >= replicas.length &&
-    (hasSyncStandby || !hadSyncStandby)
-  );
+  const streaming = replication.filter(({ state }) => state === 'streaming');
+  return streaming.length >= replicas.length && (hasSyncStandby || !hadSyncStandby);
 }

@@ -26,11 +26,8 @@ export const patroniPane: SystemPane = {
   content(view, options) {
     const patroni = view.report.patroni;
     if (patroni === null) return { level: 'ok', facts: [], sections: [], emptyMessage: 'no Patroni in this stack' };
-    const rows = applyFilter(
-      options.filter,
-      patroni.members,
-      (row) => `${row.name} ${roleName(row.role)} ${row.state ?? ''} ${row.container}`,
-    );
+    const searchText = (row: PatroniRow) => `${row.name} ${roleName(row.role)} ${row.state ?? ''} ${row.container}`;
+    const rows = applyFilter(options.filter, patroni.members, searchText);
     return {
       level: patroni.verdict,
       facts: factsOf(patroni),
@@ -43,11 +40,9 @@ export const patroniPane: SystemPane = {
 function factsOf(patroni: PatroniReport): TextSpan[] {
   const confirming = patroni.members.filter((row) => isSyncRole(row.role));
   const writable =
-    patroni.writable === null
-      ? span('writable ?')
-      : patroni.writable
-        ? span('writable')
-        : span(formatNotWritable(patroni.unwrittenMs), 'bad');
+    patroni.writable === false
+      ? span(formatNotWritable(patroni.unwrittenMs), 'bad')
+      : span(patroni.writable ? 'writable' : 'writable ?');
   return [
     span(patroni.leader === null ? 'no leader' : `leader ${sanitizeText(patroni.leader)}`),
     writable,

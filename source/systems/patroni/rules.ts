@@ -30,12 +30,8 @@ const lagWarningBytes = 16 * 2 ** 20;
 /** Patroni's default `maximum_lag_on_failover`. */
 const defaultMaximumLag = 2 ** 20;
 
-function problemReason(
-  name: string,
-  role: string | null,
-  level: Level,
-  { code, text, fix }: PatroniMemberProblem,
-): Reason {
+function problemReason(name: string, role: string | null, level: Level, problem: PatroniMemberProblem): Reason {
+  const { code, text, fix } = problem;
   const subject = nameWithRole(name, formatRole(role));
   return { ...reason(code, level, name, `${subject} ${text}`), ...(fix === undefined ? {} : { mend: fix }) };
 }
@@ -56,9 +52,9 @@ export function assessPatroni(
   const settings = [leader, ...reporters].map((node) => node?.status?.settings).find((read) => read != null) ?? null;
   const syncMode = settings?.synchronousMode ?? syncModeOf(nodes, leader, cluster);
   const members = nodes.map((node) => patroniRow(node, leader, cluster, snapshot.at));
-  const beat = snapshot.heartbeat?.patroni;
+  const heartbeat = snapshot.heartbeat?.patroni;
   const state =
-    leader === null ? null : verifyWithHeartbeat(assessWritability(leader, nodes), leader, beat, snapshot.at);
+    leader === null ? null : verifyWithHeartbeat(assessWritability(leader, nodes), leader, heartbeat, snapshot.at);
   const isSystemUnknown = !isKnown && !nodes.every(isKnownDown);
   const dcsLost = etcd === 'lost' || etcd === 'leaderless' || etcd === 'refuses';
   const isLeaderUp = leader !== null && !isKnownDown(leader) && state?.value !== false;
@@ -80,7 +76,7 @@ export function assessPatroni(
       (leader?.status ?? leader?.reading.value)?.timeline ?? (leader && cluster.get(leader.name)?.timeline) ?? null,
     paused,
     syncMode,
-    ...unwrittenMsField(beat, snapshot.at),
+    ...unwrittenMsField(heartbeat, snapshot.at),
     canLose,
     members,
   };
@@ -116,15 +112,15 @@ export function assessPatroni(
 function verifyWithHeartbeat(
   reported: Writability,
   leader: PatroniNode,
-  beat: HeartbeatState | undefined,
+  heartbeat: HeartbeatState | undefined,
   at: number,
 ): Writability {
-  const unacked = describeUnacknowledgedWrites(beat, at);
+  const unacked = describeUnacknowledgedWrites(heartbeat, at);
   if (unacked !== null) {
     const problem = { ...unacked, code: 'patroni.writes-unacknowledged' } as const;
     return reported.value === false ? reported : { value: false, problem };
   }
-  return beat?.member === leader.name && reported.value === null ? { ...reported, value: true } : reported;
+  return heartbeat?.member === leader.name && reported.value === null ? { ...reported, value: true } : reported;
 }
 
 /**
@@ -141,14 +137,13 @@ function missingSyncStandbyReasons(
   const streams = leader.database.status?.replication;
   const confirms = streams?.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum') ?? true;
   if (replicas.length === 0 || (named && confirms)) return [];
-  return [
-    reason('patroni.no-sync-standby', 'degraded', null, 'no sync standby yet: new writes are only on the leader'),
-  ];
+  const text = 'no sync standby yet: new writes are only on the leader';
+  return [reason('patroni.no-sync-standby', 'degraded', null, text)];
 }
 
 /** A member's own role reflects the key of one cycle ago, while its cluster view reflects the current key (patroni/api.py). */
-function isListedAsSync(claim: PatroniProbeResult | null): boolean {
-  const listed = claim?.cluster?.members.find(({ name }) => name === claim.name);
+function isListedAsSync(status: PatroniProbeResult | null): boolean {
+  const listed = status?.cluster?.members.find(({ name }) => name === status.name);
   return listed === undefined || isSyncRole(listed.role);
 }
 
@@ -173,11 +168,11 @@ function leaderReasons(
   nodes: readonly PatroniNode[],
   holder: { name: string; node: PatroniNode | null } | null,
   state: Writability | null,
-  unknown: boolean,
+  isSystemUnknown: boolean,
   noCandidate: string | null,
 ): readonly Reason[] {
   const reporters = reportingNodesOf(nodes);
-  if (unknown) {
+  if (isSystemUnknown) {
     if (nodes.every(isStartingOrPending)) return [];
     const noView = 'the leader is unknown: no responding Patroni member can read the cluster state';
     if (reporters.length > 0) return [reason('patroni.leader-unknown', 'unknown', null, noView)];
@@ -206,9 +201,7 @@ function splitBrainReasons(nodes: readonly PatroniNode[], intervalMs: number): r
     intervalMs,
   );
   const accepting = filterReadAtSameTime(
-    nodes.filter(
-      (node) => node.database.status !== null && !node.database.status.inRecovery && !node.database.status.readOnly,
-    ),
+    nodes.filter(({ database: { status } }) => status !== null && !status.inRecovery && !status.readOnly),
     (node) => node.postgres,
     intervalMs,
   );
@@ -259,20 +252,20 @@ function findReplicaProblem(
   leader: PatroniNode | null,
   timeline: number | null,
 ): PatroniMemberProblem | null {
-  const claim = node.presence === 'current' ? node.status : null;
-  if (claim === null || row === undefined || node === leader) return null;
+  const status = node.presence === 'current' ? node.status : null;
+  if (status === null || row === undefined || node === leader) return null;
   // Without a leader there is no source to stream from, and that is already reported.
-  const follows = leader !== null && !isKnownDown(leader) && !reportsPrimary(claim);
+  const follows = leader !== null && !isKnownDown(leader) && !reportsPrimary(status);
   if (follows && isStreamDropped(node, leader)) {
     const silence = formatElapsed(node.database.status?.unheardMs ?? 0);
     const text = `is not streaming: ${leader.name} does not list it as a standby and has sent it nothing for ${silence}`;
     return { code: 'patroni.stream-dropped', text };
   }
   // A member tagged nostream deliberately replicates from the WAL archive.
-  if (follows && claim.tags.nostream !== true && !isStreaming(node, leader))
-    return { code: 'patroni.not-streaming', text: `is not streaming: its state is ${row.state ?? claim.state}` };
-  if (follows && timeline !== null && claim.timeline !== null && claim.timeline < timeline) {
-    const text = `is on timeline ${claim.timeline}, but the leader is on ${timeline}: it has not followed the last failover`;
+  if (follows && status.tags.nostream !== true && !isStreaming(node, leader))
+    return { code: 'patroni.not-streaming', text: `is not streaming: its state is ${row.state ?? status.state}` };
+  if (follows && timeline !== null && status.timeline !== null && status.timeline < timeline) {
+    const text = `is on timeline ${status.timeline}, but the leader is on ${timeline}: it has not followed the last failover`;
     return { code: 'patroni.old-timeline', text };
   }
   if (follows && (row.lagBytes ?? 0) > lagWarningBytes)

@@ -36,8 +36,8 @@ export const patroniScaleDown: ScaleDownRules = {
   },
   planSwitchover,
   /** Commits wait for a stopped sync standby until Patroni's next cycle. */
-  effects(seen, sizes) {
-    const { syncMode = 'off' } = seen?.report.patroni ?? {};
+  effects(state, sizes) {
+    const { syncMode = 'off' } = state?.report.patroni ?? {};
     const waits =
       sizes.removesMembers && syncMode !== 'off' ? ['commits may wait up to 3 s when the sync standby stops'] : [];
     return [...waits, ...redundancyWarnings('Postgres', sizes)];
@@ -65,12 +65,8 @@ function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): 
   const to = bestCandidateOf(staying);
   if (to === undefined) return `cannot remove the Patroni leader ${leader}: no remaining member can take over`;
   const syncNodeCount = patroni.syncMode === 'off' ? null : members.length - 1;
-  const plan = {
-    from: leader,
-    to: to.name,
-    syncNodeCount,
-    isCandidateReady: syncNodeCount === null || isSyncRole(to.role),
-  };
+  const isCandidateReady = syncNodeCount === null || isSyncRole(to.role);
+  const plan = { from: leader, to: to.name, syncNodeCount, isCandidateReady };
   return {
     system: 'patroni',
     from: leader,
@@ -127,13 +123,13 @@ async function begin(plan: HandoverPlan, access: readonly MemberAccess[]): Promi
   };
 }
 
-async function takeOver(plan: HandoverPlan, access: readonly MemberAccess[], dependencies: SwitchoverDependencies) {
+async function takeOver(plan: HandoverPlan, access: readonly MemberAccess[], context: SwitchoverDependencies) {
   const { from, to, syncNodeCount, isCandidateReady } = plan;
-  const { dependencies: means, log, signal, onStep, waitForTurn } = dependencies;
+  const { dependencies, log, signal, onStep, waitForTurn } = context;
   await waitForTurn();
   const deadline = performance.now() + syncTimeoutMs;
   for (let needsSync = !isCandidateReady; ; needsSync = true) {
-    if (needsSync) await makeSyncStandby(plan, access, dependencies);
+    if (needsSync) await makeSyncStandby(plan, access, context);
     signal.throwIfAborted();
     onStep('patroni-switchover');
     try {
@@ -147,7 +143,7 @@ async function takeOver(plan: HandoverPlan, access: readonly MemberAccess[], dep
       await sleep(retryDelayMs, undefined, { signal });
     }
   }
-  await means.waitUntil(({ report: { patroni: now } }) => now?.leader === to && now.writable === true, {
+  await dependencies.waitUntil(({ report: { patroni: now } }) => now?.leader === to && now.writable === true, {
     timeoutMs: takeoverTimeoutMs,
     what: `${to} is the leader and accepts writes`,
     signal,

@@ -6,13 +6,14 @@ import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit
 export const patroniStatusTable: StatusTableSpec<PatroniReport> = {
   facts(report) {
     const writable = report.writable === null ? 'writable unknown' : report.writable ? 'writable' : 'not writable';
-    const sync = report.syncMode === null ? 'unknown' : report.syncMode;
+    const sync = report.syncMode ?? 'unknown';
     const paused = report.paused ? ['paused'] : [];
     return [`leader ${report.leader ?? 'none'}`, writable, `TL ${report.timeline ?? '?'}`, `sync ${sync}`, ...paused];
   },
   columns: ['MEMBER', 'ROLE', 'STATE', rightCell('TL'), rightCell('LAG'), rightCell('TPS'), rightCell('CONN'), 'NOTE'],
   cells(row, report) {
     const database = row.postgres.reading === 'ok' || row.postgres.reading === 'stale' ? row.postgres : null;
+    const connections = database && [database.connections, database.maxConnections];
     const postgresProblem = row.postgres.reading === 'ok' ? '' : `postgres ${row.postgres.reading}`;
     return [
       nameCell(row, row.name === report.leader),
@@ -21,11 +22,7 @@ export const patroniStatusTable: StatusTableSpec<PatroniReport> = {
       rightCell(format.formatCount(valueIfCurrent(row, row.timeline))),
       rightCell(format.formatLag(valueIfCurrent(row, row.lagBytes))),
       rightCell(format.formatRate(database?.tps ?? null)),
-      rightCell(
-        database === null
-          ? format.missingValue
-          : `${format.formatCount(database.connections)}/${format.formatCount(database.maxConnections)}`,
-      ),
+      rightCell(connections?.map((count) => format.formatCount(count)).join('/') ?? format.missingValue),
       noteCell(row, postgresProblem, row.pendingRestart ? 'pending restart' : ''),
     ];
   },

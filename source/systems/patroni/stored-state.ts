@@ -19,8 +19,8 @@ export const patroniRestartRequirements: RestartRequirements = {
     const members = serviceNamesOfMembers(context.declaredMembers.filter(({ role }) => role === 'patroni'));
     const scopes = context.services.filter(({ name }) => members.includes(name));
     const scope = scopes.find(({ environment }) => environment.PATRONI_SCOPE)?.environment.PATRONI_SCOPE ?? null;
-    const past = await readStoredState(context.access, scope, context);
-    return past === null ? null : requiredPatroniMembers(past, context.declaredMembers);
+    const stored = await readStoredState(context.access, scope, context);
+    return stored === null ? null : requiredPatroniMembers(stored, context.declaredMembers);
   },
 };
 
@@ -38,9 +38,12 @@ type PatroniStoredState = {
  * Determines which other members must start so that Patroni can elect a leader. It promotes only members named in
  * `/sync` (patroni/ha.py, is_healthiest_node). With asynchronous replication, only the last leader has all writes.
  */
-export function requiredPatroniMembers(past: PatroniStoredState, roster: readonly DeclaredMember[]): RequiredMembers {
-  const members = roster.filter(({ role }) => role === 'patroni');
-  const named = past.sync.length > 0 ? past.sync : past.leader === null ? [] : [past.leader];
+export function requiredPatroniMembers(
+  stored: PatroniStoredState,
+  declared: readonly DeclaredMember[],
+): RequiredMembers {
+  const members = declared.filter(({ role }) => role === 'patroni');
+  const named = stored.sync.length > 0 ? stored.sync : stored.leader === null ? [] : [stored.leader];
   const known = named.flatMap((name) => members.find(({ addresses }) => addresses.includes(name.toLowerCase())) ?? []);
   const withData = known.filter(({ hasData }) => hasData);
   const absent = members.filter(({ isInProfile, hasData }) => !isInProfile && hasData);
@@ -56,7 +59,7 @@ export function requiredPatroniMembers(past: PatroniStoredState, roster: readonl
       why: `Patroni can promote only ${formatList(named)}, whose data is gone; \`patronictl failover --candidate ${staying} --force\` promotes ${staying}, but the writes that it never received are lost`,
     };
   }
-  if (past.quorum) {
+  if (stored.quorum) {
     const needed = withData.filter(({ isInProfile }) => !isInProfile);
     return needed.length === 0
       ? noRequiredMembers
@@ -64,10 +67,8 @@ export function requiredPatroniMembers(past: PatroniStoredState, roster: readonl
   }
   if (withData.some(({ isInProfile }) => isInProfile)) return noRequiredMembers;
   // One member is enough. A second would become its sync standby and displace the members that stay.
-  return {
-    services: serviceNamesOfMembers(withData.slice(0, 1)),
-    why: `Patroni can promote only ${formatList(named)}`,
-  };
+  const services = serviceNamesOfMembers(withData.slice(0, 1));
+  return { services, why: `Patroni can promote only ${formatList(named)}` };
 }
 
 const callTimeoutMs = 1_000;
@@ -84,14 +85,14 @@ async function readStoredState(
   const connections = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
   if (connections.length === 0) return null;
   const gateways = connections.map(openEtcdGateway);
-  const tryRead = async (): Promise<{ readonly past: PatroniStoredState | null } | null> => {
+  const tryRead = async (): Promise<{ readonly stored: PatroniStoredState | null } | null> => {
     signal?.throwIfAborted();
-    const answers = gateways.map(async (gateway) => ({ past: await readStoredStateFrom(gateway, scope) }));
+    const answers = gateways.map(async (gateway) => ({ stored: await readStoredStateFrom(gateway, scope) }));
     // An etcd member refuses the request if it has no quorum or is still starting.
     return Promise.any(answers).catch(() => null);
   };
   try {
-    return (await pollUntil(tryRead, { intervalMs: 200, timeoutMs, what: 'etcd answers' })).past;
+    return (await pollUntil(tryRead, { intervalMs: 200, timeoutMs, what: 'etcd answers' })).stored;
   } catch (error) {
     if (error instanceof StackError) return null;
     throw error;

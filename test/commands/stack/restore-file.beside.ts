@@ -58,7 +58,7 @@ test('Ctrl+C interrupts the validation of a large file', async () => {
   });
   const exit = once(child, 'exit');
   const descriptors = `/proc/${child.pid}/fd`;
-  const isOpen = () => readdirSync(descriptors).some((one) => readlinkSync(join(descriptors, one)) === path);
+  const isOpen = () => readdirSync(descriptors).some((fd) => readlinkSync(join(descriptors, fd)) === path);
   await eventually(() => isOpen() || null, 20_000);
   const interruptedAt = performance.now();
   child.kill('SIGINT');

@@ -195,7 +195,7 @@ test('Ctrl+C, or an error in the dump, leaves the old data open to clients', asy
   const broken = join(folder, 'broken.sql');
   const text = readFileSync(small, 'utf8').replace('USING btree', 'USING nothing');
   writeFileSync(broken, text);
-  const line = text.split('\n').findIndex((one) => one.includes('USING nothing')) + 1;
+  const line = text.split('\n').findIndex((sql) => sql.includes('USING nothing')) + 1;
   expect(await paws('restore', broken, '--yes')).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(new RegExp(`line ${line}: ERROR.*the old data is unchanged`)),
@@ -231,9 +231,9 @@ test('without enough disk space, --in-place is required, and an interrupted rest
   expect(await paws('heal')).toMatchObject({ code: 1, stderr: expect.stringContaining('CONNECTION LIMIT 0') });
   expect(await paws('status')).toMatchObject({ code: 1, stdout: expect.stringContaining('in-place restore') });
   // The server records it too, so it is visible from another machine and after the stack was taken down.
-  const elsewhere = { env: { XDG_STATE_HOME: join(folder, 'elsewhere') } };
+  const otherStateHome = { env: { XDG_STATE_HOME: join(folder, 'elsewhere') } };
   for (const command of ['status', 'doctor']) {
-    const result = await runCli([command, '--json', '--project', project], elsewhere);
+    const result = await runCli([command, '--json', '--project', project], otherStateHome);
     expect(result).toMatchObject({ code: 1, stdout: expect.stringContaining('incomplete data in postgres and shop') });
   }
 

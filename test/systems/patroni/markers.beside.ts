@@ -62,8 +62,8 @@ async function configure(setting: string, value: string) {
 }
 
 test('test writes reach no subscriber, no change stream and no event trigger', async () => {
-  for (const one of [server, subscriber]) await one.query('create database shop');
-  for (const one of [server, subscriber]) await one.query('create table orders (id int primary key)', 'shop');
+  for (const node of [server, subscriber]) await node.query('create database shop');
+  for (const node of [server, subscriber]) await node.query('create table orders (id int primary key)', 'shop');
   await server.query('create publication everything for all tables', 'shop');
   const source = `host=127.0.0.1 port=${server.port} dbname=shop user=postgres password=${postgresPassword}`;
   await subscriber.query(`create subscription copy connection '${source}' publication everything`, 'shop');

@@ -505,7 +505,7 @@ describe('determining the leader', () => {
   });
 
   test('a leader that is not a monitored container is shown by its Patroni name', () => {
-    const elsewhere = all.map((name) =>
+    const remoteLeader = all.map((name) =>
       h.withMemberStatus('patroni', name, (status) => ({
         role: 'replica',
         cluster: status.cluster && {
@@ -516,7 +516,7 @@ describe('determining the leader', () => {
         },
       })),
     );
-    expect(reasonsOf(assess(...elsewhere))).toContainEqual(reason('leader-not-monitored', undefined, /remote1/));
+    expect(reasonsOf(assess(...remoteLeader))).toContainEqual(reason('leader-not-monitored', undefined, /remote1/));
   });
 
   test("Patroni's own names are mapped to members by address", () => {

@@ -42,13 +42,8 @@ type DumpLeaderOptions = {
  * Runs pg_dumpall on the leader and writes the output to a file atomically, compressed if the name ends in `.gz`.
  * @throws StackError that gives the cause and states that no file was kept
  */
-export async function dumpLeader({
-  dependencies,
-  leader,
-  path,
-  signal,
-  onBytes,
-}: DumpLeaderOptions): Promise<DumpSummary> {
+export async function dumpLeader(options: DumpLeaderOptions): Promise<DumpSummary> {
+  const { dependencies, leader, path, signal, onBytes } = options;
   return writeFileAtomically(path, async (file) => {
     const process = await execOnLeader(dependencies, leader, killOnDisconnectScript, pgDumpallArgv);
     const dump = createDumpScanner();
@@ -77,33 +72,33 @@ export async function dumpLeader({
       clearTimeout(timer);
       process.stdio.destroy();
     }
-    const facts = dump.summary();
+    const summary = dump.summary();
     if (process.exitCode() !== 0)
       throw await incompleteDumpError(dependencies, leader, `failed: ${lastErrorLine(process.stderrTail())}`);
-    if (!facts.complete) throw await incompleteDumpError(dependencies, leader, 'exited before the dump was complete');
+    if (!summary.complete) throw await incompleteDumpError(dependencies, leader, 'exited before the dump was complete');
     const currentLeader = await fetchCurrentLeader(dependencies);
     if (currentLeader !== leader.member) throw leaderChangedError(leader, currentLeader);
-    return facts;
+    return summary;
   });
 }
 
 /** Returns the leader according to the next snapshot, or null if there is no leader. */
-async function fetchCurrentLeader(means: ActionDependencies): Promise<string | null> {
+async function fetchCurrentLeader(dependencies: ActionDependencies): Promise<string | null> {
   const since = Date.now();
   const waitOptions = { timeoutMs: leaderCheckTimeoutMs, what: 'the leader has been polled again' };
-  const state = await means
+  const state = await dependencies
     .waitUntil(({ snapshot }) => snapshot.at >= since, waitOptions)
-    .catch(() => means.stackState());
+    .catch(() => dependencies.stackState());
   return state?.report.patroni?.leader ?? null;
 }
 
 async function incompleteDumpError(
-  means: ActionDependencies,
+  dependencies: ActionDependencies,
   leader: PostgresLeader,
   reason: string,
   cause?: unknown,
 ): Promise<StackError> {
-  const currentLeader = await fetchCurrentLeader(means);
+  const currentLeader = await fetchCurrentLeader(dependencies);
   if (currentLeader !== leader.member) return leaderChangedError(leader, currentLeader);
   return new StackError('closed.dump-failed', `pg_dumpall on ${leader.member} ${reason}; ${noFile}`, { cause });
 }

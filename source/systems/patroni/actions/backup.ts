@@ -14,7 +14,6 @@ const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };
 const describeDump = (path: string, { databases, bytes: size }: DumpSummary, member: string): string =>
   `${basename(path)}: ${formatList(databases.map(({ name }) => sanitizeLine(name)).filter((name) => name !== 'template1'))}, ${formatBytes(size)} of SQL, from ${member}`;
 
-/** Returns why backup and restore are unavailable in this state, or null if they are available. */
 export function backupUnavailableReason({ report }: StackState): string | null {
   if (report.patroni === null) return 'this stack has no Patroni';
   return report.patroni.leader === null ? 'Patroni has no leader' : null;
@@ -38,7 +37,7 @@ export const backupAction: Action = {
   danger: 'safe',
   acceptsMultiple: false,
   prompt: { label: 'File', hint: 'backup.sql, or backup.sql.gz to compress it', initial: '' },
-  unavailable: (_target, seen) => backupUnavailableReason(seen),
+  unavailable: (_target, state) => backupUnavailableReason(state),
   async preview({ stackState, input }) {
     if (input.trim() === '') return refusedPreview('enter a file name');
     const path = resolveUserPath(input.trim());

@@ -1,4 +1,5 @@
 /** Parses the cluster-wide statements of a dump. The patterns follow pg_dumpall.c and pg_dump.c, dumpDatabase. */
+
 import { invalidDumpError } from './dump-lines.ts';
 
 /** Names have at most 63 bytes, each of which may be a doubled quote. */

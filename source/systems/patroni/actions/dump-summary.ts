@@ -37,6 +37,7 @@ const footerBytes = 400;
 /** pg_dump never writes more than a few consecutive empty lines. */
 const maxEmptyLines = 1_000;
 
+const builtInDatabases: readonly string[] = ['postgres', 'template1'];
 const notADump = 'is not a pg_dumpall dump';
 const reencodedMessage = (how: string): string =>
   `was saved ${how}, which changes the data; create the dump with pg_dumpall --file`;
@@ -136,5 +137,3 @@ export function createDumpScanner() {
     },
   };
 }
-
-const builtInDatabases: readonly string[] = ['postgres', 'template1'];

@@ -105,8 +105,8 @@ function describeEffects(
   return [...now, needs];
 }
 
-async function run(running: ActionRunContext): Promise<string> {
-  const { input, dependencies, stackState, log } = running;
+async function run(context: ActionRunContext): Promise<string> {
+  const { input, dependencies, stackState, log } = context;
   const setting = parseSetting(input);
   const connections = patroniConnections(await dependencies.access(), stackState.report.patroni?.leader ?? null);
   const answering = new Set(
@@ -121,7 +121,7 @@ async function run(running: ActionRunContext): Promise<string> {
   const settleSeconds = 2 * (patroniSettings(stackState).loopWaitMs / 1_000) + 2;
   const states = await Promise.all(
     responsive.map(async (access, index) => {
-      const state = await waitUntilApplied(running, access, name, before[index] ?? unknownBaseline, settleSeconds);
+      const state = await waitUntilApplied(context, access, name, before[index] ?? unknownBaseline, settleSeconds);
       log(`${access.member.name}: ${state}`);
       return { member: access.member.name, state };
     }),

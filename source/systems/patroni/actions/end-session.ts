@@ -19,8 +19,8 @@ from pg_stat_activity where pid = $1::int`;
 
 const endTimeoutMs = 10_000;
 
-const accessOf = async (means: ActionDependencies, { member, name }: ActionTarget): Promise<MemberAccess> =>
-  patroniConnectionTo(await means.access(), member ?? name);
+const accessOf = async (dependencies: ActionDependencies, { member, name }: ActionTarget): Promise<MemberAccess> =>
+  patroniConnectionTo(await dependencies.access(), member ?? name);
 
 const readSession = async (access: MemberAccess, pid: string) => (await queryPostgresOnce(access, query, [pid]))[0];
 

@@ -45,8 +45,8 @@ export const maintenanceModeActions: readonly Action[] = [
         commands: [formatPatroniRequest('PATCH', path, bodyFor(true))],
         choices: [{ id: 'go', label: 'maintenance mode on' }],
       }),
-    async run(running) {
-      await setPaused(running, true);
+    async run(context) {
+      await setPaused(context, true);
       return 'Patroni is in maintenance mode: automatic failover is off';
     },
   },
@@ -67,8 +67,8 @@ export const maintenanceModeActions: readonly Action[] = [
         commands: [formatPatroniRequest('PATCH', path, bodyFor(false))],
         choices: [{ id: 'go', label: 'maintenance mode off' }],
       }),
-    async run(running) {
-      await setPaused(running, false);
+    async run(context) {
+      await setPaused(context, false);
       return 'Patroni has left maintenance mode: automatic failover is on';
     },
   },

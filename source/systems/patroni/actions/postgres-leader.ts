@@ -20,19 +20,24 @@ const leaderTimeoutMs = 10_000;
 const maxStderrLength = 8_192;
 
 /** @throws StackError `precondition` if there is no Patroni, no leader, or no container for the leader */
-export async function findPostgresLeader(means: ActionDependencies): Promise<PostgresLeader> {
-  let patroni = means.stackState()?.report.patroni ?? null;
+export async function findPostgresLeader(dependencies: ActionDependencies): Promise<PostgresLeader> {
+  let patroni = dependencies.stackState()?.report.patroni ?? null;
   if (patroni?.leader === null) {
     // This may be the first poll, or an election may be in progress.
     const waitOptions = { timeoutMs: leaderTimeoutMs, what: 'Patroni has a leader' };
-    const state = await means.waitUntil(({ report }) => report.patroni?.leader != null, waitOptions).catch(() => null);
+    const state = await dependencies
+      .waitUntil(({ report }) => report.patroni?.leader != null, waitOptions)
+      .catch(() => null);
     patroni = state?.report.patroni ?? patroni;
   }
   if (patroni === null)
-    throw new StackError('precondition.no-patroni', `cannot find the primary: "${means.project}" has no Patroni`);
+    throw new StackError(
+      'precondition.no-patroni',
+      `cannot find the primary: "${dependencies.project}" has no Patroni`,
+    );
   if (patroni.leader === null)
     throw new StackError('precondition.no-leader', 'Patroni has no leader; try again after one is elected');
-  const [access, containers] = await Promise.all([means.access(), means.containers()]);
+  const [access, containers] = await Promise.all([dependencies.access(), dependencies.containers()]);
   const { leader } = patroni;
   const found = postgresMembers(access, containers).find(({ member }) => member === leader);
   if (found === undefined) throw new StackError('precondition.no-container', `the leader ${leader} has no container`);
@@ -63,7 +68,6 @@ done`;
 export type LeaderProcess = {
   /** The process's stdin and stdout. */
   readonly stdio: Duplex;
-  /** Returns the tail of the process's stderr. */
   stderrTail(): string;
   /** Returns null while the process is running. */
   exitCode(): number | null;

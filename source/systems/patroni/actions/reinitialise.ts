@@ -27,10 +27,10 @@ export const reinitialiseReplicaAction: Action = {
   danger: 'destroys',
   acceptsMultiple: false,
   prompt: null,
-  unavailable(target, seen) {
-    if (seen.report.patroni?.leader === (target.member ?? target.name)) return 'only for a replica, not the leader';
-    if (seen.report.patroni?.leader == null) return 'there is no leader to copy from';
-    return patroniUnavailableReason(target, seen);
+  unavailable(target, state) {
+    if (state.report.patroni?.leader === (target.member ?? target.name)) return 'only for a replica, not the leader';
+    if (state.report.patroni?.leader == null) return 'there is no leader to copy from';
+    return patroniUnavailableReason(target, state);
   },
   preview: async ({ targets, stackState }) => {
     const name = targets[0]?.name ?? '';
@@ -50,8 +50,8 @@ export const reinitialiseReplicaAction: Action = {
       choices: [{ id: 'go', label: 'reinitialise' }],
     });
   },
-  async run(running) {
-    const { targets, dependencies, log, stackState, signal } = running;
+  async run(context) {
+    const { targets, dependencies, log, stackState, signal } = context;
     const name = targets[0]?.member ?? targets[0]?.name ?? '';
     const access = patroniConnectionTo(await dependencies.access(), name);
     const readStartTime = async () => (await fetchPatroniJson(access, '/patroni')).postmaster_start_time ?? null;
@@ -66,13 +66,10 @@ export const reinitialiseReplicaAction: Action = {
     const what = `${name} is streaming again`;
     await pollUntil(checkRestarted, { intervalMs: 500, timeoutMs: copyTimeoutMs, what });
     const since = Date.now();
-    await dependencies.waitUntil((now) => isStreamingSince(name, now, since), {
-      timeoutMs: copyTimeoutMs,
-      what,
-      signal,
-    });
+    const waitOptions = { timeoutMs: copyTimeoutMs, what, signal };
+    await dependencies.waitUntil((now) => isStreamingSince(name, now, since), waitOptions);
     log(what);
-    await waitUntilHealthy(running, memberTarget('patroni', name, stackState), Date.now());
+    await waitUntilHealthy(context, memberTarget('patroni', name, stackState), Date.now());
     return `${name} has a new copy of the data and is streaming`;
   },
 };

@@ -7,7 +7,6 @@ import { basicAuthorization, type HttpTextResponse, type JsonClient, openJsonCli
 
 const readTimeoutMs = 2_000;
 
-/** Opens an authenticated client for a member's REST API, passes it to `use`, and closes it afterwards. */
 export async function withPatroniClient<T>(access: MemberAccess, use: (client: JsonClient) => Promise<T>): Promise<T> {
   const { endpoint, credentials, tls, member } = access;
   if (endpoint === null) throw noEndpointError(member.name);
@@ -27,9 +26,8 @@ export function patroniConnections(
   first: string | null = null,
 ): readonly [MemberAccess, ...MemberAccess[]] {
   const connections = access.filter(({ member, endpoint }) => member.system === 'patroni' && endpoint !== null);
-  const [best, ...others] = connections.toSorted(
-    (a, b) => Number(b.member.name === first) - Number(a.member.name === first),
-  );
+  const rank = ({ member }: MemberAccess): number => (member.name === first ? 0 : 1);
+  const [best, ...others] = connections.toSorted((a, b) => rank(a) - rank(b));
   if (best === undefined) throw new StackError('unreachable.no-member', 'no Patroni member is reachable');
   return [best, ...others];
 }
@@ -47,10 +45,7 @@ export async function fetchPatroniJson(access: MemberAccess, path: string): Prom
   );
 }
 
-/**
- * Sends a request that changes state, and resolves with Patroni's response text.
- * @throws StackError `rejected`, including that text, unless the status is 2xx
- */
+/** Resolves with Patroni's response text. @throws StackError `rejected`, with that text, unless the status is 2xx */
 export async function sendPatroniChange(
   access: MemberAccess,
   request: { readonly method: 'POST' | 'PATCH'; readonly path: string; readonly body: object },
@@ -64,10 +59,8 @@ export async function sendPatroniChange(
   throw patroniRejectionError(access, response);
 }
 
-export function patroniRejectionError(
-  { member, endpoint }: MemberAccess,
-  { status, text }: HttpTextResponse,
-): StackError {
+export function patroniRejectionError({ member, endpoint }: MemberAccess, response: HttpTextResponse): StackError {
+  const { status, text } = response;
   const detail = text.startsWith('<') ? '' : `, ${text.trim()}`; // omit Python's HTML error page for malformed requests
   return createProbeError('rejected', formatMemberLabel(member.name, endpoint), undefined, `HTTP ${status}${detail}`);
 }

@@ -24,27 +24,26 @@ const pendingMembers = ({ report }: StackState): readonly string[] =>
   (report.patroni?.members ?? []).filter(({ pendingRestart }) => pendingRestart).map(({ name }) => name);
 
 /** Restarts a member's Postgres through Patroni, which keeps the leader lock during the restart. */
-async function restartOne(running: ActionRunContext, name: string, body: object): Promise<MemberAccess> {
-  const { dependencies, log } = running;
+async function restartOne(context: ActionRunContext, name: string, body: object): Promise<MemberAccess> {
+  const { dependencies, log } = context;
   const connection = patroniConnectionTo(await dependencies.access(), name);
-  const before = dependencies.stackState() ?? running.stackState;
+  const before = dependencies.stackState() ?? context.stackState;
   await sendPatroniChange(connection, { method: 'POST', path: '/restart', body }, restartTimeoutMs);
   const since = Date.now();
-  await waitUntilHealthy(running, memberTarget('patroni', name, before), since);
-  await waitUntilSystemStable(running, 'patroni', { before, since, isStable: isReplicationRestored });
+  await waitUntilHealthy(context, memberTarget('patroni', name, before), since);
+  await waitUntilSystemStable(context, 'patroni', { before, since, isStable: isReplicationRestored });
   log(`Postgres on ${name} restarted`);
   return connection;
 }
 
-const leaderRestartWarning = (names: readonly string[], { report }: StackState): readonly string[] =>
-  names.includes(report.patroni?.leader ?? '')
+const restartWarnings = (names: readonly string[], { report }: StackState): readonly string[] => [
+  ...(names.includes(report.patroni?.leader ?? '')
     ? [`${report.patroni?.leader} is the leader: writes stop for about 2 s while Postgres restarts; no failover.`]
-    : [];
-
-const syncStandbyWarnings = (names: readonly string[], { report }: StackState): readonly string[] =>
-  (report.patroni?.members ?? [])
+    : []),
+  ...(report.patroni?.members ?? [])
     .filter(({ name, role }) => names.includes(name) && role === 'sync_standby')
-    .map(({ name }) => `${name} is the sync standby: commits wait briefly until it is back or Patroni picks another.`);
+    .map(({ name }) => `${name} is the sync standby: commits wait briefly until it is back or Patroni picks another.`),
+];
 
 export const patroniRestartActions: readonly Action[] = [
   {
@@ -67,12 +66,8 @@ export const patroniRestartActions: readonly Action[] = [
       const access = await dependencies.access();
       for (const target of targets) {
         const connection = patroniConnectionTo(access, memberOf(target));
-        const answer = await sendPatroniChange(
-          connection,
-          { method: 'POST', path: '/reload', body: {} },
-          requestTimeoutMs,
-        );
-        log(`${target.name}: ${answer}`);
+        const request = { method: 'POST', path: '/reload', body: {} } as const;
+        log(`${target.name}: ${await sendPatroniChange(connection, request, requestTimeoutMs)}`);
       }
       return `configuration reload requested on ${formatTargetNames(targets)}`;
     },
@@ -89,7 +84,7 @@ export const patroniRestartActions: readonly Action[] = [
     unavailable: patroniUnavailableReason,
     preview: async ({ targets, stackState }) => {
       const names = targets.map(memberOf);
-      const warnings = [...leaderRestartWarning(names, stackState), ...syncStandbyWarnings(names, stackState)];
+      const warnings = restartWarnings(names, stackState);
       return createActionPreview({
         effects: [
           ...(warnings.length === 0 ? [`Restarting ${formatList(names)} does not interrupt writes.`] : warnings),
@@ -101,11 +96,11 @@ export const patroniRestartActions: readonly Action[] = [
         choices: [{ id: 'go', label: 'restart' }],
       });
     },
-    async run(running) {
-      const ordered = sortForShutdown(running.targets, running.stackState, () => patroniLeadership);
+    async run(context) {
+      const ordered = sortForShutdown(context.targets, context.stackState, () => patroniLeadership);
       for (const target of ordered) {
-        running.signal.throwIfAborted();
-        await restartOne(running, memberOf(target), {});
+        context.signal.throwIfAborted();
+        await restartOne(context, memberOf(target), {});
       }
       return `Postgres on ${formatTargetNames(ordered)} restarted`;
     },
@@ -119,15 +114,11 @@ export const patroniRestartActions: readonly Action[] = [
     danger: 'disrupts',
     acceptsMultiple: false,
     prompt: null,
-    unavailable: (_target, seen) => (pendingMembers(seen).length > 0 ? null : 'no restart is pending'),
+    unavailable: (_target, state) => (pendingMembers(state).length > 0 ? null : 'no restart is pending'),
     preview: async ({ stackState }) => {
       const names = pendingMembers(stackState);
       return createActionPreview({
-        effects: [
-          `A restart is pending on ${formatList(names)}.`,
-          ...leaderRestartWarning(names, stackState),
-          ...syncStandbyWarnings(names, stackState),
-        ],
+        effects: [`A restart is pending on ${formatList(names)}.`, ...restartWarnings(names, stackState)],
         commands: orderedPending(stackState).map(
           (name) => `${formatPatroniRequest('POST', '/restart', pendingOnly)}   # on ${name}`,
         ),
@@ -138,19 +129,17 @@ export const patroniRestartActions: readonly Action[] = [
   },
 ];
 
-const orderedPending = (seen: StackState): readonly string[] =>
-  sortForShutdown(
-    pendingMembers(seen).map((name) => memberTarget('patroni', name, seen)),
-    seen,
-    () => patroniLeadership,
-  ).map(memberOf);
+function orderedPending(state: StackState): readonly string[] {
+  const targets = pendingMembers(state).map((name) => memberTarget('patroni', name, state));
+  return sortForShutdown(targets, state, () => patroniLeadership).map(memberOf);
+}
 
 /**
  * Some settings, such as max_connections, must not be lower on a standby than on the leader. A replica that restarts
  * before the leader lowers one still has a restart pending. In that case the leader goes next, then the replicas again.
  */
-async function restartPending(running: ActionRunContext): Promise<string> {
-  const { dependencies, stackState, signal } = running;
+async function restartPending(context: ActionRunContext): Promise<string> {
+  const { dependencies, stackState, signal } = context;
   const done: string[] = [];
   let waiting = orderedPending(dependencies.stackState() ?? stackState);
   for (let attemptsLeft = 2 * waiting.length + 1; waiting.length > 0; attemptsLeft -= 1) {
@@ -158,7 +147,7 @@ async function restartPending(running: ActionRunContext): Promise<string> {
     if (signal.aborted) throw new StackError('precondition.interrupted', `interrupted: ${pending}`);
     if (attemptsLeft === 0) throw new StackError('rejected.restart-pending', `${pending} after restarting`);
     const [name = ''] = waiting;
-    const connection = await restartOne(running, name, pendingOnly);
+    const connection = await restartOne(context, name, pendingOnly);
     const isStillPending = (await fetchPatroniJson(connection, '/patroni')).pending_restart === true;
     if (!isStillPending) done.push(name);
     const rest = waiting.slice(1);

@@ -60,11 +60,8 @@ export async function removeRestoreLeftovers(server: RestoreServer, runId?: stri
     const leftovers = await queryJson<Leftovers>(server, query);
     const names = [...new Set([...leftovers.databases, ...leftovers.roles])];
     if (leftovers.sessions === 0 && names.length === 0) return reached;
-    if (round === maxRounds)
-      throw new StackError(
-        'timeout.restore-cleanup',
-        `the restore's temporary objects are in use: ${formatList(names)}`,
-      );
+    const inUse = `the restore's temporary objects are in use: ${formatList(names)}`;
+    if (round === maxRounds) throw new StackError('timeout.restore-cleanup', inUse);
     if (leftovers.sessions > 0) {
       await sleep(250);
       continue;

@@ -70,10 +70,8 @@ export async function runPsql(
   const subject = `psql on ${leader.member}`;
   const code = psql.exitCode();
   if (code === 0 && output.endsWith(`${endMark}\n`)) return output.slice(0, -endMark.length - 1).trim();
-  if (signal?.aborted)
-    throw signal.reason instanceof StackError
-      ? signal.reason
-      : new StackError('precondition.interrupted', 'interrupted');
+  if (signal?.aborted && signal.reason instanceof StackError) throw signal.reason;
+  if (signal?.aborted) throw new StackError('precondition.interrupted', 'interrupted');
   if (stuck.signal.aborted)
     throw new StackError('timeout.psql', `${subject} made no progress for ${timeoutMs / 1_000} s`);
   if (code !== null && code > 128) throw new StackError('closed.psql-killed', `${subject} was killed (exit ${code})`);

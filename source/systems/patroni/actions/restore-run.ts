@@ -21,7 +21,7 @@ import { incompleteDatabases, incompleteRestoreMessage, restoreUndoStep } from '
 /** Generous, because psql reads no input while an index on a large table is being built. */
 const loadTimeoutMs = 3_600_000;
 /** The watchdog must not undo a long restore that is still running. */
-const maxMs = 7 * 24 * 3_600_000;
+const watchdogTimeoutMs = 7 * 24 * 3_600_000;
 const spaceCheckMs = 1_000;
 const swapAttempts = 3;
 
@@ -40,12 +40,12 @@ type RestoreOptions = {
  * and drops the old databases before loading. @throws StackError with the cause and the state of the data
  */
 export async function restoreDump(restore: RestoreOptions): Promise<void> {
-  const { journalUndo, server, dump, inPlace, signal, log } = restore;
+  const { journalUndo, server, systemId, dump, inPlace, signal, log } = restore;
   const runId = newRestoreRunId();
   const { run } = temporaryRestoreNames(runId);
   const file = sanitizeLine(basename(dump.path));
   const description = inPlace ? `incomplete in-place restore from ${file}` : `restore from ${file}`;
-  const release = await journalUndo(description, [restoreUndoStep(runId, restore.systemId)], { maxMs });
+  const release = await journalUndo(description, [restoreUndoStep(runId, systemId)], { maxMs: watchdogTimeoutMs });
   let stage: 'loading' | 'swapping' | 'swapped' = 'loading';
   try {
     await removeRestoreLeftovers(server);
@@ -66,15 +66,15 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
       await runPsql(server, finishRestoreSql(plan));
     }
   } catch (error) {
-    const { state, left } = await recover(restore, runId, stage);
-    await release({ keepEntry: left });
+    const { state, keepEntry } = await recover(restore, runId, stage);
+    await release({ keepEntry });
     if (!(error instanceof StackError)) throw error;
     throw new StackError(error.code, `${error.message}; ${state}`, { cause: error.cause });
   }
   await release();
 }
 
-/** Cleans up after a failure. `state` describes which data the server has; `left` means the journal entry must stay. */
+/** Cleans up after a failure. `state` describes which data the server has; `keepEntry` applies to the journal. */
 async function recover({ server, inPlace }: RestoreOptions, runId: string, stage: 'loading' | 'swapping' | 'swapped') {
   const states = {
     loading: 'the old data is unchanged',
@@ -86,23 +86,23 @@ async function recover({ server, inPlace }: RestoreOptions, runId: string, stage
   try {
     const reached = await removeRestoreLeftovers(server, runId);
     const incomplete = inPlace ? await incompleteDatabases(server, runId) : [];
-    if (incomplete.length > 0) return { state: incompleteRestoreMessage(incomplete), left: true };
+    if (incomplete.length > 0) return { state: incompleteRestoreMessage(incomplete), keepEntry: true };
     // The swap may have committed even though its response was lost.
     const known = stage !== 'swapping' || reached === null ? stage : reached === 'swapped' ? reached : 'loading';
-    return { state: states[known], left: false };
+    return { state: states[known], keepEntry: false };
   } catch (error) {
-    const reason = toProblem(error).message;
-    return { state: `${states[stage]}; temporary databases may remain (${reason}): run paws-top heal`, left: true };
+    const leftovers = `temporary databases may remain (${toProblem(error).message}): run paws-top heal`;
+    return { state: `${states[stage]}; ${leftovers}`, keepEntry: true };
   }
 }
 
 async function load({ server, dump, inPlace, signal, log }: RestoreOptions, { runId }: RestorePlan): Promise<void> {
   const { run, staged } = temporaryRestoreNames(runId);
   const targets = new Map(dump.databases.map(({ name }, index) => [name, inPlace ? name : staged(index)]));
-  const editor = createDumpRewriter(targets);
-  async function* edited(): AsyncGenerator<Buffer> {
+  const rewriter = createDumpRewriter(targets);
+  async function* rewritten(): AsyncGenerator<Buffer> {
     yield Buffer.from('\\o /dev/null \\\\ '); // no newline, so that psql's line numbers match the file
-    for await (const chunk of readDumpChunks(dump.path)) yield Buffer.concat([...editor.push(chunk)]);
+    for await (const chunk of readDumpChunks(dump.path)) yield Buffer.concat([...rewriter.push(chunk)]);
   }
   log(inPlace ? 'loading the backup' : 'loading the backup alongside the old data');
   const stop = new AbortController();
@@ -110,7 +110,7 @@ async function load({ server, dump, inPlace, signal, log }: RestoreOptions, { ru
   void stopBeforeDiskIsFull(server, inPlace, stop);
   // An in-place load uses the default application name, so `heal` does not terminate it: the old data is already gone.
   const session = { ...(inPlace ? {} : { applicationName: run, database: run }), timeoutMs: loadTimeoutMs };
-  await runPsql(server, edited(), { ...session, signal: stopped }).finally(() => stop.abort());
+  await runPsql(server, rewritten(), { ...session, signal: stopped }).finally(() => stop.abort());
   if ((await fileFingerprint(dump.path)) !== dump.fileVersion)
     throw new StackError('precondition.file-changed', 'the file changed during the restore');
 }

@@ -62,8 +62,8 @@ const serverInfoQuery = `select json_build_object(
   'leftoverBytes', (select coalesce(sum(pg_database_size(oid)), 0) from pg_database where datname ~ '${temporaryRestoreNamePattern()}'))`;
 
 export async function readRestoreServerInfo(server: RestoreServer, signal?: AbortSignal): Promise<RestoreServerInfo> {
-  const facts = await queryJson<RestoreServerInfo>(server, serverInfoQuery, signal);
-  return { ...facts, ownRoles: [...new Set([...facts.ownRoles, ...server.leader.roles])] };
+  const info = await queryJson<RestoreServerInfo>(server, serverInfoQuery, signal);
+  return { ...info, ownRoles: [...new Set([...info.ownRoles, ...server.leader.roles])] };
 }
 
 const megabyte = 1024 * 1024;

@@ -1,4 +1,4 @@
-/** The SQL scripts that run before and after a dump is loaded. They are built as latin1, like the dump's lines, and returned as bytes. */
+/** The SQL that runs before and after a dump is loaded. Built as latin1, like the dump's lines; returned as bytes. */
 
 import { namesInStatement, quoteSqlIdentifier, quoteSqlLiteral } from './dump-statements.ts';
 import type { DumpDatabase, DumpSummary } from './dump-summary.ts';
@@ -25,6 +25,7 @@ const literal = (text: string): string => utf8AsLatin1(quoteSqlLiteral(text));
  */
 function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; late: string[] } {
   const [early, late]: [string[], string[]] = [[], []];
+  const { run } = temporaryRestoreNames(runId);
   const existing = new Set([...server.roles, ...server.ownRoles]);
   for (const text of dump.globals) {
     const [created] = namesInStatement('createRole', text);
@@ -35,9 +36,7 @@ function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; 
     if (text.startsWith('SET ')) for (const lines of [early, late]) lines.push(text);
     else if (tablespace !== undefined) early.push(...(server.tablespaces.includes(tablespace) ? [] : [text]));
     else if (roles.some((role) => !existing.has(role))) {
-      early.push(
-        created === undefined ? text : `CREATE ROLE ${name(created)} IN ROLE ${temporaryRestoreNames(runId).run};`,
-      );
+      early.push(created === undefined ? text : `CREATE ROLE ${name(created)} IN ROLE ${run};`);
     } else if (altered !== undefined) {
       if (!server.ownRoles.includes(altered)) late.push(text.replace(/ PASSWORD '(?:[^']|'')*'/, ''));
     } else if (created === undefined) late.push(text);

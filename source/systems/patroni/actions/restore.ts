@@ -20,59 +20,58 @@ import {
 } from './restore-server.ts';
 
 /** Returns the names that are not in `others`, except `template1`, sanitised for display. */
-const without = (names: readonly string[], others: readonly string[]): readonly string[] =>
+const namesNotIn = (names: readonly string[], others: readonly string[]): readonly string[] =>
   names.filter((name) => !others.includes(name) && name !== 'template1').map(sanitizeLine);
 
 const databasesOf = (dump: CheckedDump): readonly string[] => dump.databases.map(({ name }) => name);
 
 /** Lists the objects in databases that the dump replaces, formatted like `sub1 in shop`. */
-const affected = (objects: RestoreServerInfo['subscriptions'], dump: CheckedDump): readonly string[] =>
+const affectedObjects = (objects: RestoreServerInfo['subscriptions'], dump: CheckedDump): readonly string[] =>
   objects
     .filter(({ database }) => databasesOf(dump).includes(database))
     .map(({ name, database }) => sanitizeLine(`${name} in ${database}`));
 
 /** Checks the dump against the leader. `obstacle` is why it cannot be restored there, or null. @throws StackError */
-async function inspectServer(means: ActionDependencies, dump: CheckedDump, signal?: AbortSignal) {
-  const server = { engine: means.engine, leader: await findPostgresLeader(means) };
-  const facts = await readRestoreServerInfo(server, signal);
-  const prepared = affected(facts.preparedTransactions, dump);
+async function inspectServer(dependencies: ActionDependencies, dump: CheckedDump, signal?: AbortSignal) {
+  const server = { engine: dependencies.engine, leader: await findPostgresLeader(dependencies) };
+  const info = await readRestoreServerInfo(server, signal);
+  const prepared = affectedObjects(info.preparedTransactions, dump);
   const blocked = `cannot replace a database that has prepared transactions: ${formatList(prepared)}; commit or roll them back first`;
-  const obstacle = restoreVersionProblem(dump.path, dump, facts.version) ?? (prepared.length > 0 ? blocked : null);
-  return { server, facts, obstacle };
+  const obstacle = restoreVersionProblem(dump.path, dump, info.version) ?? (prepared.length > 0 ? blocked : null);
+  return { server, info, obstacle };
 }
 
 /** Returns why the restore must run in place, or null. The text omits the free space, because a preview must be stable. */
-async function inPlaceReason(
-  means: ActionDependencies,
-  dump: CheckedDump,
-  facts: RestoreServerInfo,
-): Promise<string | null> {
+async function inPlaceReason(dependencies: ActionDependencies, dump: CheckedDump, info: RestoreServerInfo) {
   if (dump.hasPgCron) return 'pg_cron cannot be created in a temporary database';
-  const required = estimateRestoreBytes(dump, facts);
+  const required = estimateRestoreBytes(dump, info);
   // Replicas also need room for both copies.
-  const members = postgresMembers(await means.access(), await means.containers());
-  const free = await Promise.all(members.map((leader) => readFreeDiskBytes({ engine: means.engine, leader })));
-  const full = members.filter((_, index) => (free[index] ?? required) + facts.leftoverBytes < required);
+  const members = postgresMembers(await dependencies.access(), await dependencies.containers());
+  const free = await Promise.all(members.map((leader) => readFreeDiskBytes({ engine: dependencies.engine, leader })));
+  const full = members.filter((_, index) => (free[index] ?? required) + info.leftoverBytes < required);
   if (full.length === 0) return null;
   return `A second copy needs about ${formatBytes(required)}, more than is free on ${formatList(full.map(({ member }) => member))}`;
 }
 
-function describeEffects(dump: CheckedDump, facts: RestoreServerInfo, member: string): readonly string[] {
+function describeEffects(dump: CheckedDump, info: RestoreServerInfo, member: string): readonly string[] {
   const sentence = (start: string, names: readonly string[], end = ''): readonly string[] =>
     names.length === 0 ? [] : [`${start}${formatList(names)}${end}.`];
   const replaced = `Databases on ${member} that are replaced from ${basename(dump.path)}: `;
   return [
-    ...sentence(replaced, without(databasesOf(dump), []), '. Their clients are disconnected'),
-    ...sentence('Databases that are not in the file and stay unchanged: ', without(facts.databases, databasesOf(dump))),
-    ...sentence('Roles that are added: ', without(dump.roles, facts.roles)),
+    ...sentence(replaced, namesNotIn(databasesOf(dump), []), '. Their clients are disconnected'),
+    ...sentence(
+      'Databases that are not in the file and stay unchanged: ',
+      namesNotIn(info.databases, databasesOf(dump)),
+    ),
+    ...sentence('Roles that are added: ', namesNotIn(dump.roles, info.roles)),
     ...sentence(
       'Subscriptions that are dropped: ',
-      affected(facts.subscriptions, dump),
+      affectedObjects(info.subscriptions, dump),
       '. Their slots stay on the publishers and retain WAL; subscriptions in the file are restored disabled',
     ),
     ...sentence(
       'Logical replication slots that are dropped: ',
-      affected(facts.logicalSlots, dump),
+      affectedObjects(info.logicalSlots, dump),
       '. Their consumers must be synchronised again',
     ),
     'Existing roles keep their passwords. The replicas receive the changes automatically.',
@@ -94,20 +93,20 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
   danger: 'destroys',
   acceptsMultiple: false,
   prompt: { label: 'File', hint: 'backup.sql or backup.sql.gz, created by paws-top or pg_dumpall', initial: '' },
-  unavailable: (_target, seen) =>
-    backupUnavailableReason(seen) ?? (seen.report.patroni?.writable === false ? 'no member accepts writes' : null),
+  unavailable: (_target, state) =>
+    backupUnavailableReason(state) ?? (state.report.patroni?.writable === false ? 'no member accepts writes' : null),
   async preview({ dependencies, input }) {
     if (input.trim() === '') return refusedPreview('enter a file name');
     const dump = await checkDump(resolveUserPath(input.trim()));
     if (dump.problem !== null) return refusedPreview(`${dump.path} ${dump.problem}`);
-    const { server, facts, obstacle } = await inspectServer(dependencies, dump);
+    const { server, info, obstacle } = await inspectServer(dependencies, dump);
     if (obstacle !== null) return refusedPreview(obstacle);
-    const reason = alwaysInPlace ? null : await inPlaceReason(dependencies, dump, facts);
+    const reason = alwaysInPlace ? null : await inPlaceReason(dependencies, dump, info);
     const inPlace = alwaysInPlace || reason !== null;
     const { member } = server.leader;
     return createActionPreview({
       effects: [
-        ...describeEffects(dump, facts, member),
+        ...describeEffects(dump, info, member),
         ...(reason === null ? [] : [`${reason}.`]),
         inPlace ? inPlaceEffect : swapEffect,
       ],
@@ -120,26 +119,16 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
     if (choice === cancelChoice.id) return cancelledMessage;
     const before = dependencies.stackState() ?? stackState;
     const dump = await checkRestorable(input, signal);
-    const { server, facts, obstacle } = await inspectServer(dependencies, dump, signal);
+    const { server, info, obstacle } = await inspectServer(dependencies, dump, signal);
     if (obstacle !== null) throw new StackError('precondition.cannot-restore', obstacle);
     const inPlace = choice === inPlaceChoice.id;
-    await restoreDump({
-      journalUndo: dependencies.journalUndo,
-      server,
-      systemId: facts.systemId,
-      dump,
-      inPlace,
-      signal,
-      log,
-    });
-    const restored = dump.databases.length === 0 ? 'roles' : formatList(without(databasesOf(dump), []));
+    const { journalUndo } = dependencies;
+    await restoreDump({ journalUndo, server, systemId: info.systemId, dump, inPlace, signal, log });
+    const restored = dump.databases.length === 0 ? 'roles' : formatList(namesNotIn(databasesOf(dump), []));
     const result = `${restored} restored from ${basename(dump.path)} on ${server.leader.member}`;
     log('waiting for the replicas');
-    await waitUntilSystemStable(context, 'patroni', {
-      before,
-      since: Date.now(),
-      isStable: isReplicationRestored,
-    }).catch((error: unknown) => {
+    const stability = { before, since: Date.now(), isStable: isReplicationRestored };
+    await waitUntilSystemStable(context, 'patroni', stability).catch((error: unknown) => {
       const detail = signal.aborted ? 'interrupted' : toProblem(error).message;
       throw new StackError('timeout.replicas', `${result}, but the replicas may not have caught up: ${detail}`);
     });

@@ -107,8 +107,6 @@ export function timingWarnings(config: UnknownRecord, setting: SettingChange): r
   const name = key as keyof typeof defaultTimings;
   const ttlWarning = `loop_wait + 2 × retry_timeout is ${formatDuration(needed * 1_000)}, more than ttl ${formatDuration(timing('ttl') * 1_000)}: one slow etcd request can demote the leader.`;
   const minimumWarning = `Patroni will use ${minTimings[name]} instead, its minimum for ${name}.`;
-  return [
-    ...(needed > timing('ttl') ? [ttlWarning] : []),
-    ...(timing(name) < minTimings[name] ? [minimumWarning] : []),
-  ];
+  const isBelowMinimum = timing(name) < minTimings[name];
+  return [...(needed > timing('ttl') ? [ttlWarning] : []), ...(isBelowMinimum ? [minimumWarning] : [])];
 }

@@ -16,33 +16,32 @@ export const patroniSwitchoverAction: Action = {
   danger: 'disrupts',
   acceptsMultiple: false,
   prompt: null,
-  unavailable(_target, seen) {
-    if (seen.report.patroni?.leader == null) return 'Patroni has no leader';
-    return patroniLeadership.candidates(seen, []).length > 0 ? null : 'there is no failover candidate';
+  unavailable(_target, state) {
+    if (state.report.patroni?.leader == null) return 'Patroni has no leader';
+    return patroniLeadership.candidates(state, []).length > 0 ? null : 'there is no failover candidate';
   },
   async preview({ stackState }) {
     const leader = stackState.report.patroni?.leader ?? null;
     const candidates = patroniLeadership.candidates(stackState, []);
     if (leader === null || candidates.length === 0) return refusedPreview('there is no failover candidate');
     const others = ineligibleReplicas(candidates, stackState);
+    const onlySyncStandby = `Patroni promotes only a sync standby, so ${formatList(others)} cannot be chosen.`;
     return createActionPreview({
       effects: [
         `${leader} steps down: writes stop for about 1.5 s, and clients of ${leader} are disconnected.`,
-        ...(others.length === 0
-          ? []
-          : [`Patroni promotes only a sync standby, so ${formatList(others)} cannot be chosen.`]),
+        ...(others.length === 0 ? [] : [onlySyncStandby]),
       ],
       commands: candidates.map((candidate) => formatPatroniRequest('POST', '/switchover', { leader, candidate })),
       choices: candidates.map((name) => ({ id: name, label: `to ${name} (${roleName(roleOf(name, stackState))})` })),
     });
   },
-  async run(running) {
-    const { choice, stackState, dependencies } = running;
+  async run(context) {
+    const { choice, stackState, dependencies } = context;
     const oldLeader = (dependencies.stackState() ?? stackState).report.patroni?.leader ?? null;
     const since = Date.now();
-    await performSwitchover(running, patroniLeadership, { to: choice });
-    if (oldLeader !== null) await waitUntilHealthy(running, memberTarget('patroni', oldLeader, stackState), since);
-    await waitUntilSystemStable(running, 'patroni', { before: stackState, since, isStable: isReplicationRestored });
+    await performSwitchover(context, patroniLeadership, { to: choice });
+    if (oldLeader !== null) await waitUntilHealthy(context, memberTarget('patroni', oldLeader, stackState), since);
+    await waitUntilSystemStable(context, 'patroni', { before: stackState, since, isStable: isReplicationRestored });
     return `${choice} is now the leader, and ${oldLeader} is a replica`;
   },
 };

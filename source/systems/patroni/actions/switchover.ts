@@ -66,8 +66,8 @@ function fetchNodeStatuses(access: readonly MemberAccess[]): Promise<readonly Pa
       status: await withPatroniClient(memberAccess, async (client) => {
         const signal = AbortSignal.timeout(statusTimeoutMs);
         const [own, view] = await Promise.all([client.get('/patroni', signal), client.get('/cluster', signal)]);
-        const [claim, cluster] = [parsePatroniStatus(own.body), parsePatroniCluster(view.body)];
-        return { ...claim, name: claim.name || findNameInCluster(cluster, memberAccess.member), cluster };
+        const [status, cluster] = [parsePatroniStatus(own.body), parsePatroniCluster(view.body)];
+        return { ...status, name: status.name || findNameInCluster(cluster, memberAccess.member), cluster };
       }).catch(() => null),
     })),
   );

@@ -16,10 +16,8 @@ const syncTimeoutMs = 30_000;
 /** Reads `synchronous_node_count` and `synchronous_mode_strict`. @throws StackError if no member answers */
 export async function readSyncSettings(access: readonly MemberAccess[]): Promise<UnknownRecord> {
   const config = await tryEachMember(access, (connection) => fetchPatroniJson(connection, '/config'));
-  return {
-    [syncNodeCountSetting]: config[syncNodeCountSetting],
-    synchronous_mode_strict: config.synchronous_mode_strict,
-  };
+  const { synchronous_node_count, synchronous_mode_strict } = config;
+  return { synchronous_node_count, synchronous_mode_strict };
 }
 
 /** Returns null if the setting is not set. @throws StackError if no member answers */

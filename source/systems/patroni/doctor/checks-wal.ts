@@ -34,18 +34,17 @@ function findDivergedTimelines(facts: DoctorFacts): readonly CheckProblem[] {
   if (leader === undefined || leaders.length > 1 || leader.timeline === null) return [];
   const { timeline } = leader;
   // Before 3.0.4, Patroni does not report streaming. The report derives it from the leader's replication connections.
+  const results = probeResultsOf(facts, 'patroni');
   const isStreaming = ({ member, streaming }: PatroniFacts): boolean =>
     streaming ||
-    (probeResultsOf(facts, 'patroni').some(
-      (one) => one.member === member && isOlderVersion(one.status.version, '3.0.4'),
-    ) &&
+    (results.some((result) => result.member === member && isOlderVersion(result.status.version, '3.0.4')) &&
       facts.stackState?.report.patroni?.members.find(({ name }) => name === member)?.state === 'streaming');
   const followsLeader = (member: PatroniFacts) => isStreaming(member) && (member.timeline ?? 0) <= timeline;
   const other = patroni.filter((member) => member !== leader && member.timeline !== null && !followsLeader(member));
   return other
     .filter((member) => member.timeline !== timeline)
     .map((member) => {
-      const state = probeResultsOf(facts, 'patroni').find((one) => one.member === member.member)?.status.state;
+      const state = results.find((result) => result.member === member.member)?.status.state;
       const stateNote = state === undefined ? '' : ` (state: ${state})`;
       const text = `the replica is on timeline ${member.timeline}${stateNote}, but the leader ${leader.member} is on ${timeline}`;
       return { level: 'bad' as const, subject: member.member, text, how: 'GET /patroni: timeline' };

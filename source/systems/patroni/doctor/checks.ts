@@ -102,15 +102,15 @@ export const patroniChecks: readonly DoctorCheck[] = [
   },
 ];
 
-/** Runs `judge` on the dynamic configuration. It is cluster-wide, so any member's copy will do. */
+/** Runs `check` on the dynamic configuration. It is cluster-wide, so any member's copy will do. */
 function checkSettings(
   { patroni }: DoctorFacts,
-  judge: (settings: PatroniSettings, config: Readonly<Record<string, unknown>>) => readonly CheckProblem[],
+  check: (settings: PatroniSettings, config: Readonly<Record<string, unknown>>) => readonly CheckProblem[],
 ): readonly CheckProblem[] {
   const config = patroni.find((member) => member.config !== null)?.config;
   if (!isUnknownRecord(config)) return [];
   const settings = parsePatroniSettings(config);
-  return settings === null ? [] : judge(settings, config);
+  return settings === null ? [] : check(settings, config);
 }
 
 function checkTtlRule({ ttlMs, loopWaitMs, retryTimeoutMs }: PatroniSettings): readonly CheckProblem[] {
@@ -170,9 +170,8 @@ function checkPendingRestart({ member, pendingRestart }: PatroniFacts): readonly
 }
 
 function checkMaintenanceMode(facts: DoctorFacts): readonly CheckProblem[] {
-  const isReportedPaused = probeResultsOf(facts, 'patroni').some(
-    ({ status }) => status.paused || status.cluster?.paused === true,
-  );
+  const results = probeResultsOf(facts, 'patroni');
+  const isReportedPaused = results.some(({ status }) => status.paused || status.cluster?.paused === true);
   const isConfiguredPaused = facts.patroni.some(({ config }) => config?.pause === true);
   if (!isReportedPaused && !isConfiguredPaused) return [];
   const text = 'the cluster is in maintenance mode: automatic failover is off';
@@ -196,9 +195,7 @@ function checkFailoverCandidates(facts: DoctorFacts): readonly CheckProblem[] {
 function checkPatronictl({ member, patronictl }: PatroniFacts): readonly CheckProblem[] {
   if (patronictl === null || patronictl.works) return [];
   const [, module] = /No module named '?([\w.]+)'?/.exec(patronictl.lastOutputLine) ?? [];
-  const text =
-    module === undefined
-      ? `patronictl does not start: ${patronictl.lastOutputLine}`
-      : `patronictl does not start: the Python module ${module} is missing`;
+  const cause = module === undefined ? patronictl.lastOutputLine : `the Python module ${module} is missing`;
+  const text = `patronictl does not start: ${cause}`;
   return [{ level: 'warning', subject: member, text, how: 'patronictl version, in its container' }];
 }

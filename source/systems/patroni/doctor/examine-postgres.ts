@@ -36,7 +36,7 @@ select slot_name as name, extract(epoch from modification)::float8 * 1000 as sin
 from pg_replication_slots join pg_ls_waldir() as segment on segment.name = pg_walfile_name(restart_lsn)
 where not active`;
 
-/** Queries a Patroni member's Postgres over a dedicated connection. @throws StackError */
+/** @throws StackError */
 export const readPostgresFacts = (access: MemberAccess): Promise<PostgresFacts> =>
   withPostgresClient(access, doctorQueryTimeoutMs, async (client) => {
     const [row] = await client.query(factsQuery);

@@ -19,19 +19,19 @@ import { readPostgresFacts } from './examine-postgres.ts';
 export async function examinePatroniMember(
   examined: ExaminedMember,
   testsPatronictl: boolean,
-  unread: ReadFailures,
+  failures: ReadFailures,
 ): Promise<PatroniFacts | null> {
   const { access, details, engine } = examined;
   const { name } = access.member;
   const [rest, postgres, patronictl] = await Promise.all([
-    unread.attempt(`Patroni status and configuration of ${name}`, () => readRest(access)),
-    unread.attempt(`PostgreSQL settings of ${name}`, () => readPostgresFacts(access)),
+    failures.attempt(`Patroni status and configuration of ${name}`, () => readRest(access)),
+    failures.attempt(`PostgreSQL settings of ${name}`, () => readPostgresFacts(access)),
     testsPatronictl && details !== null
-      ? unread.attempt(`Test of patronictl in ${name}`, () => tryPatronictl(engine, details.container.id))
+      ? failures.attempt(`Test of patronictl in ${name}`, () => tryPatronictl(engine, details.container.id))
       : null,
   ]);
   if (rest === null && postgres === null && patronictl === null) return null;
-  const usesRewind = rest?.config == null ? null : await readUsesRewind(examined, rest.config, unread);
+  const usesRewind = rest?.config == null ? null : await readUsesRewind(examined, rest.config, failures);
   return {
     member: name,
     config: rest?.config ?? null,
@@ -83,15 +83,15 @@ function pendingRestartReasonsOf(own: UnknownRecord): NonNullable<PatroniFacts['
 async function readUsesRewind(
   { engine, details, access }: ExaminedMember,
   config: UnknownRecord,
-  unread: ReadFailures,
+  failures: ReadFailures,
 ): Promise<boolean | null> {
   const shared = recordOrEmpty(config.postgresql).use_pg_rewind;
   if (typeof shared === 'boolean') return shared;
   const what = `Setting use_pg_rewind of ${access.member.name}`;
   if (details === null) return null;
-  const own = await unread.attempt(what, () => readMemberConfig(engine, details, patroniDiscovery));
+  const own = await failures.attempt(what, () => readMemberConfig(engine, details, patroniDiscovery));
   if (own?.file == null) {
-    if (own !== null) unread.add(`${what}: not set in etcd, and the configuration file was not found`);
+    if (own !== null) failures.add(`${what}: not set in etcd, and the configuration file was not found`);
     return null;
   }
   return recordOrEmpty(own.file.postgresql).use_pg_rewind === true;
@@ -135,7 +135,7 @@ export type PatroniFacts = {
     /** The maximum WAL that a slot may retain; null if unlimited. */
     readonly slotLimitBytes: number | null;
   } | null;
-  /** The result of `patronictl version` in the container. `lastOutputLine` is its last output line. null if it was not run. */
+  /** The result of `patronictl version` in the container; null if it was not run. */
   readonly patronictl: { readonly works: boolean; readonly lastOutputLine: string } | null;
 };
 

@@ -4,7 +4,7 @@ import { patroniSettings } from './settings.ts';
 
 /** Adapts a drill to the cluster's durability settings, its sync standby (if any) and the kernel's capabilities. */
 export function adaptPatroniDrill(drill: Drill, state: StackState, facts: DrillFacts): Drill {
-  const changed = withoutStandby(facts.netem === false ? withoutNetem(drill) : drill, state);
+  const changed = retargetIfAsync(facts.netem === false ? replaceDelayFault(drill) : drill, state);
   const { patroni } = changed.expects;
   if (patroni === undefined) return changed;
   return { ...changed, expects: { ...changed.expects, patroni: adaptExpectation(patroni, changed, state) } };
@@ -23,7 +23,7 @@ function adaptExpectation(expectation: DrillExpectation, drill: Drill, state: St
 }
 
 /** Without netem in the kernel, `slow-network` uses packet loss and a bandwidth limit instead of a delay. */
-function withoutNetem(drill: Drill): Drill {
+function replaceDelayFault(drill: Drill): Drill {
   const [only] = drill.breaks;
   if (only === undefined || drill.id.split(':')[0] !== 'slow-network') return drill;
   const { target } = only;
@@ -36,18 +36,18 @@ function withoutNetem(drill: Drill): Drill {
     ],
     // Retransmitting lost packets can take seconds.
     expects: Object.fromEntries(
-      Object.entries(drill.expects).map(([system, one]) => [system, { ...one, outage: 'expected' }]),
+      Object.entries(drill.expects).map(([system, expected]) => [system, { ...expected, outage: 'expected' }]),
     ),
   };
 }
 
 /** With asynchronous replication a slow standby has no visible effect, so the fault targets the leader instead. */
-function withoutStandby(drill: Drill, { report }: StackState): Drill {
+function retargetIfAsync(drill: Drill, { report }: StackState): Drill {
   const { patroni } = report;
   const slows = drill.breaks.every(({ fault }) => ['delay', 'loss', 'rate'].includes(fault.kind));
   if (!slows || patroni?.syncMode !== 'off' || patroni.members.some((row) => isSyncRole(row.role))) return drill;
-  const breaks = drill.breaks.map((one) =>
-    one.target === 'patroni.sync_standby' ? { ...one, target: 'patroni.leader' as const } : one,
+  const breaks = drill.breaks.map((step) =>
+    step.target === 'patroni.sync_standby' ? { ...step, target: 'patroni.leader' as const } : step,
   );
   return { ...drill, does: drill.does.replace('sync standby', 'leader'), breaks };
 }

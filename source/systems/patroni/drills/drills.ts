@@ -148,7 +148,7 @@ export const patroniDrills: DrillSupport = {
     leaseLeftMs: await (await import('../probes/leader-key.ts')).readLeaderLeaseMs(access),
   }),
   predict: predictPatroniDowntime,
-  stopsByMs: (seen) => maxMsUntilReadOnly(patroniSettings(seen)),
+  stopsByMs: (state) => maxMsUntilReadOnly(patroniSettings(state)),
 };
 
 /** Picks a replica that no commit waits for. In quorum mode no single replica is required, so it picks the last one. */
@@ -156,9 +156,8 @@ function replicaOf(patroni: PatroniReport | null): string | null {
   const replicas = (patroni?.members ?? []).filter((row) => row.name !== patroni?.leader && row.role !== null);
   const asyncReplica = replicas.filter((row) => !isSyncRole(row.role)).toSorted(compareByName)[0];
   if (asyncReplica !== undefined) return asyncReplica.name;
-  return patroni?.syncMode === 'quorum' && replicas.length > 1
-    ? (replicas.toSorted(compareByName).at(-1)?.name ?? null)
-    : null;
+  if (patroni?.syncMode !== 'quorum' || replicas.length < 2) return null;
+  return replicas.toSorted(compareByName).at(-1)?.name ?? null;
 }
 
 function findDrillObstacles({ snapshot, report }: StackState): readonly string[] {

@@ -12,18 +12,16 @@ import { createWriteMarkerStore, isPostgresWritable, maxMarkersPerDelete } from 
 import { openPostgresClient, type PostgresClient } from '../probes/postgres-client.ts';
 import { withPostgresClient } from '../probes/query-once.ts';
 
+type Work<T> = (client: PostgresClient) => Promise<T>;
+
 /** Stores each id as a marker, `RUN:ID`, in the database of the given connections. */
 export function openPostgresLedgerStore(access: readonly MemberAccess[], run: string): LedgerStore {
   const prefix = `${run}:`;
 
-  const onPrimary = <T>(
-    member: MemberAccess,
-    work: (client: PostgresClient) => Promise<T>,
-    timeoutMs = ledgerRequestTimeoutMs,
-  ) =>
+  const onPrimary = <T>(member: MemberAccess, work: Work<T>, timeoutMs = ledgerRequestTimeoutMs) =>
     withPostgresClient(member, timeoutMs, async (client) => ((await isPostgresWritable(client)) ? work(client) : null));
   /** Runs `work` on the first writable member, trying them in list order. */
-  const onAnyPrimary = async <T>(work: (client: PostgresClient) => Promise<T>, timeoutMs?: number): Promise<T> => {
+  const onAnyPrimary = async <T>(work: Work<T>, timeoutMs?: number): Promise<T> => {
     let lastError: unknown = null;
     for (const memberAccess of access) {
       try {
@@ -56,26 +54,22 @@ export function openPostgresLedgerStore(access: readonly MemberAccess[], run: st
     },
     durability: () => onAnyPrimary(durabilityOf),
     async clean() {
-      const remaining = await onAnyPrimary(
-        (client) => createWriteMarkerStore(client).list('ledger', prefix),
-        finalReadTimeoutMs,
-      );
-      await onAnyPrimary(
-        async (client) => {
-          const markers = createWriteMarkerStore(client);
-          // Only the last commit needs to wait for standbys, because it covers all earlier ones.
-          await client.query('set synchronous_commit = local');
-          for (let first = 0; first < remaining.length; first += maxMarkersPerDelete) {
-            await markers.delete(remaining.slice(first, first + maxMarkersPerDelete));
-          }
-          await dropLegacyTable(client, `ledger_${run}`);
-          await client.query('reset synchronous_commit');
-          if (remaining.length > 0) await confirmWrite(client, 'the removal of the test writes was not confirmed');
-          const { length } = await markers.list('ledger', prefix);
-          if (length > 0) throw new StackError('rejected.cleanup', `test writes left after the clean-up: ${length}`);
-        },
-        ledgerRequestTimeoutMs + remaining.length * cleanMsPerMarker,
-      );
+      const listMarkers = (client: PostgresClient) => createWriteMarkerStore(client).list('ledger', prefix);
+      const remaining = await onAnyPrimary(listMarkers, finalReadTimeoutMs);
+      const timeoutMs = ledgerRequestTimeoutMs + remaining.length * cleanMsPerMarker;
+      await onAnyPrimary(async (client) => {
+        const markers = createWriteMarkerStore(client);
+        // Only the last commit needs to wait for standbys, because it covers all earlier ones.
+        await client.query('set synchronous_commit = local');
+        for (let first = 0; first < remaining.length; first += maxMarkersPerDelete) {
+          await markers.delete(remaining.slice(first, first + maxMarkersPerDelete));
+        }
+        await dropLegacyTable(client, `ledger_${run}`);
+        await client.query('reset synchronous_commit');
+        if (remaining.length > 0) await confirmWrite(client, 'the removal of the test writes was not confirmed');
+        const { length } = await markers.list('ledger', prefix);
+        if (length > 0) throw new StackError('rejected.cleanup', `test writes left after the clean-up: ${length}`);
+      }, timeoutMs);
     },
   };
 }

@@ -25,6 +25,8 @@ type PredictionSettings = ReturnType<typeof patroniSettings>;
 const leaseCheckMs = 500;
 /** A candidate queries the other members' state and waits this long for an unresponsive one (patroni/ha.py). */
 const peerQueryTimeoutMs = 2000;
+/** A step that explains something and takes no time. */
+const note = (text: string): PredictionStep => predictionStep(0, 0, text);
 const promote = predictionStep(500, 2000, '0.5–2 s to promote');
 
 /** Predicts the write downtime of Postgres (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). */
@@ -74,18 +76,14 @@ function predictLeaderLoss(
   isEtcdLeaderLost: boolean,
 ): DowntimePrediction {
   if (input.stackState.report.patroni?.members.length === 1) {
-    return sumPredictionSteps([
-      predictionStep(0, 0, 'there is no other member'),
-      healingPredictionStep(input),
-      restartStep,
-    ]);
+    return sumPredictionSteps([note('there is no other member'), healingPredictionStep(input), restartStep]);
   }
   if (fault.kind === 'stop' || fault.kind === 'restart') return sumPredictionSteps(handover);
   const condition = causesPeerTimeouts(fault) ? 'unresponsive' : 'dead';
   const peerQuery = predictionStep(0, peerQueryTimeoutMs, `up to 2 s to query the ${condition} leader`);
   const lease = isEtcdLeaderLost ? renewedLeaseSteps(settings, input) : [leaseExpiryStep(fault, settings, input)];
   const demotes = `the old primary steps down by itself within ${formatSecondsRange(settings.retryTimeoutMs + settings.loopWaitMs)}`;
-  const cut = fault.kind === 'partition' || fault.kind === 'isolate' ? [predictionStep(0, 0, demotes)] : [];
+  const cut = fault.kind === 'partition' || fault.kind === 'isolate' ? [note(demotes)] : [];
   const leaseCheck = predictionStep(0, leaseCheckMs, 'etcd detects that within 0.5 s');
   return sumPredictionSteps([...assumedDefaultsNote(settings), ...lease, leaseCheck, peerQuery, promote, ...cut]);
 }
@@ -106,7 +104,7 @@ function leaseExpiryStep(
   return predictionStep(from, to, `${rule}, ${known}so it expires ${formatSecondsRange(from, to)} ${after}`);
 }
 
-/** Narrows the range by the lease time left, which etcd rounds down to seconds. Not if a renewal may precede the fault. */
+/** Narrows the range by the lease time left (rounded down to seconds), unless a renewal may precede the fault. */
 function narrowLeaseRange([from, to]: readonly [number, number], leftMs: number | null): readonly [number, number] {
   if (leftMs === null || leftMs < from + 1000 || leftMs > to) return [from, to];
   return [Math.max(from, leftMs - 1000), Math.min(to, leftMs + 1000)];
@@ -125,11 +123,7 @@ function predictCrash(settings: PredictionSettings, { stackState }: PredictionIn
   const detection = [...assumedDefaultsNote(settings), nextCycleStep(settings, 'the crash')];
   const others = (stackState.report.patroni?.members.length ?? 0) > 1;
   if (primaryStartTimeoutMs === 0 && others)
-    return sumPredictionSteps([
-      ...detection,
-      predictionStep(0, 0, 'primary_start_timeout is 0, so it fails over'),
-      ...handover,
-    ]);
+    return sumPredictionSteps([...detection, note('primary_start_timeout is 0, so it fails over'), ...handover]);
   // A standby reconnects after wal_retrieve_retry_interval (default 5 s), unless Patroni drops it sooner.
   const waitMs = Math.min(5000, loopWaitMs + 1000);
   const again = predictionStep(0, waitMs, `up to ${formatSecondsRange(waitMs)} until a sync standby confirms again`);
@@ -152,24 +146,15 @@ const demotionMs = 2000;
  * failed attempt to publish its WAL position (retry_timeout / 3 if etcd accepts connections but has no quorum).
  * Measured: 4 to 10.3 s with retry_timeout 5 and loop_wait 2.
  */
-export const maxMsUntilReadOnly = ({
-  loopWaitMs,
-  retryTimeoutMs,
-}: {
-  loopWaitMs: number;
-  retryTimeoutMs: number;
-}): number => loopWaitMs + retryTimeoutMs / 3 + deadEtcdConnectMs + retryTimeoutMs + demotionMs;
+export const maxMsUntilReadOnly = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs: number; retryTimeoutMs: number }) =>
+  loopWaitMs + retryTimeoutMs / 3 + deadEtcdConnectMs + retryTimeoutMs + demotionMs;
 
 /** Without the DCS the leader demotes itself, and reacquires the leader key when etcd is back. */
 function predictEtcdOutage(settings: PredictionSettings, input: PredictionInput): DowntimePrediction {
   if (settings.failsafe) return predictNoDowntime('failsafe_mode keeps the leader as long as it reaches every member');
   return sumPredictionSteps([
     ...assumedDefaultsNote(settings),
-    predictionStep(
-      0,
-      0,
-      `without etcd the leader goes read-only within ${formatSecondsRange(maxMsUntilReadOnly(settings))}`,
-    ),
+    note(`without etcd the leader goes read-only within ${formatSecondsRange(maxMsUntilReadOnly(settings))}`),
     healingPredictionStep(input),
     etcdReelectionStep(input.facts.etcdElectionMs ?? defaultElectionTimeoutMs),
     nextCycleStep(settings, 'that'),
@@ -178,4 +163,4 @@ function predictEtcdOutage(settings: PredictionSettings, input: PredictionInput)
 }
 
 const assumedDefaultsNote = ({ assumed }: PredictionSettings): readonly PredictionStep[] =>
-  assumed ? [predictionStep(0, 0, 'Patroni did not report its settings, so its defaults are assumed')] : [];
+  assumed ? [note('Patroni did not report its settings, so its defaults are assumed')] : [];

@@ -46,22 +46,19 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
     gap = null;
     if (since === undefined) return;
     brokenSince.delete(member);
-    const again = "watch on Patroni's keys restored";
+    const restored = "watch on Patroni's keys restored";
     if (member === firstRecovered) {
       firstRecovered = null;
       // After a total outage, report one recovery instead of one per member.
       brokenSince.clear();
-      emitNote(
-        'patroni.watch-restored',
-        level,
-        `${again} after ${formatSeconds(performance.now() - since)}; ${missed}`,
-      );
+      const seconds = ((performance.now() - since) / 1_000).toFixed(1);
+      emitNote('patroni.watch-restored', level, `${restored} after ${seconds} s; ${missed}`);
     } else if (firstRecovered === null)
-      emitNote('patroni.watch-restored', level, `${member}: ${again}; ${missed}`, member);
+      emitNote('patroni.watch-restored', level, `${member}: ${restored}; ${missed}`, member);
   }
 
   const keys = createPatroniKeyWatcher({
-    emit: emit,
+    emit,
     rangesOf: ranges,
     onWatchOpened(member, brokenAt) {
       if (brokenAt !== null && !brokenSince.has(member)) brokenSince.set(member, brokenAt);
@@ -84,11 +81,8 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
       watching.clear();
       brokenSince.clear();
       firstRecovered = null;
-      emitNote(
-        'patroni.etcd-replaced',
-        'warning',
-        'the etcd cluster was replaced: Patroni events may have been missed',
-      );
+      const text = 'the etcd cluster was replaced: Patroni events may have been missed';
+      emitNote('patroni.etcd-replaced', 'warning', text);
       scheduleCheck(0);
     },
   });
@@ -135,5 +129,3 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
     },
   };
 }
-
-const formatSeconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;

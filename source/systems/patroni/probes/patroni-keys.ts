@@ -154,14 +154,10 @@ export function createPatroniKeyReader(
   };
 }
 
-const namesOf = (names: string, nameOf: (name: string) => string): readonly string[] =>
-  names === ''
-    ? []
-    : names
-        .split(',')
-        .map((name) => ({ name: nameOf(name) }))
-        .toSorted(compareByName)
-        .map(({ name }) => name);
+function namesOf(names: string, nameOf: (name: string) => string): readonly string[] {
+  const members = names === '' ? [] : names.split(',').map((name) => ({ name: nameOf(name) }));
+  return members.toSorted(compareByName).map(({ name }) => name);
+}
 
 /** Returns the dotted paths of the leaf values that differ. */
 function changedPaths(a: unknown, b: unknown, path = ''): readonly string[] {

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import type { BlockingSession, PostgresCaller, PostgresProbeResult } from '../../../base/probe-results.ts';
 import {
@@ -67,13 +67,9 @@ export async function findSessionBlockers(
   if (numberOrZero(row.locked_ms) >= lockWaitThresholdMs) {
     const answer = await queryRow(lockQuery);
     if (answer === null) return null;
-    const { sessions, ms, by } = answer;
-    if (numberOrZero(ms) >= lockWaitThresholdMs)
-      held.locks = {
-        sessions: numberOrZero(sessions),
-        ms: numberOrZero(ms),
-        by: isUnknownRecord(by) ? blockingSessionOf(by) : null,
-      };
+    const ms = numberOrZero(answer.ms);
+    const by = isUnknownRecord(answer.by) ? blockingSessionOf(answer.by) : null;
+    if (ms >= lockWaitThresholdMs) held.locks = { sessions: numberOrZero(answer.sessions), ms, by };
   }
   if (numberOrZero(row.oldest_ms) >= oldTransactionThresholdMs) {
     const answer = await queryRow(oldestTransactionQuery);
@@ -85,7 +81,7 @@ export async function findSessionBlockers(
   // If connecting used most of the time, leave this check to the next poll.
   const hasTime = deadline - performance.now() > 2 * recheckDelayMs;
   if (hasTime && (unconfirmed || row.connections >= nearlyFullRatio * usable)) {
-    await pause(recheckDelayMs);
+    await sleep(recheckDelayMs);
     const answer = await queryRow(recheckQuery);
     if (answer === null) return null;
     if (unconfirmed && numberOrZero(answer.commits) > 0) held.syncMs = numberOrZero(row.unconfirmed_ms);
@@ -93,7 +89,7 @@ export async function findSessionBlockers(
     if (used >= usable) held.full = true;
     if (used >= nearlyFullRatio * usable) {
       const by = arrayOrEmpty(answer.by).filter(isUnknownRecord);
-      const clients = by.map((one) => ({ ...callerOf(one), connections: numberOrZero(one.connections) }));
+      const clients = by.map((client) => ({ ...callerOf(client), connections: numberOrZero(client.connections) }));
       held.crowded = { of: usable, by: clients };
     }
   }

@@ -88,9 +88,8 @@ function tlsFallback(mode: SslMode, tried: Tls, best: Tls, error: unknown): Tls 
   if (typeof tried === 'object' && /_ALERT_/.test(systemErrorCodeOf(error))) return true;
   // As in libpq, `allow` falls back to TLS, and `prefer` falls back to plaintext after `hostssl … reject`.
   if (!tried) return mode === 'allow' && /^(28000|08P01)$/.test(systemErrorCodeOf(error)) ? best : null;
-  return mode === 'prefer' && systemErrorCodeOf(error) === '28000' && /SSL (on|encryption)$/.test(messageOf(error))
-    ? false
-    : null;
+  const isTlsRejected = systemErrorCodeOf(error) === '28000' && /SSL (on|encryption)$/.test(messageOf(error));
+  return mode === 'prefer' && isTlsRejected ? false : null;
 }
 
 function newClient({ credentials: { username, password }, database, pooled }: PostgresLogin, socket: Socket): Client {

@@ -13,13 +13,11 @@ const keyOf = ({ endpoint }: MemberAccess): string => `${endpoint?.host} ${endpo
 
 /**
  * Patroni members that share a host cannot all use the default PostgreSQL port, so ports are read from `GET /cluster`
- * (Patroni, docs/rest_api.rst). Until its port is known a member is not queried, as another would answer.
+ * (Patroni, docs/rest_api.rst). Until its port is known a member is not queried, as another might answer.
  */
 export async function withPostgresPorts(found: DiscoveredStack): Promise<DiscoveredStack> {
   const all = found.access.filter(({ postgres }) => postgres !== null);
-  const sharing = all.filter((one) =>
-    all.some((other) => other !== one && other.endpoint?.host === one.endpoint?.host),
-  );
+  const sharing = all.filter((a) => all.some((b) => b !== a && b.endpoint?.host === a.endpoint?.host));
   const isUnknown = (access: MemberAccess): boolean => !knownPorts.has(keyOf(access));
   const candidates = sharing.map((access) => ({ ...access.member, access }));
   for (const row of (await Promise.all((sharing.some(isUnknown) ? sharing : []).map(clusterRows))).flat()) {
@@ -29,11 +27,11 @@ export async function withPostgresPorts(found: DiscoveredStack): Promise<Discove
     const number = numberOrNull(port);
     if (member !== null && number !== null) knownPorts.set(keyOf(member.access), number);
   }
-  const access = found.access.map((one) => {
-    if (!sharing.includes(one) || one.postgres?.endpoint == null) return one;
-    const port = knownPorts.get(keyOf(one));
-    const endpoint = port === undefined ? null : { ...one.postgres.endpoint, port };
-    return { ...one, postgres: { ...one.postgres, endpoint } };
+  const access = found.access.map((member) => {
+    if (!sharing.includes(member) || member.postgres?.endpoint == null) return member;
+    const port = knownPorts.get(keyOf(member));
+    const endpoint = port === undefined ? null : { ...member.postgres.endpoint, port };
+    return { ...member, postgres: { ...member.postgres, endpoint } };
   });
   return { ...found, access, ...(sharing.some(isUnknown) ? { rediscoverAfterMs: retryMs } : {}) };
 }

@@ -99,6 +99,7 @@ export function parsePostgresStatus(
   const fields = recordOrEmpty(row);
   const connections = numberOrNull(fields.connections) ?? 0;
   const transactions = numberOrNull(fields.transactions);
+  const silenceMs = numberOrZero(fields.unheard_ms);
   if (typeof fields.in_recovery !== 'boolean' || transactions === null)
     throw createProbeError('garbage', subject, undefined, 'the result lacks the requested columns');
   return {
@@ -114,9 +115,7 @@ export function parsePostgresStatus(
       sizeBytes: null,
       synchronousStandbyNames: stringOrEmpty(fields.synchronous_standby_names),
       synchronousCommit: stringOrEmpty(fields.synchronous_commit),
-      ...(numberOrZero(fields.unheard_ms) > primarySilenceThresholdMs
-        ? { unheardMs: Math.round(numberOrZero(fields.unheard_ms)) }
-        : {}),
+      ...(silenceMs > primarySilenceThresholdMs ? { unheardMs: Math.round(silenceMs) } : {}),
       ...(isNonEmptyList(fields.slots) ? { slots: fields.slots.filter(isUnknownRecord).map(parseSlot) } : {}),
       ...(isNonEmptyList(fields.partly_restored) ? { partlyRestored: fields.partly_restored.map(stringOrEmpty) } : {}),
       replication: arrayOrEmpty(fields.replication)

@@ -5,7 +5,7 @@ import { noEndpointError, socketFailure } from '../../kit/failures.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import type { PostgresClient } from './postgres-client.ts';
 
-/** Connects to a member's Postgres, passes the client to `use`, and closes it afterwards. @throws StackError */
+/** Uses a new connection and closes it afterwards. @throws StackError */
 export async function withPostgresClient<T>(
   { member, postgres }: MemberAccess,
   timeoutMs: number,

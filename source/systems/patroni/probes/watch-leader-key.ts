@@ -29,7 +29,7 @@ export async function watchLeaderKey(
   };
   const opened = Promise.withResolvers<true>();
   const watch = createPatroniKeyWatcher({
-    emit: emit,
+    emit,
     rangesOf: (prefix) => [etcdPrefixRange(prefix)],
     maxRetryDelayMs: 250,
     onWatchOpened: () => opened.resolve(true),
@@ -54,7 +54,6 @@ export type PatroniKeyWatcherOptions = {
   readonly emit: (push: PushNotification) => void;
   /** Selects the key ranges to watch under Patroni's prefix. */
   readonly rangesOf: (prefix: string) => readonly EtcdRange[];
-  /** Maximum delay before a broken watch is retried. */
   readonly maxRetryDelayMs?: number;
   readonly onWatchOpened?: (member: string, brokenAt: number | null) => void;
   readonly onEnd?: (member: string) => void;
@@ -114,11 +113,10 @@ export function createPatroniKeyWatcher(options: PatroniKeyWatcherOptions) {
   /** Stops watching a member of a different etcd cluster. If no member is left, the cluster has been replaced. */
   function dropForeignMember(entry: MemberWatch): void {
     closeWatch(entry);
-    if ([...open.values()].every(({ closing }) => closing.signal.aborted)) startOver();
+    if ([...open.values()].every(({ closing }) => closing.signal.aborted)) resetAfterReplacement();
   }
 
-  /** Discards all state about the old etcd cluster after it has been replaced. */
-  function startOver(): void {
+  function resetAfterReplacement(): void {
     if (known === null) return;
     for (const name of [...open.keys()]) closeMember(name);
     known = null;
@@ -201,7 +199,7 @@ export function createPatroniKeyWatcher(options: PatroniKeyWatcherOptions) {
       });
       const found = await Promise.any(requests).catch(() => null);
       if (found !== 'replaced') return found;
-      startOver();
+      resetAfterReplacement();
       return false;
     },
     close(): void {

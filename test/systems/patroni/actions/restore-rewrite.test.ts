@@ -193,5 +193,5 @@ test('omits the legacy paws_top schema and nothing else', () => {
   const out = edited(database([own[0], theirs[0], own[1], theirs[2], own[2], theirs[1]].join('')), [7, 100]);
   expect(out).not.toMatch(/heartbeat|SCHEMA paws_top/);
   expect(out).toContain('SET default_tablespace = fast;');
-  for (const one of theirs) expect(out).toContain(one.slice(one.indexOf('\n\n') + 2).trim());
+  for (const object of theirs) expect(out).toContain(object.slice(object.indexOf('\n\n') + 2).trim());
 });

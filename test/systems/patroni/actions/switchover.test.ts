@@ -12,10 +12,10 @@ import { accessTo, closedPort } from '../../fake-server.ts';
 
 type PatroniReply = { readonly status: number; readonly text: string };
 
-const one = (): string => 'pg-one';
+const firstMember = (): string => 'pg-one';
 
 /** Fakes three Patroni members with the first as leader. Every POST gets `answer` as its response. */
-async function cluster(answer: PatroniReply, { sync = true, leader = one, requests = [] as unknown[] } = {}) {
+async function cluster(answer: PatroniReply, { sync = true, leader = firstMember, requests = [] as unknown[] } = {}) {
   const access: MemberAccess[] = [];
   const names = ['pg-one', 'pg-two', 'pg-three'];
   for (const [index, member] of threeMembersOf('patroni').entries()) {

@@ -17,8 +17,8 @@ const etcd = (port: number, n: number): MemberAccess => {
 
 /** Starts two members of the same etcd cluster. */
 async function twoMembers() {
-  const one = await startEtcd();
-  return [one, await startEtcd({ store: one.store })] as const;
+  const first = await startEtcd();
+  return [first, await startEtcd({ store: first.store })] as const;
 }
 
 /** Watches Patroni's keys on these etcd members and collects the emitted events. */
@@ -40,10 +40,10 @@ async function startWatching(...access: readonly MemberAccess[]) {
 }
 
 test('watches all keys except those that change with every write', async () => {
-  const one = await startEtcd();
-  await startWatching(etcd(one.port, 1));
-  await expect.poll(one.streams).toBe(2);
-  const ranges = one.requests.filter(({ path }) => path === '/v3/watch').map(({ body }) => rangeOf(body));
+  const first = await startEtcd();
+  await startWatching(etcd(first.port, 1));
+  await expect.poll(first.streams).toBe(2);
+  const ranges = first.requests.filter(({ path }) => path === '/v3/watch').map(({ body }) => rangeOf(body));
   expect(ranges).toEqual([
     ['/service/paws/config', '/service/paws/members/'],
     ['/service/paws/sync', ''],
@@ -51,15 +51,15 @@ test('watches all keys except those that change with every write', async () => {
 });
 
 test('turns key changes into events, attributed to the etcd member that reported them first', async () => {
-  const one = await startEtcd();
-  const { pushes, next } = await startWatching(etcd(one.port, 1));
-  await expect.poll(one.streams).toBe(2);
-  one.emit('failover', '{"leader":"patroni1","member":"patroni3"}', 101);
-  one.emit('leader', null, 102);
-  one.emit('leader', 'patroni3', 103);
-  one.emit('config', '{"pause":true,"ttl":20}', 104);
-  one.emit('config', '{"ttl":30}', 105);
-  one.emit('history', '[[1,42,"no recovery target specified","2026-11-24T04:25:34.160000+00:00","patroni3"]]', 106);
+  const first = await startEtcd();
+  const { pushes, next } = await startWatching(etcd(first.port, 1));
+  await expect.poll(first.streams).toBe(2);
+  first.emit('failover', '{"leader":"patroni1","member":"patroni3"}', 101);
+  first.emit('leader', null, 102);
+  first.emit('leader', 'patroni3', 103);
+  first.emit('config', '{"pause":true,"ttl":20}', 104);
+  first.emit('config', '{"ttl":30}', 105);
+  first.emit('history', '[[1,42,"no recovery target specified","2026-11-24T04:25:34.160000+00:00","patroni3"]]', 106);
   await next('patroni.timeline-changed patroni3');
   expect(pushes.map(({ event }) => event)).toMatchObject([
     {
@@ -89,12 +89,12 @@ test('turns key changes into events, attributed to the etcd member that reported
 });
 
 test('reports once that nothing was missed when one of two watches breaks and recovers', async () => {
-  const [one, two] = await twoMembers();
-  const { pushes, events, next, endedWatches } = await startWatching(etcd(one.port, 1), etcd(two.port, 2));
-  await expect.poll(() => one.streams() + two.streams()).toBe(4);
-  one.drop();
-  two.emit('leader', null, 101);
-  two.emit('leader', 'patroni2', 102);
+  const [first, second] = await twoMembers();
+  const { pushes, events, next, endedWatches } = await startWatching(etcd(first.port, 1), etcd(second.port, 2));
+  await expect.poll(() => first.streams() + second.streams()).toBe(4);
+  first.drop();
+  second.emit('leader', null, 101);
+  second.emit('leader', 'patroni2', 102);
   await next('patroni.watch-restored etcd1');
   expect(events()).toEqual([
     'patroni.leader-lost patroni1',
@@ -103,18 +103,18 @@ test('reports once that nothing was missed when one of two watches breaks and re
   ]);
   expect(pushes).toMatchObject([{ kind: 'detected' }, { kind: 'elected' }, { kind: 'note', event: { level: 'info' } }]);
   expect(endedWatches()).toBeGreaterThan(0);
-  expect(one.watches.slice(2).toSorted()).toEqual(['101', '103']);
+  expect(first.watches.slice(2).toSorted()).toEqual(['101', '103']);
 });
 
 test('after all watches were down, reports one recovery and marks the missed changes as late', async () => {
-  const [one, two] = await twoMembers();
-  const { pushes, events, next } = await startWatching(etcd(one.port, 1), etcd(two.port, 2));
-  await expect.poll(() => one.streams() + two.streams()).toBe(4);
+  const [first, second] = await twoMembers();
+  const { pushes, events, next } = await startWatching(etcd(first.port, 1), etcd(second.port, 2));
+  await expect.poll(() => first.streams() + second.streams()).toBe(4);
   const before = performance.now();
-  one.drop();
-  two.drop();
-  one.onWatch({ revision: 103, events: [['leader', 'patroni2', 102]] });
-  two.onWatch({ revision: 103, events: [['leader', 'patroni2', 102]] });
+  first.drop();
+  second.drop();
+  first.onWatch({ revision: 103, events: [['leader', 'patroni2', 102]] });
+  second.onWatch({ revision: 103, events: [['leader', 'patroni2', 102]] });
   await next('patroni.watch-restored');
   expect(events()).toEqual(['patroni.leader-changed patroni2', 'patroni.watch-restored']);
   expect(pushes[1]?.event).toMatchObject({ level: 'info', text: expect.stringMatching(/\d\.\d s/) });
@@ -124,80 +124,80 @@ test('after all watches were down, reports one recovery and marks the missed cha
 });
 
 test('marks a change from an unwatched period as late, whichever member delivers it', async () => {
-  const [one, two] = await twoMembers();
-  const { pushes, next, follow } = await startWatching(etcd(one.port, 1));
-  await expect.poll(one.streams).toBe(2);
-  one.onWatch({ revision: 102 });
-  two.onWatch({ events: [['leader', 'patroni2', 102]] });
-  one.drop();
-  await expect.poll(() => one.watches.length).toBe(4);
-  await expect.poll(one.streams).toBe(2);
-  follow(etcd(one.port, 1), etcd(two.port, 2));
+  const [first, second] = await twoMembers();
+  const { pushes, next, follow } = await startWatching(etcd(first.port, 1));
+  await expect.poll(first.streams).toBe(2);
+  first.onWatch({ revision: 102 });
+  second.onWatch({ events: [['leader', 'patroni2', 102]] });
+  first.drop();
+  await expect.poll(() => first.watches.length).toBe(4);
+  await expect.poll(first.streams).toBe(2);
+  follow(etcd(first.port, 1), etcd(second.port, 2));
   await next('patroni.leader-changed patroni2');
   expect(pushes[0]?.lateSince).toBeLessThan(pushes[0]?.at ?? 0);
 });
 
 test('reports compacted revisions and reads the current values instead', async () => {
-  const one = await startEtcd();
-  const { pushes, events, next } = await startWatching(etcd(one.port, 1));
-  await expect.poll(one.streams).toBe(2);
-  one.onWatch({ revision: 300, compacted: 201 });
-  one.setLeader({ leader: 'patroni3', revision: 150 });
-  one.drop();
+  const first = await startEtcd();
+  const { pushes, events, next } = await startWatching(etcd(first.port, 1));
+  await expect.poll(first.streams).toBe(2);
+  first.onWatch({ revision: 300, compacted: 201 });
+  first.setLeader({ leader: 'patroni3', revision: 150 });
+  first.drop();
   await next('patroni.watch-restored');
   expect(events()).toEqual(['patroni.leader-changed patroni3', 'patroni.watch-restored']);
   expect(pushes[1]?.event).toMatchObject({ level: 'warning', text: expect.stringContaining('101 to 200') });
 });
 
 test("resumes from the last revision when a member's address changes", async () => {
-  const [one, two] = await twoMembers();
-  const { events, next, follow } = await startWatching(etcd(one.port, 1));
-  await expect.poll(one.streams).toBe(2);
-  one.emit('leader', null, 105);
+  const [first, second] = await twoMembers();
+  const { events, next, follow } = await startWatching(etcd(first.port, 1));
+  await expect.poll(first.streams).toBe(2);
+  first.emit('leader', null, 105);
   await next('patroni.leader-lost patroni1');
-  follow(etcd(two.port, 1));
-  await expect.poll(one.streams).toBe(0);
-  await expect.poll(two.streams).toBe(2);
-  expect(two.watches.toSorted()).toEqual(['101', '106']);
-  two.emit('leader', 'patroni2', 106);
+  follow(etcd(second.port, 1));
+  await expect.poll(first.streams).toBe(0);
+  await expect.poll(second.streams).toBe(2);
+  expect(second.watches.toSorted()).toEqual(['101', '106']);
+  second.emit('leader', 'patroni2', 106);
   await next('patroni.leader-changed patroni2');
   follow();
-  await expect.poll(two.streams).toBe(0);
+  await expect.poll(second.streams).toBe(0);
   expect(events()).toHaveLength(2);
 });
 
 test('starts watching an initially unreachable etcd once it is reachable', async () => {
-  const one = await startEtcd();
+  const first = await startEtcd();
   const { next, follow } = await startWatching(etcd(await closedPort(), 1));
-  follow(etcd(one.port, 1));
-  await expect.poll(one.streams, { timeout: 8_000 }).toBe(2);
-  one.emit('leader', 'patroni2', 101);
+  follow(etcd(first.port, 1));
+  await expect.poll(first.streams, { timeout: 8_000 }).toBe(2);
+  first.emit('leader', 'patroni2', 101);
   await next('patroni.leader-changed patroni2');
 }, 15_000);
 
 test('watches a recreated etcd cluster with the same members from its own revision', async () => {
-  const one = await startEtcd();
-  const { events, next } = await startWatching(etcd(one.port, 1));
-  await expect.poll(one.streams).toBe(2);
-  one.emit('leader', 'patroni2', 5_000);
+  const first = await startEtcd();
+  const { events, next } = await startWatching(etcd(first.port, 1));
+  await expect.poll(first.streams).toBe(2);
+  first.emit('leader', 'patroni2', 5_000);
   await next('patroni.leader-changed patroni2');
-  Object.assign(one.store, createEtcdStore('/service/paws/', { revision: 40 }));
-  one.drop();
+  Object.assign(first.store, createEtcdStore('/service/paws/', { revision: 40 }));
+  first.drop();
   await next('patroni.etcd-replaced');
-  await expect.poll(() => one.watches.slice(-2)).toEqual(['41', '41']);
-  one.emit('leader', 'patroni3', 41);
+  await expect.poll(() => first.watches.slice(-2)).toEqual(['41', '41']);
+  first.emit('leader', 'patroni3', 41);
   await next('patroni.leader-changed patroni3');
   expect(events()).toHaveLength(3);
 });
 
 test('stops watching an unrelated etcd cluster that does not hold the keys', async () => {
-  const [one, other] = [
+  const [first, other] = [
     await startEtcd(),
     await startEtcd({ at: '/x/', store: createEtcdStore('/x/', { revision: 7, cluster: '2' }) }),
   ];
-  const { events, next } = await startWatching(etcd(other.port, 1), etcd(one.port, 2));
-  await expect.poll(() => [one.streams(), other.watches.length > 0 && other.streams()]).toEqual([2, 0]);
-  one.emit('leader', 'patroni2', 101);
+  const { events, next } = await startWatching(etcd(other.port, 1), etcd(first.port, 2));
+  await expect.poll(() => [first.streams(), other.watches.length > 0 && other.streams()]).toEqual([2, 0]);
+  first.emit('leader', 'patroni2', 101);
   await next('patroni.leader-changed patroni2');
   expect(events()).toHaveLength(1);
 });

@@ -24,16 +24,16 @@ async function startWatching(access: readonly MemberAccess[]) {
 }
 
 test('emits each change once, from the etcd member that reports it first', async () => {
-  const [one, two] = [await startEtcd(), await startEtcd()];
-  const { signals, next } = await startWatching([...(await patroni()), etcd(one.port, 1), etcd(two.port, 2)]);
-  await expect.poll(() => one.streams() + two.streams()).toBe(2);
-  one.emit('leader', null, 101);
+  const [first, second] = [await startEtcd(), await startEtcd()];
+  const { signals, next } = await startWatching([...(await patroni()), etcd(first.port, 1), etcd(second.port, 2)]);
+  await expect.poll(() => first.streams() + second.streams()).toBe(2);
+  first.emit('leader', null, 101);
   await next(/detected/);
-  two.emit('leader', null, 101);
-  two.emit('leader', 'patroni2', 102);
+  second.emit('leader', null, 101);
+  second.emit('leader', 'patroni2', 102);
   await next(/elected/);
-  one.emit('leader', 'patroni2', 102);
-  one.emit('sync', '{"leader":"patroni2","sync_standby":"patroni3"}', 103);
+  first.emit('leader', 'patroni2', 102);
+  first.emit('sync', '{"leader":"patroni2","sync_standby":"patroni3"}', 103);
   await next(/sync standby/);
   expect(signals).toMatchObject([
     { kind: 'detected', source: 'etcd', text: expect.stringContaining('patroni1') },
@@ -43,33 +43,33 @@ test('emits each change once, from the etcd member that reports it first', async
 });
 
 test('tolerates an etcd member that is down, and resumes a broken watch where it stopped', async () => {
-  const one = await startEtcd();
-  const { next, lines } = await startWatching([...(await patroni()), etcd(await closedPort(), 1), etcd(one.port, 2)]);
-  one.emit('status', '{}', 104);
-  one.emit('failover', '{"leader":"patroni1","member":"patroni3"}', 105);
+  const first = await startEtcd();
+  const { next, lines } = await startWatching([...(await patroni()), etcd(await closedPort(), 1), etcd(first.port, 2)]);
+  first.emit('status', '{}', 104);
+  first.emit('failover', '{"leader":"patroni1","member":"patroni3"}', 105);
   await next(/^note .*patroni1 to patroni3/);
-  one.drop();
-  await expect.poll(() => one.watches, { timeout: 3_000 }).toEqual(['101', '106']);
-  await expect.poll(one.streams).toBe(1);
-  one.emit('leader', 'patroni3', 106);
+  first.drop();
+  await expect.poll(() => first.watches, { timeout: 3_000 }).toEqual(['101', '106']);
+  await expect.poll(first.streams).toBe(1);
+  first.emit('leader', 'patroni3', 106);
   await next(/^elected etcd patroni3/);
   expect(lines()).toHaveLength(2);
 });
 
 test('reacquiring the key counts as an election, but rewriting the same value does not', async () => {
-  const one = await startEtcd();
-  const { next, lines } = await startWatching([...(await patroni()), etcd(one.port, 1)]);
-  one.emit('leader', 'patroni1', 101);
-  one.emit('leader', null, 102);
-  one.emit('leader', 'patroni1', 103);
+  const first = await startEtcd();
+  const { next, lines } = await startWatching([...(await patroni()), etcd(first.port, 1)]);
+  first.emit('leader', 'patroni1', 101);
+  first.emit('leader', null, 102);
+  first.emit('leader', 'patroni1', 103);
   await next(/^elected .* again/);
   expect(lines().map((line) => line.split(' ', 1)[0])).toEqual(['detected', 'elected']);
 });
 
 test('finds the key in a non-default namespace among thousands of other keys', async () => {
-  const one = await startEtcd({ at: '/ours/paws/', store: createEtcdStore('/ours/paws/', { others: 3_000 }) });
-  const { next } = await startWatching([...(await patroni()), etcd(one.port, 1)]);
-  one.emit('leader', 'patroni2', 101);
+  const first = await startEtcd({ at: '/ours/paws/', store: createEtcdStore('/ours/paws/', { others: 3_000 }) });
+  const { next } = await startWatching([...(await patroni()), etcd(first.port, 1)]);
+  first.emit('leader', 'patroni2', 101);
   expect(await next(/elected/)).toMatchObject({ leader: 'patroni2', system: 'patroni' });
 });
 
@@ -79,18 +79,20 @@ test('emits a note if the key cannot be watched', async () => {
 });
 
 test('emits nothing and leaves no stream open after close', async () => {
-  const one = await startEtcd();
-  const { close, signals } = await startWatching([...(await patroni()), etcd(one.port, 1)]);
-  expect(one.streams()).toBe(1);
+  const first = await startEtcd();
+  const { close, signals } = await startWatching([...(await patroni()), etcd(first.port, 1)]);
+  expect(first.streams()).toBe(1);
   close();
-  one.emit('leader', null, 101);
-  await expect.poll(one.streams).toBe(0);
+  first.emit('leader', null, 101);
+  await expect.poll(first.streams).toBe(0);
   expect(signals).toEqual([]);
 });
 
 test('returns the remaining lease time in ms, or null if no etcd member answers', async () => {
-  const one = await startEtcd();
-  expect(await readLeaderLeaseMs([...(await patroni()), etcd(one.port, 1), etcd(await closedPort(), 2)])).toBe(13_000);
+  const first = await startEtcd();
+  expect(await readLeaderLeaseMs([...(await patroni()), etcd(first.port, 1), etcd(await closedPort(), 2)])).toBe(
+    13_000,
+  );
   const startedAt = performance.now();
   const silent = await startHttp(() => null);
   expect(await readLeaderLeaseMs([...(await patroni()), etcd(silent.port, 1)])).toBeNull();
