@@ -7,13 +7,11 @@ const nonSecretKey = /(_FILE|_PATH|_COMMAND|_MODE|_ENABLED)$|^PWD$|^OLDPWD$/;
 const passwordlessSetting =
   /^(POSTGRES_HOST_AUTH_METHOD)=trust$|^(ALLOW_EMPTY_PASSWORD|ALLOW_NONE_AUTHENTICATION)=(?:yes|true|1)$/i;
 
-const commonPasswords = new Set(
-  `postgres postgresql password passw0rd pass secret changeme change-me change_me changeit admin administrator root redis
-  sentinel patroni etcd replicator replication rewind standby test testing example demo default guest user dev development
-  local localhost docker 123456 12345678 123456789 1234 12345 qwerty letmein welcome zalando super superuser`.split(
-    /\s+/,
-  ),
-);
+const commonPasswordList = `postgres postgresql password passw0rd pass secret changeme change-me change_me changeit
+  admin administrator root redis sentinel patroni etcd replicator replication rewind standby test testing example demo
+  default guest user dev development local localhost docker 123456 12345678 123456789 1234 12345 qwerty letmein welcome
+  zalando super superuser`;
+const commonPasswords = new Set(commonPasswordList.split(/\s+/));
 
 /** Finds default or easily guessed passwords in a container's environment and command. Reports names, never values. */
 export function findDefaultPasswords({ container, env, argv }: ContainerDetails): readonly CheckProblem[] {

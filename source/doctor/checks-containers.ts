@@ -179,13 +179,11 @@ function findStopped(details: ContainerDetails, lastLines: readonly string[]): r
   // Another check reports OOM kills. A one-off task that exited with 0 is fine.
   const isFinishedTask = exitCode === 0 && recogniseContainerRole(details) === null;
   if ((state !== 'exited' && state !== 'dead') || oomKilled || isFinishedTask) return [];
-  const text = exitCodeDescriptions[exitCode ?? 0] ?? `the container exited with code ${exitCode}`;
+  const summary = exitCodeDescriptions[exitCode ?? 0] ?? `the container exited with code ${exitCode}`;
   const found = startError === undefined ? findRestartCause(lastLines) : null;
   const why = startError ?? found?.cause;
-  const causeSuffix = why === undefined ? '' : `: ${why}`;
-  return [
-    { level: 'bad', subject: name, text: `${text}${causeSuffix}`, how: `${how}.ExitCode`, fix: found?.fix ?? fix },
-  ];
+  const text = why === undefined ? summary : `${summary}: ${why}`;
+  return [{ level: 'bad', subject: name, text, how: `${how}.ExitCode`, fix: found?.fix ?? fix }];
 }
 
 /** The shipped stack's health checks pass within a minute; a custom stack's first start may take longer. */
@@ -199,9 +197,8 @@ function findUnhealthy({ container }: ContainerDetails, now: number | null): rea
   if (health === 'unhealthy') return [{ level: 'bad', subject: name, text: 'the health check is failing', how, fix }];
   const age = now === null || startedAt === null ? 0 : now - startedAt;
   if (health !== 'starting' || age < maxStartingMs) return [];
-  return [
-    { level: 'warning', subject: name, text: `the container is still starting after ${formatDuration(age)}`, how, fix },
-  ];
+  const text = `the container is still starting after ${formatDuration(age)}`;
+  return [{ level: 'warning', subject: name, text, how, fix }];
 }
 
 function findMissingMemoryLimits({ stackState, machine, containers, engine }: DoctorFacts): readonly CheckProblem[] {
@@ -225,9 +222,9 @@ function findDisconnected({ container, networks, pid, labels }: ContainerDetails
   const fix = `docker compose up --detach --force-recreate ${service}`;
   const how = `docker inspect ${name}: NetworkSettings.Networks`;
   if (networks.length === 0) return [{ level: 'bad', subject: name, text: 'the container has no network', how, fix }];
-  const known = networks.some((each) => defaultNetworkName.test(each.name) || each.aliases.includes(service));
+  const isResolvable = networks.some((each) => defaultNetworkName.test(each.name) || each.aliases.includes(service));
   const text = `the container has lost its DNS alias "${service}" on ${formatList(networks.map((each) => each.name))}`;
-  return known ? [] : [{ level: 'bad', subject: name, text, how: `${how}: Aliases`, fix }];
+  return isResolvable ? [] : [{ level: 'bad', subject: name, text, how: `${how}: Aliases`, fix }];
 }
 
 const loopback = /^(127\.|::1$|localhost$)/;
@@ -240,9 +237,8 @@ function findExposedPorts(details: ContainerDetails): readonly CheckProblem[] {
   const portTexts = open.map(
     ({ hostIp, hostPort, port }) => `${hostIp ?? '0.0.0.0'}:${hostPort} (container port ${port})`,
   );
-  const level = systemByName(recogniseContainerRole(details) ?? '')?.discovery.allowsUnauthenticated?.(details)
-    ? 'bad'
-    : 'warning';
+  const system = systemByName(recogniseContainerRole(details) ?? '');
+  const level = system?.discovery.allowsUnauthenticated?.(details) ? 'bad' : 'warning';
   const text = `${formatList(portTexts)} ${open.length === 1 ? 'is' : 'are'} reachable from other machines`;
   return [{ level, subject: container.name, text, how: `docker port ${container.name}` }];
 }

@@ -17,18 +17,10 @@ const listedMemberCheck: DoctorCheck = {
   fix: 'Start the member, or correct its address, password or TLS settings in the file that lists it.',
   source: 'the members in the --config file or .paws-top.yaml',
   find: (facts) =>
-    membersListedByAddress(facts).flatMap(({ name, reading: { status, problem } }) =>
-      status === 'ok' || problem === null
-        ? []
-        : [
-            {
-              level: 'bad' as const,
-              subject: name,
-              text: 'cannot query the member',
-              how: sanitizeLine(problem.message),
-            },
-          ],
-    ),
+    membersListedByAddress(facts).flatMap(({ name, reading: { status, problem } }) => {
+      if (status === 'ok' || problem === null) return [];
+      return [{ level: 'bad', subject: name, text: 'cannot query the member', how: sanitizeLine(problem.message) }];
+    }),
 };
 
 const GiB = 2 ** 30;
@@ -62,10 +54,10 @@ export const machineChecks: readonly DoctorCheck[] = [
     source: 'docs.docker.com/engine/release-notes/20.10, docs.podman.io (compose)',
     find: withEngineFacts(({ version }) => {
       const [, name = '', major = '0', minor = '0'] = /^(\w+) (\d+)\.(\d+)/.exec(version) ?? [];
-      const old =
+      const isOld =
         name === 'Podman' ? Number(major) < 4 : name === 'Docker' && isOlderVersion(`${major}.${minor}`, '20.10');
       const problem = { level: 'warning', subject: null, text: `${version} is too old`, how: 'GET /version' } as const;
-      return old ? [problem] : [];
+      return isOld ? [problem] : [];
     }),
   },
   {
@@ -226,14 +218,8 @@ function findLowMemory({ machine, engine, stackState, compose, containers }: Doc
     return [{ level: 'bad', subject: null, text, how }];
   }
   if (available >= 256 * MiB || available >= total * 0.05) return [];
-  return [
-    {
-      level: 'bad',
-      subject: null,
-      text: `only ${formatBytes(available)} of ${formatBytes(total)} of memory is available`,
-      how,
-    },
-  ];
+  const text = `only ${formatBytes(available)} of ${formatBytes(total)} of memory is available`;
+  return [{ level: 'bad', subject: null, text, how }];
 }
 
 /** Returns the CIDR prefix length. If two networks contain an address, the longer prefix gets its packets. */

@@ -32,28 +32,23 @@ export type DoctorFactsDependencies = {
 
 /** Collects the input of all checks concurrently. If no engine responds, returns only the facts that do not need one. */
 export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Promise<DoctorFacts> {
-  const seen = dependencies.stackState().catch(() => null);
+  const pendingState = dependencies.stackState().catch(() => null);
   const machine = readMachineFacts();
   const blank = { ...emptyMemberFacts, engine: null, containers: [], compose: null };
   const factsWithoutEngine = async (error: unknown): Promise<DoctorFacts> => {
     const readFailures = ['the engine and its containers: no container engine is available'];
     const noEngine = describeMissingEngine(error, dependencies.env);
-    return { ...blank, stackState: await seen, machine, noEngine, lastLogLines: {}, readFailures };
+    return { ...blank, stackState: await pendingState, machine, noEngine, lastLogLines: {}, readFailures };
   };
   const opened = await dependencies.connect().catch((error: unknown) => error);
   if (!isEngine(opened)) return factsWithoutEngine(opened);
   try {
-    const [state, read] = await Promise.all([seen, readAll(opened, dependencies)]);
-    const unread = createReadFailures();
-    const more = await readBrokenReplicaLogs(opened, { stackState: state, containers: read.containers }, unread);
-    const lastLogLines = { ...read.lastLogLines, ...more };
-    return {
-      ...read,
-      lastLogLines,
-      readFailures: [...read.readFailures, ...unread.messages()],
-      stackState: state,
-      machine,
-    };
+    const [stackState, facts] = await Promise.all([pendingState, readAll(opened, dependencies)]);
+    const logFailures = createReadFailures();
+    const replicaLogs = await readBrokenReplicaLogs(opened, { stackState, containers: facts.containers }, logFailures);
+    const lastLogLines = { ...facts.lastLogLines, ...replicaLogs };
+    const readFailures = [...facts.readFailures, ...logFailures.messages()];
+    return { ...facts, lastLogLines, readFailures, stackState, machine };
   } catch (error) {
     // A `usage` error is a mistake in the project file, not an engine failure.
     if (!(error instanceof StackError) || error.kind === 'usage') throw error;
@@ -69,9 +64,9 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
   const all = await engine.list();
   const { topology, access } = await runStackDiscovery(engine, all, dependencies);
   if (engine.membersFile !== undefined) {
-    const system = await readStackFacts({ engine, access, details: [] });
+    const stackFacts = await readStackFacts({ engine, access, details: [] });
     const unverified = findUnverifiedConnections(engine, access, []);
-    return { ...system, engine: null, unverified, containers: [], compose: null };
+    return { ...stackFacts, engine: null, unverified, containers: [], compose: null };
   }
   const names = new Set(topology.containers.map(({ name }) => name));
   const containers = all.filter(({ container }) => names.has(container.name));
@@ -82,17 +77,17 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
     return null;
   });
   const tools = createEngineCliRunners(engine, dependencies);
-  const [engineFacts, system] = await Promise.all([
+  const [engineFacts, stackFacts] = await Promise.all([
     readEngineFacts({ engine, ...tools, env: dependencies.env, profile: topology.profile, all, containers, project }),
     readStackFacts({ engine, access, details: containers }),
   ]);
   return {
-    ...system,
+    ...stackFacts,
     engine: engineFacts.engine,
     unverified: findUnverifiedConnections(engine, access, containers),
     containers,
     compose: project && { file: project.file, ...(project.isShipped ? {} : { upCommand: composeUpCommand(project) }) },
-    readFailures: [...unread, ...engineFacts.readFailures, ...system.readFailures],
+    readFailures: [...unread, ...engineFacts.readFailures, ...stackFacts.readFailures],
   };
 }
 
@@ -107,10 +102,8 @@ function describeMissingEngine(error: unknown, env: NodeJS.ProcessEnv): NonNulla
   const message = toProblem(error).message;
   // Socket permission errors already include their remedy, and a wrong explicit address just needs to be replaced.
   if (error instanceof StackError && error.kind !== 'no-engine') return { message, advice: message };
-  return {
-    message,
-    advice: installInstructions(readMachineInfo(withSystemPath(env)), { engine: true, compose: false }),
-  };
+  const machine = readMachineInfo(withSystemPath(env));
+  return { message, advice: installInstructions(machine, { engine: true, compose: false }) };
 }
 
 /** Reads this machine's memory and inotify limits. Tests can point `root` at a fake file system. Never throws. */

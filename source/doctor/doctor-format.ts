@@ -16,7 +16,7 @@ export function formatFindings(findings: readonly Finding[]): readonly (readonly
   return [...Map.groupBy(findings, ({ check }) => check).values()].map((group) => {
     const [first] = group;
     if (first === undefined) return [];
-    const shared = group.every(({ mend }) => mend === first.mend);
+    const isFixShared = group.every(({ mend }) => mend === first.mend);
     const labeledLine = (label: FindingLine['label'], text: string, { level }: Finding = first): FindingLine => {
       return { label, level, text, isCommand: false };
     };
@@ -28,11 +28,11 @@ export function formatFindings(findings: readonly Finding[]): readonly (readonly
       ...group.flatMap((finding) => [
         labeledLine(null, `${finding.subject === null ? '' : `${finding.subject}: `}${finding.text}`, finding),
         labeledLine('found', finding.how),
-        ...(shared ? [] : fixLines(finding)),
+        ...(isFixShared ? [] : fixLines(finding)),
       ]),
       labeledLine('check', `${first.what} (${first.check})`),
       labeledLine('why', first.why),
-      ...(shared ? fixLines(first) : []),
+      ...(isFixShared ? fixLines(first) : []),
       labeledLine('see', first.source),
     ];
   });

@@ -33,9 +33,10 @@ function containerOf({ system, member }: Reason, report: Report): ContainerRow |
 const isShippedStack = ({ containers }: Report): boolean =>
   containers.some(({ image }) => /(^|\/)paws-top\//.test(image));
 
-function knownRemedy({ name, service, state, health }: ContainerRow, keys: boolean, isShipped: boolean): string | null {
+function knownRemedy(row: ContainerRow, allowsActions: boolean, isShipped: boolean): string | null {
+  const { name, service, state, health } = row;
   const withShortcut = (key: string, command: string) =>
-    keys ? `press ${key} on its row, or run ${command}` : command;
+    allowsActions ? `press ${key} on its row, or run ${command}` : command;
   switch (state) {
     case 'paused':
       return withShortcut('x', `docker unpause ${name}`);

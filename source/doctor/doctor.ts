@@ -2,7 +2,7 @@ import { toProblem } from '../base/errors.ts';
 import { isShippedStackContainer } from '../engine/compose/shipped.ts';
 import type { ProbedMember } from '../stack/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { Diagnosis, Doctor, DoctorCheck, Finding } from '../systems/kit/check.ts';
+import type { CheckArea, Diagnosis, Doctor, DoctorCheck, Finding } from '../systems/kit/check.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 /** Runs the checks on the facts and returns the findings, most severe first. Has no side effects. */
@@ -27,10 +27,7 @@ export function evaluateChecks(
 }
 
 /** Skips systems that the stack does not have. If the monitor has no state, any system may be present. */
-function isAreaPresent(
-  area: Exclude<DoctorCheck['area'], 'machine'>,
-  { stackState, containers }: DoctorFacts,
-): boolean {
+function isAreaPresent(area: Exclude<CheckArea, 'machine'>, { stackState, containers }: DoctorFacts): boolean {
   return area === 'containers' ? containers.length > 0 : stackState === null || stackState.snapshot[area] != null;
 }
 
@@ -44,7 +41,7 @@ export const membersListedByAddress = ({ stackState }: DoctorFacts): readonly Pr
 const hasStack = (facts: DoctorFacts): boolean =>
   facts.containers.length > 0 || membersListedByAddress(facts).length > 0;
 
-/** True for a custom stack. With no stack at all, remedies assume the shipped one. */
+/** False if there is no stack at all, so that fixes then assume the shipped one. */
 const isCustomStack = (facts: DoctorFacts): boolean =>
   hasStack(facts) && !facts.containers.some(({ labels }) => isShippedStackContainer(labels));
 

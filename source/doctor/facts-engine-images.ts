@@ -61,9 +61,8 @@ async function filterReplaced(
       const { Image = '', ImageManifestDescriptor: manifest } = inspected.find(({ Id }) => Id === id) ?? {};
       if (isSameId(Image, ids.get(image) ?? '')) return true;
       // A new attestation or a rebuild for another platform changes the index, but not this platform's image.
-      return (
-        manifest?.platform !== undefined && (await manifestDigest(cli, image, manifest.platform)) === manifest.digest
-      );
+      if (manifest?.platform === undefined) return false;
+      return (await manifestDigest(cli, image, manifest.platform)) === manifest.digest;
     }),
   );
   return suspects.filter((_, index) => !isCurrent[index]);

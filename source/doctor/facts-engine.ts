@@ -53,11 +53,11 @@ export async function readEngineFacts(
   const compose = findCompose((argv) => run(argv));
   const drift = async () =>
     project === null ? [] : findDriftedContainers({ run, env, compose: await compose, project, containers });
-  const [version, info, skew, networks, portsHeld, staleImages, drifted, found] = await Promise.all([
+  const [version, info, skew, networks, portsHeld, staleImages, drifted, foundCompose] = await Promise.all([
     readOrDefault('the engine’s version', engine.version(), ''),
     readOrDefault('the engine’s system information', readEngineInfo(cli), unknownInfo),
     readOrDefault('the engine’s clock', engine.skew(), null),
-    readOrDefault('the engine’s networks', networksOf(cli), []),
+    readOrDefault('the engine’s networks', readNetworks(cli), []),
     readOrDefault('ports', findHeldPorts(dependencies), []),
     readOrDefault('images', readStaleImages(cli, project, containers), []),
     readOrDefault('whether the containers match the compose file', drift(), []),
@@ -74,19 +74,19 @@ export async function readEngineFacts(
     engine: {
       version,
       local: engine.local,
-      compose: found === undefined ? undefined : (found?.version ?? null),
+      compose: foundCompose === undefined ? undefined : (foundCompose?.version ?? null),
       cgroup: info.cgroup,
       dataFolder: info.dataFolder,
       diskFreeBytes: disk?.freeBytes ?? null,
       diskTotalBytes: disk?.totalBytes ?? null,
       skewMs: skew === null ? null : Math.round(skew.ms),
-      networks: networks.map(({ name, project: of, subnets }) => ({ name, project: of, subnets })),
+      networks: networks.map(({ name, project, subnets }) => ({ name, project, subnets })),
       routes: engine.local ? nonEngineRoutes(networks) : [],
       outOfMemoryKills: engine.local ? countOomKills(containers) : {},
       portsHeld,
       staleImages,
       // A replaced image also makes Compose recreate a container, but that is reported as a stale image.
-      drifted: drifted.filter(({ container }) => !outdated.some((one) => one.container.name === container)),
+      drifted: drifted.filter(({ container }) => !outdated.some((details) => details.container.name === container)),
       staleNatRules: rules ?? [],
     },
     readFailures,
@@ -117,7 +117,7 @@ async function readEngineInfo(cli: RunSubprocess): Promise<EngineInfo> {
   return { cgroup: cgroup || null, dataFolder: info.DockerRootDir || info.store?.graphRoot || null };
 }
 
-async function networksOf(cli: RunSubprocess): Promise<readonly EngineNetwork[]> {
+async function readNetworks(cli: RunSubprocess): Promise<readonly EngineNetwork[]> {
   const ids = (await cli(['network', 'ls', '--quiet'])).stdout.split(/\s+/).filter(Boolean);
   const inspected = await cli(['network', 'inspect', ...ids]);
   if (inspected.exitCode !== 0 && inspected.stdout === '') throw new StackError('rejected', lastLines(inspected, 1));
@@ -144,8 +144,8 @@ async function findHeldPorts(dependencies: EngineFactsDependencies): Promise<Eng
   const services = containers.length === 0 ? project.file.services : servicesInProfile(project.file, profile);
   const ours = all.filter(({ container }) => container.project === project.name);
   // Running and restarting containers hold their own ports.
-  const starting = ours.filter(({ pid, container }) => pid !== null || container.state === 'restarting');
-  const holding = new Set(starting.map(({ container }) => container.service));
+  const active = ours.filter(({ pid, container }) => pid !== null || container.state === 'restarting');
+  const holding = new Set(active.map(({ container }) => container.service));
   const wanted = services
     .filter(({ name }) => !holding.has(name))
     .flatMap(({ name, ports }) => ports.map((port) => ({ ...port, service: name })));

@@ -28,9 +28,8 @@ export async function readStackFacts(dependencies: StackFactsDependencies): Prom
   const readFailures = createReadFailures();
   const listed = access.flatMap(({ member }) => (member.container === '' ? [member.name] : []));
   if (listed.length > 0) {
-    readFailures.add(
-      `The host, logs and configuration files of ${formatList(listed)}: unavailable for members listed by address`,
-    );
+    const what = `The host, logs and configuration files of ${formatList(listed)}`;
+    readFailures.add(`${what}: unavailable for members listed by address`);
   }
   const membersOfSystem = (system: string): readonly ExaminedMember[] =>
     access
@@ -50,9 +49,6 @@ export async function readStackFacts(dependencies: StackFactsDependencies): Prom
     Promise.all(Object.entries<System>(systems).map(examine)),
     readLastLines(engine, details, now(), readFailures),
   ]);
-  return {
-    ...(Object.fromEntries(read) as unknown as MemberFactsBySystem),
-    lastLogLines,
-    readFailures: readFailures.messages(),
-  };
+  const memberFacts = Object.fromEntries(read) as unknown as MemberFactsBySystem;
+  return { ...memberFacts, lastLogLines, readFailures: readFailures.messages() };
 }

@@ -39,12 +39,12 @@ export type UnverifiedConnection = {
   readonly hasPassword: boolean;
 };
 
-type MemberFactsOf<S> = S extends { readonly doctorFacts: infer One } ? One : never;
+type MemberFactsOf<S> = S extends { readonly doctorFacts: infer Facts } ? Facts : never;
 
 /** For each system, the facts of every member that was queried. */
 export type MemberFactsBySystem = { readonly [Kind in SystemName]: readonly MemberFactsOf<TypesBySystem[Kind]>[] };
 
-/** Sizes are in bytes. Null means unknown on this machine. */
+/** Null means unknown on this machine. */
 export type MachineFacts = {
   readonly platform: string;
   readonly memoryBytes: number;

@@ -88,7 +88,7 @@ export type System<S extends SystemTypes = SystemTypes> = {
   /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */
   readonly hasLeaderChanged?: (snapshot: Snapshot) => boolean;
   /** Subscribes to the system's events for the timeline. It calls `pollFaster` to request faster polling of other systems. */
-  readonly subscribe?: (emit: EmitPush, attend: () => void) => Promise<EventSubscription>;
+  readonly subscribe?: (emit: EmitPush, pollFaster: () => void) => Promise<EventSubscription>;
   /** Subscribes to the system's own failure detection and election events, which provide the timing of a drill. */
   readonly subscribeToFailover?: (connections: MemberAccessList, emit: EmitPush) => Promise<{ close(): void }>;
   /** A member's answers can be up to `ms` out of date. `of` names the source of that information, if it is also polled. */
@@ -194,11 +194,7 @@ export type SystemRequestContext = {
 export type OpenProbe<Result> = (access: MemberAccess, timeoutMs: number) => Probe<Result>;
 
 /** A running member, with the engine and connection needed for further queries such as the doctor's. */
-export type RunningMember = {
-  readonly engine: Engine;
-  readonly access: MemberAccess;
-  readonly details: ContainerDetails;
-};
+export type RunningMember = Readonly<{ engine: Engine; access: MemberAccess; details: ContainerDetails }>;
 /** `details` is null for a member that is known by its address only. */
 export type ExaminedMember = Omit<RunningMember, 'details'> & { readonly details: ContainerDetails | null };
 

@@ -35,7 +35,9 @@ type MonitoredMember<Kind extends string, S extends SystemTypes> = ProbedMember<
 export type MembersBySystem = { readonly [Kind in Name]: readonly MonitoredMember<Kind, TypesBySystem[Kind]>[] };
 export type ReportsBySystem = { readonly [Kind in Name]: TypesBySystem[Kind]['report'] };
 
-type UnionToIntersection<One> = (One extends unknown ? (one: One) => void : never) extends (all: infer All) => void
+type UnionToIntersection<Union> = (Union extends unknown ? (part: Union) => void : never) extends (
+  all: infer All,
+) => void
   ? All
   : never;
 /** The result types of all systems' probes, by probe name. */

@@ -65,7 +65,7 @@ test('reports when every replica lags too far to take over, and a manually promo
   const replicas = ['patroni1', 'patroni2', 'patroni3'].filter((name) => name !== leader);
   const [candidate = ''] = replicas;
   const frozen: (() => Promise<unknown>)[] = [];
-  const thaw = () => Promise.all(frozen.map((one) => one()));
+  const thaw = () => Promise.all(frozen.map((resume) => resume()));
   undoAfterTest(async () => {
     await thaw();
     await settings({ synchronous_mode: true });

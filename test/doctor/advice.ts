@@ -11,7 +11,7 @@ const reportTimeoutMs = 15_000;
 export const waitForReason = (code: ReasonCode | readonly ReasonCode[], values = /./): Promise<string> =>
   eventually(async () => {
     const { reasons } = (await status()).report.verdict;
-    const reason = reasons.find((one) => [code].flat().includes(one.code) && values.test(one.text));
+    const reason = reasons.find((reason) => [code].flat().includes(reason.code) && values.test(reason.text));
     if (reason === undefined) throw new Error(`expected ${code}, but the reasons are ${JSON.stringify(reasons)}`);
     return reason.level;
   }, reportTimeoutMs);
@@ -21,10 +21,10 @@ export const waitForFinding = (check: string, text: RegExp): Promise<Finding> =>
   eventually(async () => {
     const { stdout } = await runCli(['doctor', '--json', ...projectArgs]);
     const { findings, unread } = JSON.parse(stdout) as Diagnosis;
-    const found = findings.find((one) => one.check === check && text.test(one.text));
+    const found = findings.find((finding) => finding.check === check && text.test(finding.text));
     if (found !== undefined) return found;
     throw new Error(
-      `expected ${check}, but the findings are: ${findings.map((one) => one.text).join('; ') || 'none'}; unread: ${unread.join('; ')}`,
+      `expected ${check}, but the findings are: ${findings.map((finding) => finding.text).join('; ') || 'none'}; unread: ${unread.join('; ')}`,
     );
   }, reportTimeoutMs);
 

@@ -15,7 +15,7 @@ test.each(['full', 'minimal'] as const)('the healthy stack has no findings: %s',
 });
 
 test.each(cases)('$id: $when', ({ id, facts, expected }) => {
-  const check = stackChecks.find((one) => one.id === id);
+  const check = stackChecks.find((candidate) => candidate.id === id);
   const problems = check?.find(facts) ?? [];
   expect(problems.map(({ level, subject }) => ({ level, subject }))).toEqual(
     expected.map(({ level, subject }) => ({ level, subject })),
@@ -68,7 +68,7 @@ test('facts that could not be read produce no findings', () => {
       uptimeMs: null,
       fsyncP99Ms: null,
     };
-    Object.assign(facts.etcd.find((one) => one.member === member) ?? {}, blank, { device: null });
+    Object.assign(facts.etcd.find((candidate) => candidate.member === member) ?? {}, blank, { device: null });
   }
   expect(findings(facts as DoctorFacts)).toEqual([]);
 });

@@ -66,7 +66,7 @@ const waitForAllFindings = (of: string, checks: readonly string[]) =>
 const waitForFindingText = (id: string, text: RegExp) =>
   eventually(async () => {
     const { found, diagnosis } = await examine(project);
-    if (found(id).some((one) => text.test(one))) return diagnosis;
+    if (found(id).some((message) => text.test(message))) return diagnosis;
     return null;
   }, 15_000);
 

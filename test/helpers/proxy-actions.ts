@@ -34,10 +34,10 @@ export function createProxyOperator(access: MemberAccess) {
     journal,
     /** Runs an action as the UI does. Rejects if the action is unavailable, is refused, or fails. */
     async act(id: string, { input = '', signal = new AbortController().signal, onJournaled }: Options = {}) {
-      const action = (await system.operations()).actions?.below?.find((one) => one.id === id);
+      const action = (await system.operations()).actions?.below?.find((candidate) => candidate.id === id);
       if (action === undefined) throw new Error(`no action ${id}`);
-      const seen = await readState();
-      const fake = fakeActionDependencies(seen.snapshot, { access: [access] });
+      const stackState = await readState();
+      const fake = fakeActionDependencies(stackState.snapshot, { access: [access] });
       const dependencies: ActionDependencies = {
         ...fake.dependencies,
         waitUntil: readState,
@@ -49,7 +49,7 @@ export function createProxyOperator(access: MemberAccess) {
         },
       };
       const running = fake.runContext([target], { input, signal, dependencies });
-      const refused = action.unavailable(target, seen) ?? (await action.preview(running)).refused;
+      const refused = action.unavailable(target, stackState) ?? (await action.preview(running)).refused;
       if (refused !== null) throw new Error(`refused: ${refused}`);
       return action.run(running);
     },

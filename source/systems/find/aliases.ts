@@ -42,8 +42,8 @@ export type MemberNetworkPlacement = {
 };
 
 /**
- * Makes aliases unique within a system. An alias that two members have in common, as in a shared network namespace, is
- * qualified with the port. So are loopback addresses, which are dropped for members that are not reached through them.
+ * Makes aliases unique within a system by adding the port to any alias that two members share. Loopback addresses
+ * always get the port, and are dropped for members that are not reached through them.
  */
 export function disambiguateAliases(
   members: readonly Member[],
@@ -55,19 +55,19 @@ export function disambiguateAliases(
       !isShared(alias) ? alias : port === null || hasPort(alias) ? [] : joinHostPort(alias, port),
     );
   };
-  const first = members.map((member) => {
+  const candidates = members.map((member) => {
     const { shared, port, loopbacks = shared ? ['127.0.0.1', 'localhost'] : [] } = placementOf(member);
     const own = member.aliases.filter((alias) => !loopback.test(alias));
     const loopbackAliases = port === null ? [] : loopbacks.map((host) => joinHostPort(host, port));
     return { ...member, aliases: [...new Set([...own, ...loopbackAliases])] };
   });
-  const ambiguous = ambiguousAmong(first);
-  const second = first.map((member) => ({
+  const isAmbiguous = ambiguousAmong(candidates);
+  const qualified = candidates.map((member) => ({
     ...member,
-    aliases: [...new Set(withPorts(member, member.aliases, (alias) => ambiguous(member, alias)))],
+    aliases: [...new Set(withPorts(member, member.aliases, (alias) => isAmbiguous(member, alias)))],
   }));
-  const isStillAmbiguous = ambiguousAmong(second);
-  return second.map((member) => ({
+  const isStillAmbiguous = ambiguousAmong(qualified);
+  return qualified.map((member) => ({
     ...member,
     aliases: member.aliases.filter((alias) => !isStillAmbiguous(member, alias)),
   }));

@@ -10,20 +10,20 @@ export type ContainerGroup = {
 };
 
 /** The project name of the shipped stack, which is preferred in a tie. */
-const ownProject = 'paws';
+const shippedProject = 'paws';
 
 /** Chooses the stack to monitor: the requested project, or else the group of containers with the most members. */
 export function chooseStack(all: readonly ContainerDetails[], project: string | null): ContainerGroup {
   const groups = groupsOf(all.filter(({ labels }) => !isOneOff(labels)));
   if (project !== null) return groups.find(({ name }) => name === project) ?? { name: project, containers: [] };
-  const rank = (group: ContainerGroup) => (group.name === ownProject ? 0 : 1);
+  const rank = (group: ContainerGroup) => (group.name === shippedProject ? 0 : 1);
   const [best] = groups
-    .filter((group) => membersIn(group) > 0)
-    .sort((a, b) => membersIn(b) - membersIn(a) || rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+    .filter((group) => memberCount(group) > 0)
+    .sort((a, b) => memberCount(b) - memberCount(a) || rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
   return best ?? { name: '', containers: [] };
 }
 
-const membersIn = ({ containers }: ContainerGroup): number =>
+const memberCount = ({ containers }: ContainerGroup): number =>
   containers.filter(({ role }) => role !== null && role !== 'backend').length;
 
 function groupsOf(all: readonly ContainerDetails[]): ContainerGroup[] {

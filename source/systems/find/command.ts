@@ -26,8 +26,7 @@ const wrappers: Readonly<Record<string, readonly string[]>> = {
   stdbuf: [],
   time: [],
 };
-/** Wrappers whose first argument is the user to run as. */
-const takesUser = new Set(['gosu', 'su-exec']);
+const wrappersWithUserArgument = new Set(['gosu', 'su-exec']);
 const shells = new Set(['sh', 'bash', 'ash', 'dash', 'zsh']);
 const interpreters = /^(python[\d.]*|perl|ruby)$/;
 
@@ -74,7 +73,7 @@ function unwrap(argv: readonly string[]): readonly string[] {
   if (withValue === undefined) return argv;
   let rest = argv.slice(1);
   while (rest[0]?.startsWith('-')) rest = rest.slice(rest[0] === '--' || !withValue.includes(rest[0]) ? 1 : 2);
-  return unwrap(takesUser.has(program) ? rest.slice(1) : rest);
+  return unwrap(wrappersWithUserArgument.has(program) ? rest.slice(1) : rest);
 }
 
 function withoutOptions(args: readonly string[]): readonly string[] {

@@ -39,9 +39,9 @@ export function readMemberConfig(
   details: ContainerDetails,
   discovery: DiscoveryRules,
 ): Promise<MemberConfig> {
-  const known = configs.get(discovery) ?? cachePerContainerStart(load);
-  configs.set(discovery, known);
-  return known.read(engine, details, discovery);
+  const cache = configs.get(discovery) ?? cachePerContainerStart(load);
+  configs.set(discovery, cache);
+  return cache.read(engine, details, discovery);
 }
 
 /** Drops the cached configuration of containers that no longer exist. */
@@ -51,7 +51,7 @@ export function pruneConfigCache(engine: Engine, details: readonly ContainerDeta
 
 /** Returns the configuration from the arguments and environment alone, for when the engine cannot be queried. */
 export function configWithoutFiles(details: LaunchDetails, discovery: DiscoveryRules): MemberConfig {
-  return { args: argsOf(discovery, details, details.env), env: details.env, file: null };
+  return { args: argsOf(discovery, details), env: details.env, file: null };
 }
 
 /** Creates a catch handler that returns a fallback for a `StackError` and rethrows anything else, which is a bug. */
@@ -63,11 +63,11 @@ export const fallbackOnStackError =
   };
 
 async function load(engine: Engine, details: ContainerDetails, discovery: DiscoveryRules): Promise<MemberConfig> {
-  const named = JSON.stringify([details.argv, details.env, details.processes]);
+  const launchText = JSON.stringify([details.argv, details.env, details.processes]);
   // A file on tmpfs, such as one generated at startup, can only be read from inside the container.
   const read: ReadFile = async (path) =>
     (await engine.readFile(details.container.id, path).catch(nullIfRejected)) ??
-    (details.pid !== null && (named.includes(path) || named.includes(`"${posix.dirname(path)}"`))
+    (details.pid !== null && (launchText.includes(path) || launchText.includes(`"${posix.dirname(path)}"`))
       ? runInside(engine, details.container.id, ['cat', path]).catch(nullIfRejected)
       : null);
   read.list = async (path) => {
@@ -80,10 +80,10 @@ async function load(engine: Engine, details: ContainerDetails, discovery: Discov
     ? null
     : await readProcessEnv(engine, details, discovery).catch(nullIfRejected);
   const config = env === null ? configured : await configFrom({ ...details.env, ...env }, details, discovery, read);
-  const { container, pid } = details;
+  const { container, pid, ports } = details;
+  const isShipped = isShippedStackContainer(details.labels);
   // Listing ports can require an exec in the container. Skip it if the shipped stack publishes the default port.
-  const isShippedDefaultPort =
-    isShippedStackContainer(details.labels) && details.ports.some((one) => one.port === discovery.port && one.hostPort);
+  const isShippedDefaultPort = isShipped && ports.some(({ port, hostPort }) => port === discovery.port && hostPort);
   const needsPortLookup = pid !== null && !isShippedDefaultPort && discovery.listenConfig(config)?.port === null;
   const listening = needsPortLookup
     ? { listening: (await engine.listeningPorts({ id: container.id, pid }).catch(nullIfRejected)) ?? [] }
@@ -94,7 +94,7 @@ async function load(engine: Engine, details: ContainerDetails, discovery: Discov
     ...(await certificateIn('postgres', postgres, read)),
   };
   // The shipped stack has no TLS, and each file costs the engine some 45 ms.
-  const files = isShippedStackContainer(details.labels) ? undefined : await discovery.serverFiles?.(config, read);
+  const files = isShipped ? undefined : await discovery.serverFiles?.(config, read);
   const servers =
     files === undefined ? {} : { servers: await (await import('./server-trust.ts')).readServerTrust(files, read) };
   return { ...config, ...listening, ...servers, ...(Object.keys(certificates).length > 0 ? { certificates } : {}) };
@@ -126,7 +126,7 @@ async function configFrom(
     const content = await read(path);
     if (content !== null) env[plain] = content.trim();
   }
-  const args = await Promise.all(argsOf(discovery, details, env).map((arg) => withSecrets(arg, read)));
+  const args = await Promise.all(argsOf(discovery, { ...details, env }).map((arg) => expandSecretFile(arg, read)));
   return { args, env, file: await discovery.readConfigFile({ args, env }, read) };
 }
 
@@ -153,11 +153,7 @@ async function readProcessEnv(
 type LaunchDetails = Pick<ContainerDetails, 'argv' | 'env' | 'processes'>;
 
 /** Returns the arguments of the member's program, or else of the last command, since an entrypoint forwards its own. */
-function argsOf(
-  discovery: DiscoveryRules,
-  { argv, processes = [] }: LaunchDetails,
-  env: LaunchDetails['env'],
-): readonly string[] {
+function argsOf(discovery: DiscoveryRules, { argv, env, processes = [] }: LaunchDetails): readonly string[] {
   const commands = extractCommands(argv, env);
   const running = processes.flatMap((process) => extractCommands(process.argv, {}));
   const own = [...commands, ...running].find((command) => discovery.matchesCommand(withoutScriptExtension(command)));
@@ -165,7 +161,7 @@ function argsOf(
 }
 
 /** Expands `$(cat /run/secrets/password)` in a script argument, as the shell would. */
-async function withSecrets(arg: string, read: ReadFile): Promise<string> {
+async function expandSecretFile(arg: string, read: ReadFile): Promise<string> {
   const [whole, path] = /\$\(\s*(?:cat\s|<)\s*(\/[^\s)]+)\s*\)/.exec(arg) ?? [];
   const text = path === undefined ? null : await read(path);
   return whole === undefined || text === null ? arg : arg.replace(whole, () => text.trimEnd());
@@ -182,7 +178,6 @@ function nullIfRejected(error: unknown): null {
   throw error;
 }
 
-/** Returns the argument as a one-element list if it is an absolute path, otherwise an empty list. */
 export const absolutePathOrEmpty = (arg: string | null | undefined): readonly string[] =>
   arg?.startsWith('/') ? [arg] : [];
 

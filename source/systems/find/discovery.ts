@@ -65,30 +65,27 @@ export async function discoverTopology(
       const isScaled = replicaOf(details.container).replica !== undefined;
       const baseName = isScaled ? details.container.name : displayName(details.container);
       const memberName = role === main ? baseName : `${baseName}-${role}`;
-      const reached = await resolveAccess(engine, networkOf(details), {
+      const resolved = await resolveAccess(engine, networkOf(details), {
         system: role,
         name: memberName,
         overrides: role === main ? listenOverridesOf(projectFile, details) : {},
         settings: projectFile === null || role !== main ? undefined : serviceConfigOf(projectFile, details)?.settings,
         defaults: projectFile?.ssl,
       });
-      if (reached === null) return;
-      const { access, place, isUnreadRemote } = reached;
+      if (resolved === null) return;
+      const { access, place, isUnreadRemote } = resolved;
       if (isUnreadRemote) unreadRemote.add(memberKey(access.member));
       found.push({ details, access });
       places.set(memberKey(access.member), place);
     }),
   );
-  const access = (await inheritCredentials(engine, found)).map((one) =>
-    unreadRemote.has(memberKey(one.member)) ? withoutExposedPasswords(one) : one,
+  const access = (await inheritCredentials(engine, found)).map((entry) =>
+    unreadRemote.has(memberKey(entry.member)) ? withoutExposedPasswords(entry) : entry,
   );
   const missing = missingFrom(group, expectedServices);
   const members = [...found.map(({ access }) => access.member), ...missing.members].sort(bySystemAndName);
   const placeOf = (member: Member) => places.get(memberKey(member)) ?? unknownPlacement;
-  const named = assignClusters(
-    disambiguateAliases(members, placeOf),
-    (member) => places.get(memberKey(member))?.cluster,
-  );
+  const named = assignClusters(disambiguateAliases(members, placeOf), (member) => placeOf(member).cluster);
   const accessByMember = new Map(access.map((entry) => [memberKey(entry.member), entry]));
   const present = group.containers.map(({ details: { container }, role }) => ({
     ...container,
@@ -107,13 +104,16 @@ export async function discoverTopology(
 const rereadAfterMs = 2_000;
 
 type MemberPlacement = MemberNetworkPlacement & { readonly cluster: ClusterConfig | undefined };
+/** `isUnreadRemote`: the member is on a remote engine, and its configuration files could not be read. */
+type ResolvedAccess = Readonly<{ access: MemberAccess; place: MemberPlacement; isUnreadRemote: boolean }>;
+
 /** Lists every system that runs in a container, the main one first. */
 function rolesIn({ details, role: main }: ContainerGroup['containers'][number]) {
   if (main === null || main === 'backend') return [];
   return [main, ...colocatedSystems(details, main)].map((role) => ({ details, role, main }));
 }
 
-const unknownPlacement: MemberNetworkPlacement = { port: null, shared: false };
+const unknownPlacement: MemberPlacement = { port: null, shared: false, cluster: undefined };
 const noAccess = { endpoint: null, credentials: noCredentials, postgres: null, tls: false };
 
 const memberKey = ({ system, container }: Member) => `${system} ${container}`;
@@ -131,11 +131,7 @@ async function resolveAccess(
     readonly settings: ConfiguredSettings | undefined;
     readonly defaults: SslSettings | undefined;
   },
-): Promise<{
-  readonly access: MemberAccess;
-  readonly place: MemberPlacement;
-  readonly isUnreadRemote: boolean;
-} | null> {
+): Promise<ResolvedAccess | null> {
   const { system, name, overrides, settings, defaults } = member;
   const { discovery }: System = systems[system];
   // If a file cannot be read right now, keep the member and only go without its password.
@@ -147,11 +143,8 @@ async function resolveAccess(
   const own = discovery.postgres?.(config);
   const postgres = own === undefined ? undefined : applyListenOverrides(own, overrides.postgres);
   const { machine, local } = engine.hosts?.of(details.container.id) ?? engine;
-  const aliases = memberAliasesOf(system, details, config, [
-    machine.name,
-    'host.docker.internal',
-    ...machine.addresses,
-  ]);
+  const hostAddresses = [machine.name, 'host.docker.internal', ...machine.addresses];
+  const aliases = memberAliasesOf(system, details, config, hostAddresses);
   const hasTls = Boolean(listenConfig?.tls);
   const policies = await resolveMemberTlsPolicies({
     discovery,
@@ -204,9 +197,9 @@ function withoutReplaced({ name, containers }: ContainerGroup): ContainerGroup {
 }
 
 /** Returns placeholders for the expected services that have no container. */
-function missingFrom(group: ContainerGroup, roster: ExpectedServices | null) {
+function missingFrom(group: ContainerGroup, expectedServices: ExpectedServices | null) {
   const present = new Set(group.containers.map(({ details }) => details.container.service));
-  const absent = (roster?.expected ?? []).filter(({ service }) => !present.has(service));
+  const absent = (expectedServices?.expected ?? []).filter(({ service }) => !present.has(service));
   const nameOf = (service: string) => `${group.name}-${service}-1`;
   return {
     containers: absent.map(({ service, role }) => missingContainer(nameOf(service), service, group.name, role)),
@@ -245,7 +238,7 @@ function assignClusters(
   return members.map((member) => {
     const { name = null, storeAddresses = [] } = configured(member) ?? {};
     const peers = members.filter(({ system }) => system === member.system);
-    const isAlone = new Set(peers.map((peer) => configured(peer)?.name ?? null)).size < 2;
+    const isOnlyCluster = new Set(peers.map((peer) => configured(peer)?.name ?? null)).size < 2;
     const { dependsOn = [] }: System = systems[member.system];
     const storeMembers = members.filter(({ system }) => dependsOn.includes(system));
     const named = storeMembers.filter((store) =>
@@ -254,7 +247,7 @@ function assignClusters(
     const isSubset = named.length > 0 && named.length < storeMembers.length;
     return {
       ...member,
-      ...(name === null || isAlone ? {} : { cluster: name }),
+      ...(name === null || isOnlyCluster ? {} : { cluster: name }),
       ...(isSubset ? { keptBy: named.map((store) => store.name) } : {}),
     };
   });

@@ -18,15 +18,15 @@ export async function inheritCredentials(
       const config = await readMemberConfig(engine, details, discovery).catch(fallbackOnStackError(null));
       return {
         access,
-        known: config === null ? [] : (discovery.peerCredentials?.(config) ?? []),
+        peerCredentials: config === null ? [] : (discovery.peerCredentials?.(config) ?? []),
         cluster: config === null ? null : (discovery.cluster?.(config).name ?? null),
       };
     }),
   );
-  const inheritable = entries.flatMap((one) => one.known);
+  const inheritable = entries.flatMap((entry) => entry.peerCredentials);
   return entries.map(({ access, cluster }) => {
     const { member, credentials, postgres } = access;
-    const peers = entries.filter((one) => one.access.member.system === member.system);
+    const peers = entries.filter((entry) => entry.access.member.system === member.system);
     const peerMembers = peers.map((peer) => peer.access.member);
     const isMember = (address: string) => findMemberByAddress(peerMembers, address) === member;
     const own = inheritable.find(({ system, addresses }) => system === member.system && addresses.some(isMember));

@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { hostOf } from '../../base/members.ts';
-import { compareByName, type Member, type SystemName as Name } from '../../base/topology.ts';
+import { compareByName, type SystemName as Name } from '../../base/topology.ts';
 import type { ConfiguredSettings, ConfiguredSystem, ProjectFile, SslSettings } from '../../engine/project-file.ts';
 import type { DiscoveredStack, Endpoint, MemberAccess } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
@@ -15,10 +15,10 @@ import { usesTls, withSslPolicy } from './ssl-policy.ts';
 
 /** Builds a stack from a member list file. Resolves host names, as members refer to peers by IP. @throws StackError `usage` */
 export async function discoverListedMembers({ stack, systems: listed, ssl }: ProjectFile): Promise<DiscoveredStack> {
-  const accessOfSystem = (system: Name) =>
-    (listed[system]?.members ?? []).map((one) =>
-      accessOfListedMember(system, one, listed[system]?.settings ?? {}, ssl),
-    );
+  const accessOfSystem = (system: Name) => {
+    const { members = [], settings = {} } = listed[system] ?? {};
+    return members.map((member) => accessOfListedMember(system, member, settings, ssl));
+  };
   const found = await Promise.all(systemNames.flatMap(accessOfSystem));
   const isOneHost = new Set(found.map(({ host }) => host)).size === 1;
   const places = new Map(
@@ -55,25 +55,14 @@ async function accessOfListedMember(
   const port = configured.port ?? settings.port ?? discovery.port;
   const endpoint: Endpoint = { via: 'address', host, port };
   const resolved = isIP(host) > 0 ? [] : await lookup(host, { all: true }).catch(() => []);
-  const aliases = [name, host, joinHostPort(host, port), ...resolved.map((one) => one.address)];
-  const member: Member = {
-    name,
-    system,
-    container: '',
-    aliases: [...new Set(aliases.map((one) => one.toLowerCase()))],
-  };
+  const names = [name, host, joinHostPort(host, port), ...resolved.map(({ address }) => address)];
+  const aliases = [...new Set(names.map((alias) => alias.toLowerCase()))];
   const { postgres = {} } = settings;
   const hasTls = settings.tls ?? configured.tls;
-  const policies = await resolveMemberTlsPolicies({
-    discovery,
-    settings,
-    defaults,
-    hasTls,
-    servers: 'unknown',
-    hostNames: [host],
-  });
+  const policyInput = { discovery, settings, defaults, hasTls, servers: 'unknown', hostNames: [host] } as const;
+  const policies = await resolveMemberTlsPolicies(policyInput);
   const access: MemberAccess = {
-    member,
+    member: { name, system, container: '', aliases },
     endpoint: withSslPolicy(endpoint, policies.own),
     credentials: credentialsFromSettings(settings),
     postgres:

@@ -20,6 +20,6 @@ export function resolveListenConfig(system: Name, config: MemberConfig, shared =
   const { listening = [] } = config;
   if (found.port !== null || shared || listening.includes(port)) return { ...found, port: found.port ?? port };
   const taken = [postgres?.(config).port, ...Object.values<System>(systems).map(({ discovery }) => discovery.port)];
-  const [only = port, ...more] = listening.filter((one) => !taken.includes(one));
+  const [only = port, ...more] = listening.filter((candidate) => !taken.includes(candidate));
   return { ...found, port: more.length === 0 ? only : port };
 }

@@ -20,8 +20,8 @@ type PolicyInput = {
 export type MemberTlsPolicies = Readonly<Record<'own' | 'postgres', SslPolicy | undefined>>;
 
 /** Returns the TLS policies for a member's own port and for its PostgreSQL server. @throws StackError `usage` */
-export async function resolveMemberTlsPolicies(subject: PolicyInput): Promise<MemberTlsPolicies> {
-  const { discovery, settings, defaults, hasTls, servers, hostNames } = subject;
+export async function resolveMemberTlsPolicies(input: PolicyInput): Promise<MemberTlsPolicies> {
+  const { discovery, settings, defaults, hasTls, servers, hostNames } = input;
   const found = servers === 'unknown' ? { own: { ca: undefined }, postgres: { ca: undefined } } : servers;
   const forPostgres = (port: 'own' | 'postgres', layers: readonly (SslSettings | undefined)[]) =>
     sslPolicyOf({

@@ -7,7 +7,7 @@ import { cachePerContainerStart } from './start-cache.ts';
 const lateStartWindowMs = 120_000;
 export const processRecheckMs = 10_000;
 
-const running = cachePerContainerStart<readonly Process[], []>(
+const processCache = cachePerContainerStart<readonly Process[], []>(
   async (engine, { container: { id, startedAt }, pid }) => (startedAt === null ? [] : engine.processes({ id, pid })),
   { settledAfterMs: lateStartWindowMs, rereadAfterMs: processRecheckMs - 1_000 },
 );
@@ -19,16 +19,16 @@ const running = cachePerContainerStart<readonly Process[], []>(
 export function withProcessLists(
   engine: Engine,
   all: readonly ContainerDetails[],
-  watched: string | null,
+  monitoredProject: string | null,
 ): Promise<readonly ContainerDetails[]> {
-  running.keepOnly(engine, all);
+  processCache.keepOnly(engine, all);
   const isInScope = ({ container: { project } }: ContainerDetails) =>
-    [project, null].includes(watched) || project === null;
+    [project, null].includes(monitoredProject) || project === null;
   return Promise.all(
     all.map(async (details) => {
       if (!isInScope(details) || conclusiveContainerRole(details) !== undefined) return details;
       // If the container has stopped in the meantime, its engine event reports that.
-      const processes = await running.read(engine, details).catch(fallbackOnStackError([]));
+      const processes = await processCache.read(engine, details).catch(fallbackOnStackError([]));
       return { ...details, processes };
     }),
   );

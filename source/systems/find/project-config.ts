@@ -26,7 +26,7 @@ export const usesCurrentFolder = ({ labels }: ContainerDetails): boolean =>
   isShippedStackContainer(labels) || labels[folderLabel] === undefined;
 
 /**
- * Loads the project file for the stack with these containers. It is read on every survey, so changes apply at once.
+ * Loads the project file for the stack with these containers. It is read on every discovery, so changes apply at once.
  * `all`: every container of the engine. `folder`: the current directory, or null to read no file from it.
  * @throws StackError `usage`
  */
@@ -52,21 +52,21 @@ export async function loadProjectConfig(
 function projectFilesOf(
   containers: readonly ContainerDetails[],
   all: readonly ContainerDetails[],
-  here: string | null,
+  currentFolder: string | null,
 ): readonly string[] {
   const folders = new Set(containers.flatMap(({ labels }) => labels[folderLabel] ?? []));
-  const beside = [...folders].flatMap((folder) => projectFileIn(folder) ?? []).slice(0, 1);
-  const current = containers.length === 0 || here === null ? null : projectFileIn(here);
-  if (current === null || beside.some((path) => realpathSync(path) === realpathSync(current))) return beside;
+  const adjacent = [...folders].flatMap((folder) => projectFileIn(folder) ?? []).slice(0, 1);
+  const current = containers.length === 0 || currentFolder === null ? null : projectFileIn(currentFolder);
+  if (current === null || adjacent.some((path) => realpathSync(path) === realpathSync(current))) return adjacent;
   // The passwords, members and applications of one stack must not be used for another.
   const owner = all.find((details) => details.labels[folderLabel] === dirname(current) && isMember(details));
-  if (owner === undefined && containers.some(usesCurrentFolder)) return [...beside, current];
+  if (owner === undefined && containers.some(usesCurrentFolder)) return [...adjacent, current];
   const reason =
     owner === undefined
       ? `the monitored stack reads its project file from ${[...folders].join(', ')}`
       : `it belongs to the project "${owner.container.project}"`;
   warnOnce(sanitizeLine(`${current} is ignored: ${reason}`));
-  return beside;
+  return adjacent;
 }
 
 const isMember = (details: ContainerDetails): boolean => ![null, 'backend'].includes(recogniseContainerRole(details));
@@ -155,7 +155,6 @@ const toListenOverrides = ({ port, tls, database, user, password }: ConfiguredSe
   credentials: { ...(user === undefined ? {} : { username: user }), ...(password === undefined ? {} : { password }) },
 });
 
-/** Applies the project file's overrides to discovered settings. */
 export const applyListenOverrides = <Found extends { readonly credentials: Credentials }>(
   found: Found,
   configured?: ListenOverrides,

@@ -25,45 +25,38 @@ export function recogniseContainerRole(details: Recognisable): ContainerRole {
     imageKeywords
       .slice(imageKeywords.findLastIndex((keyword) => own.includes(keyword)) + 1)
       .some((keyword) => helperKeywords.has(keyword));
-  const byClues = findLastSystem((find) => !isHelperImage(find) && find.matchesClues?.(clues) === true);
+  const byClues = findLastSystem((rules) => !isHelperImage(rules) && rules.matchesClues?.(clues) === true);
   // Ignore the image and ports once the container is known to run something else.
-  if (byClues !== undefined || runsOther(details)) return byClues ?? null;
+  if (byClues !== undefined || runsOtherProgram(details)) return byClues ?? null;
   return (
-    findLastSystem((find) => !isHelperImage(find) && hasKeyword(find, imageKeywords)) ??
-    findLastSystem((find) => !isHelperImage(find) && hasPorts(find, details.ports)) ??
+    findLastSystem((rules) => !isHelperImage(rules) && hasKeyword(rules, imageKeywords)) ??
+    findLastSystem((rules) => !isHelperImage(rules) && hasPorts(rules, details.ports)) ??
     null
   );
 }
 
 /** Returns the role that the label, command or processes prove; undefined if they are inconclusive. */
-export function conclusiveContainerRole({
-  argv,
-  env,
-  labels,
-  processes = [],
-}: Recognisable): ContainerRole | undefined {
+export function conclusiveContainerRole(details: Recognisable): ContainerRole | undefined {
+  const { argv, env, labels, processes = [] } = details;
   const label = labels[systemLabel];
   if (label !== undefined) return isRole(label) ? label : null;
   const commands = extractCommands(argv, env).map(withoutScriptExtension);
-  const started = commands.map(byProgram).find((name) => name !== undefined);
+  const started = commands.map(systemOfCommand).find((name) => name !== undefined);
   if (started !== undefined) return started;
   if (commands.some(isNonMember)) return null;
-  return mainOf(systemsRunBy(processes.flatMap((process) => extractCommands(process.argv, {}))));
+  return mainOf(systemsRunBy(processCommands(processes)));
 }
 
+const processCommands = (processes: readonly Process[]) => processes.flatMap(({ argv }) => extractCommands(argv, {}));
+
 const systemsRunBy = (commands: readonly ProgramCommand[]): readonly Name[] =>
-  commands.flatMap((command) => byProgram(withoutScriptExtension(command)) ?? []);
+  commands.flatMap((command) => systemOfCommand(withoutScriptExtension(command)) ?? []);
 
 /** Lists the other systems in the same container, such as a Sentinel next to Redis or an etcd next to Patroni. */
-export function colocatedSystems(
-  { argv, env, labels, processes = [] }: Recognisable,
-  main: ContainerRole,
-): readonly Name[] {
+export function colocatedSystems(details: Recognisable, main: ContainerRole): readonly Name[] {
+  const { argv, env, labels, processes = [] } = details;
   if (main === null || main === 'backend' || labels[systemLabel] !== undefined) return [];
-  const commands = [
-    ...extractCommands(argv, env),
-    ...processes.flatMap((process) => extractCommands(process.argv, {})),
-  ];
+  const commands = [...extractCommands(argv, env), ...processCommands(processes)];
   return [...new Set(systemsRunBy(commands))].filter((name) => name !== main);
 }
 
@@ -76,15 +69,15 @@ function mainOf(found: readonly Name[]): Name | undefined {
 }
 
 /** Whether the container's processes are known and any startup script has had time to finish. False once it stops. */
-const runsOther = ({ processes = [], container: { startedAt = null } }: Recognisable): boolean =>
+const runsOtherProgram = ({ processes = [], container: { startedAt = null } }: Recognisable): boolean =>
   processes.length > 0 && startedAt !== null && !isRecentlyStarted({ startedAt });
 
 const isRole = (label: string): label is NonNullable<ContainerRole> =>
   label === 'backend' || (systemNames as readonly string[]).includes(label);
 
 /** Returns the last matching system, because a later one may support an earlier one and match its keywords too. */
-const findLastSystem = (is: (find: DiscoveryRules) => boolean): Name | undefined =>
-  systemNames.findLast((name) => is((systems[name] as System).discovery));
+const findLastSystem = (matches: (rules: DiscoveryRules) => boolean): Name | undefined =>
+  systemNames.findLast((name) => matches((systems[name] as System).discovery));
 
 const hasKeyword = ({ imageKeywords }: DiscoveryRules, among: readonly string[]): boolean =>
   imageKeywords.some((keyword) => among.includes(keyword));
@@ -95,10 +88,10 @@ const hasPorts = ({ ports = [] }: DiscoveryRules, exposed: ContainerDetails['por
 const bitnamiName = ({ path }: ProgramCommand): string | undefined =>
   /\/bitnami\/scripts\/([^/]+)\/run\.sh$/.exec(path)?.[1];
 
-function byProgram(command: ProgramCommand): Name | undefined {
+function systemOfCommand(command: ProgramCommand): Name | undefined {
   const script = bitnamiName(command);
-  return findLastSystem((find) =>
-    script === undefined ? find.matchesCommand(command) : hasKeyword(find, keywordsOf(script)),
+  return findLastSystem((rules) =>
+    script === undefined ? rules.matchesCommand(command) : hasKeyword(rules, keywordsOf(script)),
   );
 }
 
@@ -111,10 +104,9 @@ const isNonMember = (command: ProgramCommand): boolean =>
 /** Programs that may run in a monitored system's image without being a member. */
 const nonMemberPrograms = new Set(
   `etcdctl etcdutl redis-cli redis-benchmark redis-check-aof redis-check-rdb valkey-cli patronictl patroni_raft_controller
-   psql pg_dump pg_dumpall pg_basebackup pg_isready pgbench postgres pgbouncer haproxy confd nginx envoy traefik keepalived vip-manager
-   zookeeper zkServer consul sleep tail cat true false watch curl wget nc socat node npm java dotnet gunicorn uvicorn celery`.split(
-    /\s+/,
-  ),
+   psql pg_dump pg_dumpall pg_basebackup pg_isready pgbench postgres pgbouncer haproxy confd nginx envoy traefik
+   keepalived vip-manager zookeeper zkServer consul sleep tail cat true false watch curl wget nc socat node npm java
+   dotnet gunicorn uvicorn celery`.split(/\s+/),
 );
 
 /** Keywords in the name of an image or program that supports a system without being a member of it. */
@@ -128,7 +120,7 @@ const helperKeywords = new Set(
 function keywordsOf(image: string, project: string | null = null): string[] {
   const repository = image.replace(/@.*$/, '').replace(/:[^/:]*$/, '');
   const name = repository.split('/').pop() ?? '';
-  const own = project !== null && /^[-_]/.test(name.slice(project.length)) && name.startsWith(project);
-  const words = (own ? name.slice(project.length + 1) : name).toLowerCase().split(/[-_.]+/);
-  return words.map((keyword) => keyword.replace(/\d+$/, '')); // patroni1 → patroni
+  const hasPrefix = project !== null && /^[-_]/.test(name.slice(project.length)) && name.startsWith(project);
+  const keywords = (hasPrefix ? name.slice(project.length + 1) : name).toLowerCase().split(/[-_.]+/);
+  return keywords.map((keyword) => keyword.replace(/\d+$/, '')); // patroni1 → patroni
 }

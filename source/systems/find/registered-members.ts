@@ -21,7 +21,11 @@ export async function withRegisteredMembers(
     (details) => conclusiveContainerRole(details) === undefined && !known.has(details.container.name),
   );
   if (unidentified.length === 0) return null;
-  const candidates = unidentified.map((one) => ({ name: one.container.name, aliases: namesOf(one), details: one }));
+  const candidates = unidentified.map((details) => ({
+    name: details.container.name,
+    aliases: namesOf(details),
+    details,
+  }));
   const lists = systemNames.map(async (system) => {
     const members = (await (systems[system] as System).discovery.members?.(access)) ?? [];
     return members.map((member) => ({ ...member, labels: { [systemLabel]: system } }));
@@ -31,7 +35,7 @@ export async function withRegisteredMembers(
     if (details !== undefined)
       registrations.set(`${labels[systemLabel]} ${name}`, { container: details.container.id, env, labels });
   }
-  const registrationById = new Map([...registrations.values()].map((one) => [one.container, one]));
+  const registrationById = new Map([...registrations.values()].map((entry) => [entry.container, entry]));
   if (!unidentified.some(({ container }) => registrationById.has(container.id))) return null;
   return all.map((details) => {
     const registration = registrationById.get(details.container.id);

@@ -20,8 +20,8 @@ export async function readServerTrust(
 }
 
 /** Fallback while a member's files are unreadable: if its command or environment names a CA, no server is trusted. */
-export async function fallbackServerTrust(find: DiscoveryRules, config: MemberConfig): Promise<ServerTrust> {
-  const { own, postgres } = (await find.serverFiles?.(config, async () => null)) ?? {};
+export async function fallbackServerTrust(rules: DiscoveryRules, config: MemberConfig): Promise<ServerTrust> {
+  const { own, postgres } = (await rules.serverFiles?.(config, async () => null)) ?? {};
   const trust = ({ clientCa, serverCa }: ServerFiles) => ({ ca: (serverCa ?? clientCa) === null ? undefined : [] });
   return { ...(own ? { own: trust(own) } : {}), ...(postgres ? { postgres: trust(postgres) } : {}) };
 }
@@ -66,6 +66,6 @@ function chainsTo(
   const isIssuer = (issuer: X509Certificate) => certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
   if (authorities.some((ca) => ca.raw.equals(certificate.raw) || isIssuer(ca))) return true;
   const next = intermediates.find(isIssuer);
-  const rest = intermediates.filter((one) => one !== next);
+  const rest = intermediates.filter((other) => other !== next);
   return next !== undefined && chainsTo(authorities, next, rest);
 }

@@ -56,10 +56,8 @@ function modeWithCa(mode: SslMode, rootCert: string | undefined, chosen: SslMode
   if (rootCert !== 'system') return mode === 'require' ? 'verify-ca' : mode;
   // Anyone can get a certificate from a public CA, so libpq refuses this too (manual, "sslrootcert").
   if (chosen === undefined || chosen === 'verify-full') return 'verify-full';
-  throw new StackError(
-    'usage.weak-sslmode',
-    `sslmode "${chosen}" is too weak for sslrootcert "system": use verify-full`,
-  );
+  const message = `sslmode "${chosen}" is too weak for sslrootcert "system": use verify-full`;
+  throw new StackError('usage.weak-sslmode', message);
 }
 
 const settingsFrom = (mode: string | undefined, rootCert: string | undefined, name: string): SslSettings => ({
@@ -75,10 +73,8 @@ async function readRootCert(path: string): Promise<string> {
     throw new StackError('usage.unreadable-ca-file', `sslrootcert: ${error.message}`, { cause: error.cause });
   });
   if (parseCertificates(text).length > 0) return text;
-  throw new StackError(
-    'usage.invalid-ca-file',
-    `sslrootcert: ${path} contains no certificate; use a CA file in PEM format`,
-  );
+  const message = `sslrootcert: ${path} contains no certificate; use a CA file in PEM format`;
+  throw new StackError('usage.invalid-ca-file', message);
 }
 
 /** Parses the certificates in PEM text; keys and damaged entries are skipped. */

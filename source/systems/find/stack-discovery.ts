@@ -1,4 +1,4 @@
-import { systemLabel } from '../../base/topology.ts';
+import { type ContainerRole, systemLabel } from '../../base/topology.ts';
 import { inferActiveProfile } from '../../engine/compose/active-profile.ts';
 import {
   type ComposeFile,
@@ -25,9 +25,9 @@ import {
 import { recogniseContainerRole } from './recognise.ts';
 import { withRegisteredMembers } from './registered-members.ts';
 
-type SurveyOptions = {
+type StackDiscoveryOptions = {
   readonly project: string | null;
-  /** Do not wait for files that only Compose can parse; request another survey instead. */
+  /** Do not wait for files that only Compose can parse; request another discovery instead. */
   readonly skipSlowCompose?: boolean;
   /** Replaces the current directory, as in `loadProjectConfig`. */
   readonly folder?: string | null;
@@ -37,18 +37,15 @@ type SurveyOptions = {
 export async function runStackDiscovery(
   engine: Engine,
   listed: readonly ContainerDetails[],
-  { project: wanted, skipSlowCompose = false, folder }: SurveyOptions,
+  { project: wanted, skipSlowCompose = false, folder }: StackDiscoveryOptions,
 ): Promise<DiscoveredStack> {
   if (engine.membersFile !== undefined) return listedMembersOf(engine.membersFile);
   const inspected = await withProcessLists(engine, listed, wanted);
   const chosen = chooseStack(inspected, wanted);
-  const watched = chosen.containers.map((entry) => entry.details);
+  const monitored = chosen.containers.map((entry) => entry.details);
   // If no stack was recognised, a project file may still define one.
-  const projectFile = await loadProjectConfig(
-    watched.length > 0 || wanted !== null ? watched : inspected,
-    inspected,
-    folder,
-  );
+  const candidates = monitored.length > 0 || wanted !== null ? monitored : inspected;
+  const projectFile = await loadProjectConfig(candidates, inspected, folder);
   const details = projectFile === null ? inspected : withConfiguredLabels(projectFile, inspected);
   // Labels from the project file must not change which stack is chosen.
   const project = projectFile === null || chosen.name === '' ? wanted : chosen.name;
@@ -61,24 +58,18 @@ export async function runStackDiscovery(
   if (projectFile !== null && own.length > 0 && !isComposePending) {
     warnOfUnknownServices(projectFile, own, known?.file.services.map(({ name }) => name) ?? []);
   }
-  const options = {
-    project,
-    projectFile: projectFile,
-    expectedServices: known ? expectedServicesFrom(known, own, projectFile) : null,
-  };
+  const expectedServices = known ? expectedServicesFrom(known, own, projectFile) : null;
+  const options = { project, projectFile, expectedServices };
   const discovered = await discoverTopology(engine, details, options);
-  const named = await withRegisteredMembers(own, discovered.access);
-  const found = named === null ? discovered : await discoverTopology(engine, named, options);
+  const labeled = await withRegisteredMembers(own, discovered.access);
+  const found = labeled === null ? discovered : await discoverTopology(engine, labeled, options);
   const rediscoverAfterMs = isComposePending ? composeRetryMs : hasPendingMembers(own) ? processRecheckMs : null;
   const shipped = own.some(({ labels }) => isShippedStackContainer(labels));
   const all = projectFile === null ? found : await withListedMembers(found, projectFile);
-  const topology = {
-    ...all.topology,
-    ...(shipped ? await findDashboardServer(engine, listed, all.topology.stack) : {}),
-  };
+  const dashboard = shipped ? await findDashboardServer(engine, listed, all.topology.stack) : {};
   return {
     ...all,
-    topology,
+    topology: { ...all.topology, ...dashboard },
     ...(rediscoverAfterMs === null ? {} : { rediscoverAfterMs }),
     ...(shipped ? { shipped: true } : {}),
   };
@@ -100,9 +91,9 @@ function expectedServicesFrom(
     const system = projectFile?.services[name]?.system;
     return system == null ? labels : { ...labels, [systemLabel]: system };
   };
-  const roles = expected.map((one) => ({
-    service: one.name,
-    role: roleOfComposeService({ ...one, labels: labelsOf(one) }),
+  const roles = expected.map((service) => ({
+    service: service.name,
+    role: roleOfComposeService({ ...service, labels: labelsOf(service) }),
   }));
   return { profile, expected: roles };
 }
@@ -148,13 +139,6 @@ async function loadCompose(files: ComposeFiles, project: string | null): Promise
 }
 
 /** Identifies the role of a Compose service, whether or not it has a container. */
-export function roleOfComposeService({
-  name,
-  image,
-  argv,
-  environment,
-  labels,
-  ports,
-}: ComposeService): ReturnType<typeof recogniseContainerRole> {
+export function roleOfComposeService({ name, image, argv, environment, labels, ports }: ComposeService): ContainerRole {
   return recogniseContainerRole({ argv, env: environment, labels, ports, container: { image: image ?? name } });
 }

@@ -57,10 +57,7 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
 
 type BackendServer = { readonly route: HaproxyBackend; readonly server: HaproxyServer };
 
-const backendServersOf = (
-  { member }: Pick<ActionTarget, 'member'>,
-  { snapshot }: StackState,
-): readonly BackendServer[] =>
+const backendServersOf = ({ member }: Pick<ActionTarget, 'member'>, { snapshot }: StackState): BackendServer[] =>
   (snapshot.haproxy?.find(({ name }) => name === member)?.reading.value?.routes ?? []).flatMap((route) =>
     route.servers.map((server) => ({ route, server })),
   );
@@ -68,14 +65,14 @@ const backendServersOf = (
 /** Formats `primary/patroni1`, as in HAProxy's own commands. */
 const nameOf = ({ route, server }: BackendServer): string => `${route.name}/${server.name}`;
 
-const selectedServer = ({ targets: [target], input }: ActionContext, seen: StackState): BackendServer | null =>
-  backendServersOf(target ?? { member: null }, seen).find((entry) => nameOf(entry) === input.trim()) ?? null;
+const selectedServer = ({ targets: [target], input }: ActionContext, state: StackState): BackendServer | null =>
+  backendServersOf(target ?? { member: null }, state).find((entry) => nameOf(entry) === input.trim()) ?? null;
 
 const serverNameOf = ({ route, server }: BackendServer): ServerName => ({ backend: route.name, server: server.name });
 
-async function run(running: ActionRunContext, { action: state, result }: AdminActionSpec): Promise<string> {
-  const { dependencies, targets, stackState } = running;
-  const [entry, member] = [selectedServer(running, dependencies.stackState() ?? stackState), targets[0]?.member ?? ''];
+async function run(context: ActionRunContext, { action: state, result }: AdminActionSpec): Promise<string> {
+  const { dependencies, targets, stackState } = context;
+  const [entry, member] = [selectedServer(context, dependencies.stackState() ?? stackState), targets[0]?.member ?? ''];
   const missing = new StackError('precondition.unknown-server', `${member} no longer has the selected server`);
   if (entry === null) throw missing;
   const name = serverNameOf(entry);
@@ -90,7 +87,7 @@ async function run(running: ActionRunContext, { action: state, result }: AdminAc
   const after = await (state === 'ready'
     ? apply()
     : withRollback(dependencies, { what, steps, undo: (step) => restoreAdminState(access, step) }, apply));
-  await waitUntilDisplayed(running, (now) => adminStateOf(selectedServer(running, now)?.server ?? before) === state);
+  await waitUntilDisplayed(context, (now) => adminStateOf(selectedServer(context, now)?.server ?? before) === state);
   const isHidden = state === 'drain' && !after.status.startsWith('DRAIN');
   return `${formatServerName(name)} ${result}${isHidden ? '; HAProxy itself shows it as DOWN until it passes its health check' : ''}`;
 }
@@ -104,7 +101,7 @@ export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => 
   danger: spec.action === 'ready' ? 'safe' : 'disrupts',
   acceptsMultiple: false,
   prompt: { label: 'Backend and server', hint: 'primary/patroni1', initial: '' },
-  unavailable: (target, seen) => (backendServersOf(target, seen).length === 0 ? 'HAProxy reports no servers' : null),
+  unavailable: (target, state) => (backendServersOf(target, state).length === 0 ? 'HAProxy reports no servers' : null),
   async preview(context) {
     const entry = selectedServer(context, context.stackState);
     if (entry === null) {
@@ -122,7 +119,7 @@ export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => 
       choices: [{ id: 'go', label: spec.label.toLowerCase() }],
     });
   },
-  run: (running) => run(running, spec),
+  run: (context) => run(context, spec),
 }));
 
 export const haproxyOperations: SystemOperations = {

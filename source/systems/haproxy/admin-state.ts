@@ -20,7 +20,7 @@ async function withStatsPage<T>(access: MemberAccess, request: (page: StatsPageC
   const { member, endpoint } = access;
   const subject = formatMemberLabel(member.name, endpoint);
   const open = () => openStatsPage(access);
-  const probe = createPersistentProbe({ subject, endpoint, timeoutMs: timeoutMs, open, query: request });
+  const probe = createPersistentProbe({ subject, endpoint, timeoutMs, open, query: request });
   return probe.query().finally(() => probe.close());
 }
 

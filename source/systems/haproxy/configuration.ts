@@ -36,7 +36,7 @@ export type BackendConfiguration = {
   readonly role: BackendRole;
   /** Maps each server name to its address and port. */
   readonly servers: Readonly<Record<string, string>>;
-  /** Maximum time until a server that passes its checks gets traffic, in ms. */
+  /** Maximum time until a server that passes its checks gets traffic. */
   readonly markUpMs: number;
   /** The port that clients connect to. */
   readonly port: number | null;
@@ -107,7 +107,7 @@ function serversOf({ lines }: HaproxySection): readonly Server[] {
     const [address = '', ...own] = keyword === 'server' ? rest : rest.slice(1);
     const options = [...directiveArguments(lines.slice(0, at), 'default-server').flat(), ...own];
     const names = keyword === 'server' ? [name] : templateNames(name, rest[0] ?? '');
-    return names.map((one) => ({ name: one, address, options }));
+    return names.map((serverName) => ({ name: serverName, address, options }));
   });
 }
 

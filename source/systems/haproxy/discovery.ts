@@ -6,23 +6,19 @@ export const haproxyDiscovery: DiscoveryRules = {
   imageKeywords: ['haproxy'],
 
   async readConfigFile({ args, env }, read) {
-    const text = await (await import('./configuration.ts')).readConfiguration(args, read);
-    return text === null ? null : (await import('./configuration.ts')).parseHaproxy(text, env);
+    const configuration = await import('./configuration.ts');
+    const text = await configuration.readConfiguration(args, read);
+    return text === null ? null : configuration.parseHaproxy(text, env);
   },
   names: () => [],
   port: 8404,
   serverFiles: async ({ file }) => ({ own: (file as HaproxyConfiguration | null)?.stats?.files ?? null }),
   listenConfig({ file }) {
-    // `file` is the result of the method above, or null.
+    // `file` is the result of `readConfigFile`, or null.
     const { stats, routes } = (file ?? { stats: null, routes: {} }) as HaproxyConfiguration;
     if (stats === null) return null;
     const { port, tls, uri, username, password } = stats;
-    return {
-      port,
-      tls,
-      path: uri,
-      credentials: password === null ? noCredentials : { username, password },
-      configured: routes,
-    };
+    const credentials = password === null ? noCredentials : { username, password };
+    return { port, tls, path: uri, credentials, configured: routes };
   },
 };

@@ -45,7 +45,7 @@ export function openDrainTracker({ member, endpoint }: MemberAccess, readStartTi
       const current = files.filter((file) => Math.abs(Number(file.split('-')[1]) - startedAt) <= startToleranceMs);
       const kept = new Set<string>();
       const mark = (backend: string, server: HaproxyServer): HaproxyServer => {
-        const file = current.find((one) => one.startsWith(keyOf({ backend, server: server.name })));
+        const file = current.find((name) => name.startsWith(keyOf({ backend, server: server.name })));
         if (file === undefined || !(hidesAdminState(server) || adminStateOf(server) === 'drain')) return server;
         kept.add(file);
         return { ...server, isDrained: true };

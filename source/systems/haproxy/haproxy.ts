@@ -19,12 +19,8 @@ const haproxyChanges = (old: HaproxyReport, now: HaproxyReport): readonly Change
       const change = to.length === 0 ? 'has no available server' : `now routes to ${formatList(to)}`;
       const text = `backend ${sanitizeLine(name)} ${change}`;
       const level = to.length === 0 ? 'bad' : before.length === 0 ? 'good' : 'info';
-      return [
-        {
-          ...createDifference(code, level, text, is.name),
-          ...eventFactFields(`haproxy.${is.name}.${name}`, to.join()),
-        },
-      ];
+      const factFields = eventFactFields(`haproxy.${is.name}.${name}`, to.join());
+      return [{ ...createDifference(code, level, text, is.name), ...factFields }];
     }),
   );
 

@@ -1,9 +1,8 @@
-import { formatCount } from '../../base/format.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
+import { countColumn, latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
 import { describeRoutes, describeWriteTargets, type HaproxyRow, noWriteTargetText } from './rules.ts';
 
 export const haproxyPane: SystemPane = {
@@ -23,12 +22,6 @@ export const haproxyPane: SystemPane = {
     };
   },
 };
-
-const countColumn = (id: 'sessions' | 'queued', title: string, priority: number): Column<HaproxyRow> => ({
-  ...{ id, title, kind: 'figure', width: title.length, priority },
-  cell: (row) => formatCount(row[id]),
-  sort: (row) => row[id],
-});
 
 const columns: readonly Column<HaproxyRow>[] = [
   memberNameColumn(() => false),

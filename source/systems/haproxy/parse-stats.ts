@@ -17,24 +17,21 @@ export type HaproxyServer = {
   readonly isSpare?: true;
 };
 
-/** One HAProxy backend with its servers and sessions. */
 export type HaproxyBackend = {
   readonly name: string;
+  /** The role that passes the backend's health check. */
   readonly wants: BackendRole;
   readonly sessions: number;
   readonly queued: number;
   readonly servers: readonly HaproxyServer[];
+  /** Maximum time until a server that passes its checks gets traffic; null if the configuration is unknown. */
   readonly inAfterMs: number | null;
 };
 
 export type HaproxyStatus = { readonly routes: readonly HaproxyBackend[] };
 
 /** Parses the CSV of `show stat`, whose first line names the fields (HAProxy management guide, 9.1 "CSV format"). */
-export function parseStats(
-  csv: string,
-  { routes }: Pick<HaproxyConfiguration, 'routes'>,
-  subject: string,
-): HaproxyStatus {
+export function parseStats(csv: string, config: Pick<HaproxyConfiguration, 'routes'>, subject: string): HaproxyStatus {
   const [head = '', ...lines] = csv.split('\n');
   if (!head.startsWith('# pxname,svname,'))
     throw createProbeError('garbage.not-stats', subject, undefined, 'expected CSV stats');
@@ -50,7 +47,7 @@ export function parseStats(
     routes: ofType('1').flatMap((backend) => {
       const name = backend('pxname');
       const servers = ofType('2').filter((server) => server('pxname') === name);
-      const known: BackendConfiguration | undefined = routes[name];
+      const known: BackendConfiguration | undefined = config.routes[name];
       if (servers.length === 0) return [];
       return {
         name,

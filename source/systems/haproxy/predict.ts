@@ -15,12 +15,9 @@ export function predictHaproxyDowntime(
   const waits = routes.flatMap(({ wants, inAfterMs }) => (wants === 'writes' && inAfterMs !== null ? [inAfterMs] : []));
   if (databasePrediction.maxMs === 0 || waits.length === 0) return databasePrediction;
   const maxWaitMs = Math.max(...waits);
+  const why = `HAProxy’s health checks detect the new leader within ${formatSecondsRange(maxWaitMs)}`;
   return sumPredictionSteps([
     predictionStep(databasePrediction.minMs, databasePrediction.boundMs, databasePrediction.why),
-    predictionStep(
-      0,
-      maxWaitMs,
-      `HAProxy’s health checks detect the new leader within ${formatSecondsRange(maxWaitMs)}`,
-    ),
+    predictionStep(0, maxWaitMs, why),
   ]);
 }

@@ -16,7 +16,7 @@ import {
   type HaproxyStatus,
 } from './parse-stats.ts';
 
-type Withheld = { readonly backend: string; readonly server: string; readonly state: 'drain' | 'maint' };
+type DisabledServer = { readonly backend: string; readonly server: string; readonly state: 'drain' | 'maint' };
 
 export type HaproxyRow = RowReading & {
   readonly routes: readonly {
@@ -28,7 +28,7 @@ export type HaproxyRow = RowReading & {
     readonly queued: number;
   }[];
   /** Servers that an operator has drained or put into maintenance; absent if there are none. */
-  readonly withheld?: readonly Withheld[];
+  readonly withheld?: readonly DisabledServer[];
   readonly sessions: number | null;
   readonly queued: number | null;
   readonly latencyMs: number | null;
@@ -51,10 +51,10 @@ export const describeRoutes = ({ routes }: HaproxyRow): string =>
   routes.map(({ name, to }) => `${name} → ${to.join(' ') || 'none'}`).join(' · ');
 
 /** Returns text such as `primary/patroni2 is drained`. */
-export const describeDisabledServer = ({ backend, server, state }: Withheld): string =>
+export const describeDisabledServer = ({ backend, server, state }: DisabledServer): string =>
   `${sanitizeLine(`${backend}/${server}`)} is ${state === 'drain' ? 'drained' : 'in maintenance'}`;
 
-const withheldIn = ({ name, servers }: HaproxyBackend): readonly Withheld[] =>
+const disabledServersOf = ({ name, servers }: HaproxyBackend): readonly DisabledServer[] =>
   servers.flatMap((server) => {
     const state = adminStateOf(server);
     if (state === 'ready' || (state === 'maint' && server.isSpare)) return [];
@@ -82,23 +82,21 @@ export function assessHaproxy(
   const reasons = [
     ...memberReasons(nodes, { system: 'haproxy', role: () => null, isSystemUnknown: false, canLose: null }),
     ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => routeReasons(name, route))),
-    ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => withheldReasons(name, route))),
+    ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => disabledServerReasons(name, route))),
   ];
-  return {
-    report: { verdict: worstLevelOf(reasons), members: nodes.map((node) => rowOf(node, snapshot.at)) },
-    reasons,
-  };
+  const members = nodes.map((node) => rowOf(node, snapshot.at));
+  return { report: { verdict: worstLevelOf(reasons), members }, reasons };
 }
 
-const isAllWithheld = ({ servers }: HaproxyBackend): boolean =>
+const areAllServersDisabled = ({ servers }: HaproxyBackend): boolean =>
   servers.every(({ status }) => /^(MAINT|DRAIN)/.test(status));
 
 /** A database that is drained or in maintenance gets no sessions, even after a failover to it. */
-function withheldReasons(name: string, route: HaproxyBackend): readonly Reason[] {
-  if (route.wants === null || isAllWithheld(route)) return [];
-  return withheldIn(route).map((one) => {
-    const code = one.state === 'drain' ? 'haproxy.server-drained' : 'haproxy.server-in-maintenance';
-    const text = `${describeDisabledServer(one)} on ${name} and gets no new sessions; use "Enable server" to restore it`;
+function disabledServerReasons(name: string, route: HaproxyBackend): readonly Reason[] {
+  if (route.wants === null || areAllServersDisabled(route)) return [];
+  return disabledServersOf(route).map((server) => {
+    const code = server.state === 'drain' ? 'haproxy.server-drained' : 'haproxy.server-in-maintenance';
+    const text = `${describeDisabledServer(server)} on ${name} and gets no new sessions; use "Enable server" to restore it`;
     return createReason(code, 'degraded', name, text);
   });
 }
@@ -107,7 +105,7 @@ function routeReasons(name: string, route: ResolvedRoute): readonly Reason[] {
   const { leader, to } = route;
   const backend = sanitizeLine(route.name);
   if (to.length === 0) {
-    const [code, why] = isAllWithheld(route)
+    const [code, why] = areAllServersDisabled(route)
       ? (['haproxy.all-servers-disabled', 'all are drained or in maintenance'] as const)
       : (['haproxy.no-server', 'none passes its health check'] as const);
     const text = `${name} has no server${route.wants === null ? '' : ` for ${route.wants}`} in backend ${backend}: ${why}`;
@@ -117,12 +115,12 @@ function routeReasons(name: string, route: ResolvedRoute): readonly Reason[] {
   const misrouted = (code: `haproxy.${string}`, text: string) => [
     createReason(code, 'degraded', name, `${name} ${text}, but the leader is ${leader}`),
   ];
-  const others = to.filter((one) => one !== leader);
+  const others = to.filter((member) => member !== leader);
   const sendsWrites = `sends writes (backend ${backend}) to ${formatList(others)}`;
   if (!to.includes(leader)) return misrouted('haproxy.writes-miss-leader', sendsWrites);
   if (others.length > 0) return misrouted('haproxy.writes-to-replica', `also ${sendsWrites}`);
-  const left = route.servers.filter((server) => !getsTraffic(server) && server.sessions > 0);
-  return left.flatMap((server) => {
+  const stale = route.servers.filter((server) => !getsTraffic(server) && server.sessions > 0);
+  return stale.flatMap((server) => {
     const memberName = route.nameOf(server);
     const text = `still has ${plural(server.sessions, 'session')} open to ${memberName} (backend ${backend})`;
     // Sessions that remain on a drained leader are expected; they end by themselves.
@@ -132,7 +130,7 @@ function routeReasons(name: string, route: ResolvedRoute): readonly Reason[] {
 
 function rowOf(node: HaproxyNode, at: number): HaproxyRow {
   const { routes } = node;
-  const withheld = routes.flatMap(withheldIn);
+  const withheld = routes.flatMap(disabledServersOf);
   const sum = (field: 'sessions' | 'queued') =>
     routes.length === 0 ? null : routes.reduce((all, route) => all + route[field], 0);
   return {

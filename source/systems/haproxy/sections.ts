@@ -25,7 +25,7 @@ export function parseProxySections(text: string, environment: HaproxyEnvironment
     if (proxyKinds.test(keyword) || otherKinds.test(keyword)) {
       const from = tokens.at(-2) === 'from' ? tokens.at(-1) : undefined;
       const parent = found.findLast(
-        (one) => one.kind === 'defaults' && (from === undefined ? proxyKinds.test(keyword) : one.name === from),
+        (other) => other.kind === 'defaults' && (from === undefined ? proxyKinds.test(keyword) : other.name === from),
       );
       found.push({ kind: keyword, name, lines: [...(parent?.lines ?? [])], ownLines: [] });
     } else if (keyword === 'setenv' || (keyword === 'presetenv' && !(name in env))) {

@@ -70,5 +70,5 @@ export const openHaproxyProbe = (access: MemberAccess, timeoutMs: number): Probe
     endpoint: access.endpoint,
     timeoutMs,
     open: () => openStatsPage(access),
-    query: (statistics) => statistics.read(),
+    query: (page) => page.read(),
   });

@@ -11,20 +11,18 @@ export async function connectionsThroughHaproxy(
 ): Promise<readonly MemberAccess[]> {
   const postgres = direct.find((member) => member.postgres !== null)?.postgres ?? null;
   const names = new Set(direct.flatMap(({ member }) => [member.name, ...member.aliases]));
-  const connections = await Promise.all(
-    proxies.map(async ({ engine, access, details }) => {
-      const routes = Object.values((access.configured ?? {}) as HaproxyConfiguration['routes']);
-      // The same proxy may also have backends for Redis.
-      const route = routes.find(
-        ({ role, port, servers }) =>
-          role === 'writes' &&
-          port !== null &&
-          Object.entries(servers).some(([name, address]) => names.has(name) || names.has(address.replace(/:\d+$/, ''))),
-      );
-      if (route?.port == null || postgres === null) return [];
-      const endpoint = withProxySslPolicy(await resolveContainerEndpoint(engine, details, route.port), access, direct);
-      return [{ ...access, postgres: { ...postgres, endpoint } }];
-    }),
-  );
-  return connections.flat();
+  const connections = proxies.map(async ({ engine, access, details }) => {
+    const routes = Object.values((access.configured ?? {}) as HaproxyConfiguration['routes']);
+    // The same proxy may also have backends for Redis.
+    const route = routes.find(
+      ({ role, port, servers }) =>
+        role === 'writes' &&
+        port !== null &&
+        Object.entries(servers).some(([name, address]) => names.has(name) || names.has(address.replace(/:\d+$/, ''))),
+    );
+    if (route?.port == null || postgres === null) return [];
+    const endpoint = withProxySslPolicy(await resolveContainerEndpoint(engine, details, route.port), access, direct);
+    return [{ ...access, postgres: { ...postgres, endpoint } }];
+  });
+  return (await Promise.all(connections)).flat();
 }

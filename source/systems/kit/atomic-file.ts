@@ -12,9 +12,7 @@ export const resolveUserPath = (typed: string): string =>
   typed.startsWith('~/') ? join(homedir(), typed.slice(2)) : resolve(typed);
 
 /** Checks an output path. `obstacle` is why it cannot be written, or null. `exists` means a file would be replaced. */
-export async function checkOutputPath(
-  path: string,
-): Promise<{ readonly exists: boolean; readonly obstacle: string | null }> {
+export async function checkOutputPath(path: string): Promise<Readonly<{ exists: boolean; obstacle: string | null }>> {
   const [folder, file, part] = await Promise.all([kindOf(dirname(path)), kindOf(path), kindOf(`${path}.part`)]);
   const exists = file !== null;
   if (folder !== 'folder') return { exists, obstacle: `directory ${dirname(path)} does not exist` };
@@ -69,7 +67,6 @@ function toWriteError(path: string, error: unknown): unknown {
     EACCES: 'permission denied',
     ENOSPC: 'no space left on device',
   };
-  return new StackError('precondition.cannot-write-file', `cannot write ${path}: ${reasons[code] ?? code}`, {
-    cause: error,
-  });
+  const message = `cannot write ${path}: ${reasons[code] ?? code}`;
+  return new StackError('precondition.cannot-write-file', message, { cause: error });
 }

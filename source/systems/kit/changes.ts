@@ -11,13 +11,7 @@ export const createDifference = (
   level: DifferenceLevel,
   text: string,
   subject: string | null = null,
-): ChangeEvent => ({
-  source: code.split('.', 1)[0] as SystemName,
-  subject,
-  level,
-  code,
-  text,
-});
+): ChangeEvent => ({ source: code.split('.', 1)[0] as SystemName, subject, level, code, text });
 
 /** Builds an event's `fact` field, which deduplicates events from several sources. `implies` lists derived facts. */
 export const eventFactFields = (topic: string, value: string | null, ...implies: readonly Fact[]) => ({

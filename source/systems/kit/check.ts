@@ -3,14 +3,12 @@ import type { DoctorFacts } from '../../doctor/facts-types.ts';
 
 export type CheckArea = 'machine' | 'containers' | SystemName;
 
-/** The definition of one doctor check. */
 export type DoctorCheck = {
   /** A unique id such as `sentinel.host-names`. */
   readonly id: string;
   readonly area: CheckArea;
-  /** A short statement of the expected condition: `Sentinels monitor by address`. */
+  /** The expected condition, such as `Sentinels monitor by address`; `why` explains why it matters. */
   readonly what: string;
-  /** Explains why the check matters. */
   readonly why: string;
   /** How to fix the problem: one sentence, or a command on its own line. */
   readonly fix: string;
@@ -39,6 +37,7 @@ export type Finding = Omit<CheckProblem, 'fix'> & {
   readonly area: CheckArea;
   readonly what: string;
   readonly why: string;
+  /** How to fix the problem. The field name is part of the JSON output. */
   readonly mend: string;
   readonly source: string;
 };
@@ -64,6 +63,6 @@ export type Doctor = {
   examine(): Promise<Diagnosis>;
   /** Listeners are also notified when an examination begins. */
   readonly latest: { get(): Diagnosis | null; subscribe(listener: () => void): () => void };
-  /** Whether an examination is running (`isRunning`), and the error if the last one failed (`error`). */
+  /** `error` is set if the last examination failed. */
   readonly status: () => { readonly isRunning: boolean; readonly error: string | null };
 };

@@ -9,9 +9,9 @@ export const mergeOverlappingGroups = (groups: readonly (readonly string[])[]): 
   groups
     .filter((names) => names.length > 0)
     .reduce<readonly (readonly string[])[]>((sets, names) => {
-      const isTied = (set: readonly string[]) => set.some((name) => names.includes(name));
-      const { tied = [], others = [] } = Object.groupBy(sets, (set) => (isTied(set) ? 'tied' : 'others'));
-      return [...others, [...new Set([...tied.flat(), ...names])]];
+      const overlaps = (set: readonly string[]) => set.some((name) => names.includes(name));
+      const { merged = [], others = [] } = Object.groupBy(sets, (set) => (overlaps(set) ? 'merged' : 'others'));
+      return [...others, [...new Set([...merged.flat(), ...names])]];
     }, [])
     .toSorted((a, b) => (firstSortedName(a) < firstSortedName(b) ? -1 : 1));
 

@@ -22,7 +22,6 @@ export type ConnectionStringsBuilder = (
   readonly inNetwork: readonly ConnectionString[];
 };
 
-/** The address at which a client reaches a member. */
 export type MemberAddress = { readonly name: string; readonly host: string; readonly port: number };
 
 export const formatHostPort = ({ host, port }: Pick<MemberAddress, 'host' | 'port'>): string =>
@@ -85,9 +84,8 @@ export const firstCredentialsWithPassword = (members: readonly MemberAccess[]): 
 export const localAddressesOf = (members: readonly MemberAccess[], endpoint = endpointOf): readonly MemberAddress[] =>
   members.flatMap((member) => {
     const route = endpoint(member);
-    return route === null || isTunnel(route.via)
-      ? []
-      : [{ name: member.member.name, host: route.host, port: route.port }];
+    if (route === null || isTunnel(route.via)) return [];
+    return [{ name: member.member.name, host: route.host, port: route.port }];
   });
 
 /** Lists the addresses on the stack's own network, for the members that have a service name. */

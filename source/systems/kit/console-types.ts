@@ -44,9 +44,8 @@ export type ConnectionString = {
   readonly title: string;
   /** The clients that the string works with; test/advice/clients.long.ts tests it with each. */
   readonly clients: readonly ClientName[];
-  /** The string with the password redacted as `…`. */
   readonly redacted: string;
-  /** The string with the real password. Never displayed. */
+  /** Never displayed, unlike `redacted`, in which the password is `…`. */
   readonly withPassword: string;
   readonly note: string | null;
 };

@@ -4,11 +4,11 @@ type Mount = NonNullable<ContainerDetails['mounts']>[number];
 
 /**
  * Whether a member's data is in the container itself and would be lost with it; false if the mounts are unknown. Set
- * `inherits` if Compose recreates the container, since Compose also reattaches anonymous volumes, unlike other tools.
+ * `keepsAnonymous` if Compose recreates the container, because only Compose reattaches anonymous volumes.
  */
-export function storesDataInContainer({ mounts }: ContainerDetails, inherits = false): boolean {
+export function storesDataInContainer({ mounts }: ContainerDetails, keepsAnonymous = false): boolean {
   const persistsData = ({ type, name, destination }: Mount): boolean =>
-    (type === 'bind' || (type === 'volume' && (inherits || !/^[0-9a-f]{64}$/.test(name ?? '')))) &&
+    (type === 'bind' || (type === 'volume' && (keepsAnonymous || !/^[0-9a-f]{64}$/.test(name ?? '')))) &&
     !nonDataMountPattern.test(destination);
   return mounts !== undefined && !mounts.some(persistsData);
 }

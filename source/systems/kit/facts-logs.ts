@@ -10,7 +10,7 @@ import type { MemberLog } from './sessions.ts';
 
 /** Log lines to read per container. A Redis replica in a resync loop logs about 30 lines per attempt. */
 const tailLineCount = 120;
-/** Generous, because only failing containers' logs are read, they are essential, and a crash loop slows the engine. */
+/** Generous, because a crash loop slows the engine and its log is the only evidence of the cause. */
 const logTimeoutMs = 6_000;
 const maxBytes = 256 * 1024;
 /** A container in a crash loop runs between exits, and the restart delay grows to one minute (moby restartmanager). */
@@ -37,53 +37,50 @@ export async function readLastLines(
   engine: Engine,
   details: readonly ContainerDetails[],
   now: number,
-  unread: ReadFailures,
+  readFailures: ReadFailures,
 ): Promise<DoctorFacts['lastLogLines']> {
   const failing = details.filter(({ container }) => isCrashLooping(container, now) || hasDied(container));
-  return linesOf(engine, failing, unread);
+  return readLogTails(engine, failing, readFailures);
 }
 
 /** Reads the logs of running replicas that are not replicating, because they log the reason on every attempt. */
 export function readBrokenReplicaLogs(
   engine: Engine,
   { stackState, containers }: Pick<DoctorFacts, 'stackState' | 'containers'>,
-  unread: ReadFailures,
+  readFailures: ReadFailures,
 ): Promise<DoctorFacts['lastLogLines']> {
-  const names = new Set(
-    [...nonStreamingReplicas(stackState), ...unlinkedRedisNodes(stackState)].map(({ container }) => container),
-  );
+  const rows = [...nonStreamingReplicas(stackState), ...unlinkedRedisNodes(stackState)];
+  const names = new Set(rows.map(({ container }) => container));
   const broken = containers.filter(({ container }) => names.has(container.name));
-  return linesOf(engine, broken, unread);
+  return readLogTails(engine, broken, readFailures);
 }
 
 /** Returns the Patroni replicas that respond but are not streaming from their leader. */
-export const nonStreamingReplicas = (seen: DoctorFacts['stackState']): readonly PatroniRow[] =>
-  (seen?.report.patroni?.members ?? []).filter(
+export const nonStreamingReplicas = (stackState: DoctorFacts['stackState']): readonly PatroniRow[] =>
+  (stackState?.report.patroni?.members ?? []).filter(
     ({ name, role, state, reading }) =>
-      reading === 'ok' && name !== seen?.report.patroni?.leader && role !== null && state !== 'streaming',
+      reading === 'ok' && name !== stackState?.report.patroni?.leader && role !== null && state !== 'streaming',
   );
 
 /** Returns Redis replicas whose master link is down, and unresponsive nodes, since a failing sync can block responses. */
-export const unlinkedRedisNodes = (seen: DoctorFacts['stackState']): readonly RedisRow[] =>
-  (seen?.report.redis?.members ?? []).filter(({ name, reading, role, link }) =>
+export const unlinkedRedisNodes = (stackState: DoctorFacts['stackState']): readonly RedisRow[] =>
+  (stackState?.report.redis?.members ?? []).filter(({ name, reading, role, link }) =>
     reading === 'ok'
       ? role === 'slave' && link === 'down'
-      : reading === 'failed' && name !== seen?.report.redis?.master,
+      : reading === 'failed' && name !== stackState?.report.redis?.master,
   );
 
-async function linesOf(
+async function readLogTails(
   engine: Engine,
   containers: readonly ContainerDetails[],
-  unread: ReadFailures,
+  readFailures: ReadFailures,
 ): Promise<DoctorFacts['lastLogLines']> {
-  const read = await Promise.all(
-    containers.map(async (each) => {
-      const { name } = each.container;
-      const lines = await unread.attempt(`The last log lines of ${name}`, () => tail(engine, each), logTimeoutMs);
-      return [name, lines] as const;
-    }),
-  );
-  return Object.fromEntries(read);
+  const entries = containers.map(async (details) => {
+    const { name } = details.container;
+    const read = () => readTail(engine, details);
+    return [name, await readFailures.attempt(`The last log lines of ${name}`, read, logTimeoutMs)] as const;
+  });
+  return Object.fromEntries(await Promise.all(entries));
 }
 
 /** Reads a range of a container's log, truncated to the size limit. @throws StackError */
@@ -94,12 +91,12 @@ export async function readLogText({ engine, id }: MemberLog, range: LogRange): P
   });
 }
 
-async function tail(engine: Engine, details: ContainerDetails): Promise<readonly string[]> {
+async function readTail(engine: Engine, details: ContainerDetails): Promise<readonly string[]> {
   const text = await readLogText({ engine, id: details.container.id }, { tail: tailLineCount });
-  const mask = createLogRedactor(details.env);
+  const redact = createLogRedactor(details.env);
   return text
     .split(/\r?\n/)
-    .map((line) => mask(sanitizeLine(line.replace(/^\d{4}-\d\d-\d\dT[\d:.]+Z /, ''))))
+    .map((line) => redact(sanitizeLine(line.replace(/^\d{4}-\d\d-\d\dT[\d:.]+Z /, ''))))
     .filter((line) => line.trim() !== '');
 }
 

@@ -18,26 +18,21 @@ export function probeResultsOf<S extends SystemName>(
 }
 
 /** Returns the number of a system's members according to any source, including unresponsive ones. */
-export function memberCountOf(
-  { stackState, ...facts }: Pick<DoctorFacts, 'stackState' | SystemName>,
-  system: SystemName,
-): number {
-  return Math.max(facts[system].length, stackState?.snapshot[system]?.length ?? 0);
+export function memberCountOf(facts: Pick<DoctorFacts, 'stackState' | SystemName>, system: SystemName): number {
+  return Math.max(facts[system].length, facts.stackState?.snapshot[system]?.length ?? 0);
 }
 
 /** Groups the Redis nodes into replication sets, whose nodes hold the same data and can replace each other. */
-export function redisFactsByReplicationSet({
-  stackState,
-  redis,
-}: Pick<DoctorFacts, 'stackState' | 'redis'>): readonly RedisFacts[][] {
+export function redisFactsByReplicationSet(facts: Pick<DoctorFacts, 'stackState' | 'redis'>): readonly RedisFacts[][] {
+  const { stackState, redis } = facts;
   const sets = stackState === null ? [] : redisReplicationSets(stackState.snapshot);
   return sets.filter((set) => set.length > 1).map((set) => redis.filter(({ member }) => set.includes(member)));
 }
 
 /** Returns the verdict's reasons that currently block a system's clients, with their suggested fixes. */
 export const clientBlockingProblems = ({ stackState }: DoctorFacts, system: SystemName): readonly CheckProblem[] =>
-  (stackState?.report.verdict.reasons ?? []).flatMap(({ system: of, member = null, level, text, mend }) =>
-    of !== system || mend === undefined
+  (stackState?.report.verdict.reasons ?? []).flatMap(({ system: source, member = null, level, text, mend }) =>
+    source !== system || mend === undefined
       ? []
       : [{ level: level === 'down' ? 'bad' : 'warning', subject: member, text, how: 'see paws-top status', fix: mend }],
   );

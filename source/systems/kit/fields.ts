@@ -1,4 +1,5 @@
-/** Helpers for reading fields of untyped responses. They never throw: a missing value becomes null or empty. */
+// Helpers for reading fields of untyped responses. They never throw: a missing value becomes null or empty.
+
 export type UnknownRecord = Readonly<Record<string, unknown>>;
 
 export const isUnknownRecord = (value: unknown): value is UnknownRecord =>

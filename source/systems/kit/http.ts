@@ -38,9 +38,8 @@ export function openJsonClient(
   subject: string,
   authorization: () => string | null = () => null,
 ): JsonClient {
-  const agent = tls
-    ? new TlsAgent({ keepAlive: true, maxSockets: 4, ...tlsOptions(tls, endpoint) })
-    : new Agent({ keepAlive: true, maxSockets: 4 });
+  const agentOptions = { keepAlive: true, maxSockets: 4 };
+  const agent = tls ? new TlsAgent({ ...agentOptions, ...tlsOptions(tls, endpoint) }) : new Agent(agentOptions);
   const send = tls ? tlsRequest : request;
   const running = new Set<ClientRequest>();
 
@@ -62,13 +61,10 @@ export function openJsonClient(
       });
       running.add(outgoing);
       outgoing.once('close', () => running.delete(outgoing));
-      outgoing.on('error', (error) =>
-        reject(
-          isParseError(error)
-            ? createProbeError('garbage.not-http', subject, error, 'not HTTP')
-            : (tlsFailure(subject, error) ?? error),
-        ),
-      );
+      outgoing.on('error', (error) => {
+        if (isParseError(error)) reject(createProbeError('garbage.not-http', subject, error, 'not HTTP'));
+        else reject(tlsFailure(subject, error) ?? error);
+      });
       outgoing.end(text);
     });
 
@@ -105,7 +101,7 @@ async function readJson(incoming: IncomingMessage, subject: string): Promise<Htt
   try {
     return { status, body: JSON.parse(text) };
   } catch (error) {
-    throw notJson(status, text, subject, error);
+    throw notJsonError(status, text, subject, error);
   }
 }
 
@@ -122,7 +118,7 @@ function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextR
     incoming.on('error', reject);
     incoming.on('end', () => {
       if (status === 401) reject(createProbeError('unauthorized', subject, undefined, 'HTTP 401'));
-      else if (status === 403) reject(forbidden(subject, text));
+      else if (status === 403) reject(forbiddenError(subject, text));
       else resolve({ status, text });
     });
   });
@@ -134,7 +130,7 @@ const forbiddenHints: ReadonlyMap<string, string> = new Map([
   ['client certificate required', 'set ctl.certfile and ctl.keyfile to a certificate that restapi.cafile accepts'],
 ]);
 
-function forbidden(subject: string, body: string): Error {
+function forbiddenError(subject: string, body: string): Error {
   const reason = body.trimStart().startsWith('<') ? '' : body.trim();
   const hint = forbiddenHints.get(reason);
   const detail = `HTTP 403${reason && `, ${reason}`}${hint ? `; ${hint}` : ''}`;
@@ -152,11 +148,11 @@ async function readLines(incoming: IncomingMessage, subject: string, onLine: OnL
     const parts = (rest + chunk).split('\n');
     rest = parts.pop() ?? '';
     if (rest.length > maxBytes) throw createProbeError('garbage.too-large', subject, undefined, 'a line exceeds 1 MiB');
-    for (const part of parts.filter((line) => line.trim() !== '')) await onLine(parsed(part, subject));
+    for (const part of parts.filter((line) => line.trim() !== '')) await onLine(parseJsonLine(part, subject));
   }
 }
 
-function parsed(line: string, subject: string): unknown {
+function parseJsonLine(line: string, subject: string): unknown {
   try {
     return JSON.parse(line);
   } catch (error) {
@@ -164,7 +160,7 @@ function parsed(line: string, subject: string): unknown {
   }
 }
 
-function notJson(status: number, text: string, subject: string, error: unknown): Error {
+function notJsonError(status: number, text: string, subject: string, error: unknown): Error {
   // An HTTP/1.0 response may have no length, so a dropped connection looks like a truncated body.
   if (text === '' || /end of JSON|Unterminated/i.test(messageOf(error)))
     return createProbeError('closed', subject, error);

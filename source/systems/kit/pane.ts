@@ -1,4 +1,4 @@
-import { formatDuration, formatList } from '../../base/format.ts';
+import { formatCount, formatDuration, formatList } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { MetricHistory, StackView } from '../../monitor/types.ts';
 import type { Level, Report, RowReading } from '../../stack/report.ts';
@@ -9,6 +9,7 @@ import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, type SortOrder, type TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import type { Style } from '../../text/theme.ts';
+import type { HasNumericField } from './metrics.ts';
 
 /** Identifies a pane: the containers, the timeline, or a system by its name. */
 export type PaneId = string;
@@ -62,8 +63,8 @@ export type PeerReport = readonly [peer: string, report: string];
 
 /** Returns the ms elapsed since the view was created. Short times are only rendering delay and count as 0. */
 export const viewAgeMs = (view: StackView, now: number): number => {
-  const passed = now - view.snapshot.at;
-  return passed > 1500 ? passed : 0;
+  const elapsedMs = now - view.snapshot.at;
+  return elapsedMs > 1500 ? elapsedMs : 0;
 };
 
 const levelStyles: Record<Level, Style> = { ok: 'good', degraded: 'warning', down: 'bad', unknown: 'warning' };
@@ -100,8 +101,8 @@ function problemTextsOf(row: RowReading, view: StackView, now: number): readonly
 }
 
 /** Renders a member's name, with a star for the leader: `etcd2 ★`. */
-const memberCell = (name: string, leads: boolean): TextSpan =>
-  leads ? span(`${sanitizeText(name)} ★`, 'strong') : span(sanitizeText(name));
+const memberCell = (name: string, isLeader: boolean): TextSpan =>
+  isLeader ? span(`${sanitizeText(name)} ★`, 'strong') : span(sanitizeText(name));
 
 /** Returns a unique row key. The cluster is added only to repeats, so that a row stays selected when a cluster appears. */
 function memberKey(system: SystemName, name: string, cluster: PaneOptions['cluster']): string {
@@ -135,14 +136,14 @@ export const memberTable = <Row extends RowReading>(
 
 type Named = { readonly name: string };
 
-export const memberNameColumn = <Row extends Named>(leads: (row: Row) => boolean): Column<Row> => ({
+export const memberNameColumn = <Row extends Named>(isLeader: (row: Row) => boolean): Column<Row> => ({
   id: 'name',
   title: 'MEMBER',
   kind: 'identity',
   width: 8,
   grows: { by: 'content', max: 24 },
   priority: 100,
-  cell: (row) => memberCell(row.name, leads(row)),
+  cell: (row) => memberCell(row.name, isLeader(row)),
   sort: (row) => row.name,
 });
 
@@ -163,6 +164,12 @@ export const sparklineColumn = (
   grows: { by: 'room', max: 30 },
   priority: 55,
   cell: (row, columns) => sparkline(history.series(`${metric}:${row.name}`), fiveMinutePoints, columns, floor),
+});
+
+export const countColumn = <F extends string>(id: F, title: string, priority: number): Column<HasNumericField<F>> => ({
+  ...{ id, title, kind: 'figure', width: title.length, priority },
+  cell: (row) => formatCount(row[id]),
+  sort: (row) => row[id],
 });
 
 /** The last column of a member table: the latency of the last response. */

@@ -1,13 +1,13 @@
 import { toProblem } from '../../base/errors.ts';
 import { withMemberTimeout } from './timeout.ts';
 
-/** Timeout in ms for one query to one member. The whole doctor run has three seconds. */
+/** Timeout for one query to one member. The whole doctor run has three seconds. */
 export const doctorQueryTimeoutMs = 1_500;
 
 export type ReadFailures = {
   /** Returns the work's result. On failure or timeout, records the message `what: reason` and returns null. */
-  attempt<T>(what: string, work: () => Promise<T>, deadlineMs?: number): Promise<T | null>;
-  add(sentence: string): void;
+  attempt<T>(what: string, work: () => Promise<T>, timeoutMs?: number): Promise<T | null>;
+  add(message: string): void;
   /** Returns the recorded messages in alphabetical order. */
   messages(): readonly string[];
 };
@@ -16,15 +16,15 @@ export type ReadFailures = {
 export function createReadFailures(defaultTimeoutMs = doctorQueryTimeoutMs): ReadFailures {
   const messages = new Set<string>();
   return {
-    async attempt(what, work, deadlineMs = defaultTimeoutMs) {
+    async attempt(what, work, timeoutMs = defaultTimeoutMs) {
       try {
-        return await withMemberTimeout(work(), deadlineMs + 100, what);
+        return await withMemberTimeout(work(), timeoutMs + 100, what);
       } catch (error) {
         messages.add(`${what}: ${toProblem(error).message}`);
         return null;
       }
     },
-    add: (sentence) => void messages.add(sentence),
+    add: (message) => void messages.add(message),
     messages: () => [...messages].sort(),
   };
 }

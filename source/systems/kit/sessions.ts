@@ -3,7 +3,6 @@ import type { Engine, MemberAccess } from '../../engine/types.ts';
 import type { Snapshot, StrandedClient } from '../../stack/snapshot.ts';
 import type { OpenProbe } from '../system.ts';
 
-/** A client session on a member. */
 export type Session = {
   /** Unique within the member. For Postgres it is the backend pid. */
   readonly id: string;
@@ -41,23 +40,14 @@ export type SlowCommand = Pick<Session, 'id' | 'application'> & {
 };
 
 /** A member's counter of rejections or evictions. `count` is the total, `added` the increase since watching began. */
-export type RefusalCounter = {
-  readonly id: string;
-  readonly count: number;
-  readonly added: number;
-  readonly why: string;
-};
+export type RefusalCounter = Readonly<{ id: string; count: number; added: number; why: string }>;
 
 export type LargeKey = Readonly<Record<'id' | 'name' | 'database' | 'type', string>> & { readonly bytes: number };
 type KeyScanProgress = { readonly scanned: number; readonly total: number; readonly done: boolean };
 export type KeyScanResult = KeyScanProgress & { readonly largest: readonly LargeKey[] };
 
 /** Advice for a client that stays on the former leader (`stranded`), recovers late, or has requests that hang. */
-export type ClientRemedy = {
-  readonly of: 'stranded' | 'late' | 'hangs';
-  readonly text: string;
-  readonly source: string;
-};
+export type ClientRemedy = Readonly<{ of: 'stranded' | 'late' | 'hangs'; text: string; source: string }>;
 
 /** A client's language runtime, which determines its database driver. */
 export type ClientRuntime = 'node' | 'python' | 'java' | 'libpq' | 'unknown';
@@ -86,7 +76,7 @@ export type ClientQueries = {
     log: MemberLog,
   ) => Promise<readonly Session[]>;
   /** Whether the member was the previous leader and lost that role recently. */
-  readonly wasLeader?: (of: StrandedClient, snapshot: Snapshot, log: MemberLog) => Promise<boolean>;
+  readonly wasLeader?: (client: StrandedClient, snapshot: Snapshot, log: MemberLog) => Promise<boolean>;
   readonly remedies?: readonly RuntimeRemedy[];
 };
 

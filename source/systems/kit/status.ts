@@ -13,9 +13,9 @@ export type StatusTableSpec<Report extends SystemStatusReport = SystemStatusRepo
   cells(row: Report['members'][number], report: Report): readonly Cell[];
 };
 
-/** Builds the cell with a member's name. `mark` adds the star that identifies the leader. */
-export const nameCell = (row: RowReading, mark: boolean): Cell =>
-  cell(`${row.name}${mark ? ' ★' : ''}`, mark ? 'bold' : undefined);
+/** Builds the cell with a member's name, with a star for the leader. */
+export const nameCell = (row: RowReading, isLeader: boolean): Cell =>
+  cell(`${row.name}${isLeader ? ' ★' : ''}`, isLeader ? 'bold' : undefined);
 
 /** Builds the note cell: the status, age and error of the reading if it is not ok, and otherwise the given notes. */
 export function noteCell(row: { reading: string; ageMs: number | null; error?: string }, ...notes: string[]): Cell {

@@ -63,7 +63,7 @@ export type ActionPreview = {
 export type ActionContext = {
   /** Never empty. Holds several targets only if the action sets `acceptsMultiple`. */
   readonly targets: readonly ActionTarget[];
-  /** The user's answer to the `prompt` prompt; '' if the action has no prompt. */
+  /** The user's answer to the action's `prompt`; '' if it has none. */
   readonly input: string;
   readonly stackState: StackState;
   readonly dependencies: ActionDependencies;
@@ -82,9 +82,8 @@ export type ActionRunContext = ActionContext & {
 export type Action = {
   /** A unique dotted id, such as `container.restart`, `patroni.reinitialise` or `profile.minimal`. */
   readonly id: string;
-  /** The menu label, in two or three words. */
+  /** The menu label, in two or three words. `description` is one sentence. */
   readonly label: string;
-  /** A one-sentence description. */
   readonly description: string;
   readonly scope: ActionScope;
   /** For member and cluster actions, the system they apply to; null means every system. */
@@ -148,8 +147,8 @@ export type ActionDependencies = {
   readonly undoLeftovers: () => Promise<void>;
   /**
    * Writes the undo steps for a temporary change to the journal, so that the next start of paws-top runs them if this
-   * process dies. Resolves with a function that removes the entry. If the change could not be undone, pass `left: true`
-   * to that function to keep the entry for `undoLeftovers`.
+   * process dies. Resolves with a function that removes the entry. If the change could not be undone, pass
+   * `keepEntry: true` to that function, so that `undoLeftovers` retries it.
    */
   readonly journalUndo: (
     description: string,
@@ -178,7 +177,7 @@ export type ActionProgress = {
   readonly endedAt: number | null;
   /** The result message, or the reason for the failure. */
   readonly result: string | null;
-  /** The current preview. Set if the action was not started because this differs from the preview that the user confirmed. */
+  /** Set if the action did not start because its preview, given here, is no longer the one that the user confirmed. */
   readonly changedPreview?: ActionPreview;
 };
 

@@ -4,7 +4,7 @@ import type { SystemOperations } from '../kit/actions/operations.ts';
 import { undoLeftoverChanges, waitUntilDisplayed, withRollback } from '../kit/actions/rollback.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
 import { createActionPreview, refusedPreview } from '../kit/preview.ts';
-import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../kit/types.ts';
+import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState, SystemUndo } from '../kit/types.ts';
 import { type AdminConsole, readPgbouncerStatus, withConsole } from './console.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 import {
@@ -40,30 +40,22 @@ async function pause(context: ActionRunContext): Promise<string> {
   if (obstacle !== null) throw new StackError('precondition.cannot-pause', `cannot pause ${name}: ${obstacle}`);
   const scopes = scopesToPause(before);
   const steps = scopes.map((scope) => createResumeUndo(access, scope));
-  await withRollback(
-    dependencies,
-    { what: `pause of ${name}`, steps, undo: (step) => undoPause(access, step) },
-    async () => {
-      const pauseAll = async (admin: AdminConsole) => {
-        for (const scope of scopes) await admin.run(formatPauseCommand('PAUSE', scope));
-      };
-      await withConsole(access, pauseAll, { timeoutMs: pauseTimeoutMs, signal }).catch((cause: unknown) => {
-        if (signal.aborted) throw new StackError('closed', 'cancelled', { cause });
-        if (!(cause instanceof StackError) || cause.kind !== 'timeout') throw cause;
-        throw new StackError(
-          'timeout.open-transactions',
-          `${cause.message}: PAUSE waits for open transactions to end`,
-          {
-            cause,
-          },
-        );
-      });
-      const after = await readPgbouncerStatus(access);
-      if (!scopes.every((scope) => isPaused(after, scope))) {
-        throw new StackError('rejected.not-applied', `${name} accepted PAUSE but does not report a pause`);
-      }
-    },
-  );
+  const undo = (step: SystemUndo) => undoPause(access, step);
+  await withRollback(dependencies, { what: `pause of ${name}`, steps, undo }, async () => {
+    const pauseAll = async (admin: AdminConsole) => {
+      for (const scope of scopes) await admin.run(formatPauseCommand('PAUSE', scope));
+    };
+    await withConsole(access, pauseAll, { timeoutMs: pauseTimeoutMs, signal }).catch((cause: unknown) => {
+      if (signal.aborted) throw new StackError('closed', 'cancelled', { cause });
+      if (!(cause instanceof StackError) || cause.kind !== 'timeout') throw cause;
+      const message = `${cause.message}: PAUSE waits for open transactions to end`;
+      throw new StackError('timeout.open-transactions', message, { cause });
+    });
+    const after = await readPgbouncerStatus(access);
+    if (!scopes.every((scope) => isPaused(after, scope))) {
+      throw new StackError('rejected.not-applied', `${name} accepted PAUSE but does not report a pause`);
+    }
+  });
   await waitUntilDisplayed(context, (now) => rowOf({ member: name }, now)?.paused === true);
   return `${name} is paused; its clients are waiting`;
 }
@@ -88,7 +80,7 @@ export const pgbouncerActions: readonly Action[] = [
     label: 'Pause',
     description: 'Waits for open transactions to end, then closes all server connections and keeps clients waiting.',
     danger: 'disrupts',
-    unavailable: (target, seen) => (rowOf(target, seen)?.paused ? 'PgBouncer is already paused' : null),
+    unavailable: (target, state) => (rowOf(target, state)?.paused ? 'PgBouncer is already paused' : null),
     async preview(context) {
       const status = statusOf(context);
       if (status === null) return refusedPreview('the PgBouncer admin console did not answer');
@@ -117,8 +109,8 @@ export const pgbouncerActions: readonly Action[] = [
     label: 'Resume',
     description: 'Resumes a paused PgBouncer.',
     danger: 'safe',
-    unavailable(target, seen) {
-      const row = rowOf(target, seen);
+    unavailable(target, state) {
+      const row = rowOf(target, state);
       return row?.paused === false && !row.isGlobalPauseUnknown ? 'PgBouncer is not paused' : null;
     },
     async preview(context) {
@@ -148,9 +140,8 @@ export const pgbouncerActions: readonly Action[] = [
         choices: [{ id: 'go', label: 'reconnect' }],
       }),
     async run({ dependencies, targets }) {
-      await withConsole(await findMemberAccess(dependencies, 'pgbouncer', nameOf(targets)), (admin) =>
-        admin.run('RECONNECT'),
-      );
+      const access = await findMemberAccess(dependencies, 'pgbouncer', nameOf(targets));
+      await withConsole(access, (admin) => admin.run('RECONNECT'));
       return `${nameOf(targets)} is reopening its server connections`;
     },
   },

@@ -11,7 +11,7 @@ export const pgbouncerClientQueries: ClientQueries = {
       subject,
       endpoint,
       timeoutMs,
-      open: (to) => openPostgresClient(to, { credentials, database: consoleDatabase, pooled: true }),
+      open: (address) => openPostgresClient(address, { credentials, database: consoleDatabase, pooled: true }),
       query: async (client) => sessionsOf(await client.query<UnknownRecord>('show clients')),
       classifyError: (error) => classifyPostgresError(error, subject),
     });

@@ -24,7 +24,7 @@ const checks: readonly DoctorCheck[] = [
       const [maxConnections] = members.flatMap(({ postgres }) => postgres.maxConnections ?? []);
       if (maxConnections === undefined) return [];
       return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, status: { databases, pools } }) => {
-        const sizeOf = (database: string) => databases.find((one) => one.name === database)?.poolSize ?? 0;
+        const sizeOf = (database: string) => databases.find(({ name }) => name === database)?.poolSize ?? 0;
         // There is one pool per user and database.
         const wanted = pools.reduce((sum, { database }) => sum + sizeOf(database), 0);
         if (wanted <= maxConnections - reservedConnections) return [];

@@ -10,18 +10,15 @@ export function loginsOf({ file, env }: Pick<MemberConfig, 'file' | 'env'>): rea
   const candidates = [...named.map(({ password }) => password), ...Object.values(env)];
   const listed = Object.entries(users).flatMap(([username, secret]) => {
     if (!/^(md5[0-9a-f]{32}$|SCRAM-SHA-256\$)/.test(secret)) return [{ username, password: secret }];
-    const password = candidates.find(
-      (one) => secret === `md5${createHash('md5').update(`${one}${username}`).digest('hex')}`,
-    );
+    const md5Secret = (password: string) => `md5${createHash('md5').update(`${password}${username}`).digest('hex')}`;
+    const password = candidates.find((candidate) => md5Secret(candidate) === secret);
     return password === undefined ? [] : [{ username, password }];
   });
-  return [...listed, ...named.filter(({ username }) => !listed.some((one) => one.username === username))];
+  return [...listed, ...named.filter(({ username }) => !listed.some((login) => login.username === username))];
 }
 
 /** Reads the variables of the edoburu/pgbouncer image (whose entrypoint.sh does not decode URLs) and of bitnami/pgbouncer. */
-function environmentLogins(
-  env: MemberConfig['env'],
-): readonly { readonly username: string; readonly password: string }[] {
+function environmentLogins(env: MemberConfig['env']): readonly Record<'username' | 'password', string>[] {
   const urls = [env.DATABASE_URL ?? '', ...(env.DATABASE_URLS ?? '').split(',')];
   const pairs = [
     ...urls.map((url) => /^\s*\w+:\/\/([^:]+):(.+)@/.exec(url)?.slice(1) ?? []),

@@ -3,7 +3,7 @@ import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
+import { countColumn, latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
 import type { PgbouncerRow } from './rules.ts';
 
 export const pgbouncerPane: SystemPane = {
@@ -23,23 +23,11 @@ export const pgbouncerPane: SystemPane = {
   },
 };
 
-const countColumn = (id: 'clients' | 'servers', title: string, priority: number): Column<PgbouncerRow> => ({
-  ...{ id, title, kind: 'figure', width: title.length, priority },
-  cell: (row) => formatCount(row[id]),
-  sort: (row) => row[id],
-});
-
 const columns: readonly Column<PgbouncerRow>[] = [
   memberNameColumn(() => false),
   {
-    ...{
-      id: 'to',
-      title: 'CONNECTED TO',
-      kind: 'identity',
-      width: 12,
-      grows: { by: 'content', max: 30 },
-      priority: 80,
-    },
+    ...{ id: 'to', title: 'CONNECTED TO', kind: 'identity', width: 12, priority: 80 },
+    grows: { by: 'content', max: 30 },
     cell: (row) => sanitizeText(row.to.join(' ')) || '–',
     sort: (row) => row.to.join(' '),
   },

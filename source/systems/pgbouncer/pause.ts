@@ -69,11 +69,8 @@ export const createResumeUndo = ({ member }: MemberAccess, scope: PauseScope): S
   data: { member: member.name, container: member.container, database: scope },
 });
 
-export async function undoPause(
-  access: MemberAccess,
-  { name, data: { database } }: SystemUndo,
-): Promise<string | null> {
-  return (await resume(access, typeof database === 'string' ? database : null)) ? `ended the ${name}` : null;
+export async function undoPause(access: MemberAccess, { name, data }: SystemUndo): Promise<string | null> {
+  return (await resume(access, typeof data.database === 'string' ? data.database : null)) ? `ended the ${name}` : null;
 }
 
 export const runPauseUndo = undoIfStillRunning(undoPause);

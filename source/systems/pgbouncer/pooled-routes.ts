@@ -31,7 +31,7 @@ export async function findPooledRoutes(
   const [first] = servers;
   if (first === undefined || proxies.length === 0) return [];
   const ids = await Promise.all(
-    servers.map((server) => primaryId(server, 'PostgreSQL').catch(fallbackOnStackError(null))),
+    servers.map((server) => readPrimaryId(server, 'PostgreSQL').catch(fallbackOnStackError(null))),
   );
   const primaries = ids.filter((id) => id !== null);
   const results = await Promise.all(proxies.map((proxy) => findRoute(proxy, first, primaries)));
@@ -55,7 +55,7 @@ async function findRoute(
       if (performance.now() > endsAt) break;
       const postgres: Postgres = { ...direct, endpoint: access.endpoint, pooled: true, database, credentials };
       try {
-        const id = await primaryId(postgres, access.member.name);
+        const id = await readPrimaryId(postgres, access.member.name);
         if (id !== null && primaries.includes(id)) return { ...access, postgres };
         reasons.set(database, id === null ? 'connects to a standby' : 'connects to a different server');
         break;
@@ -81,9 +81,8 @@ async function candidatesOf({ engine, details, access }: RunningMember, direct: 
   const listed = [...(poolerStatus?.databases.map(({ name }) => name) ?? []), ...(file.databases ?? [])];
   const isServed = listed.includes('*') || listed.includes(direct.database);
   const databases = isServed ? [direct.database, ...listed] : [...listed, direct.database];
-  const known = [access.credentials, ...(config === null ? [] : loginsOf(config))].filter(
-    ({ password }) => password !== null,
-  );
+  const configured = [access.credentials, ...(config === null ? [] : loginsOf(config))];
+  const known = configured.filter(({ password }) => password !== null);
   const logins = new Map<string, Credentials>(
     [direct.credentials, ...known].map((login) => [JSON.stringify([login.username, login.password]), login]),
   );
@@ -94,7 +93,7 @@ async function candidatesOf({ engine, details, access }: RunningMember, direct: 
 }
 
 /** Returns the ID of the server behind a connection, or null if that server is a standby. @throws StackError */
-async function primaryId(postgres: Postgres, subject: string): Promise<string | null> {
+async function readPrimaryId(postgres: Postgres, subject: string): Promise<string | null> {
   if (postgres.endpoint === null) throw noEndpointError(subject);
   const client = openPostgresClient(postgres.endpoint, postgres);
   try {

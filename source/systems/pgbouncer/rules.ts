@@ -35,13 +35,11 @@ export function assessPgbouncer(
 ): { readonly report: PgbouncerReport; readonly reasons: readonly Reason[] } | null {
   if (!snapshot.pgbouncer?.length) return null;
   const nodes = withPresence(snapshot.pgbouncer, snapshot);
+  const clusters = [assessments.patroni?.report, ...(assessments.patroni?.others ?? [])];
   const reasons = [
     ...memberReasons(nodes, { system: 'pgbouncer', role: () => null, isSystemUnknown: false, canLose: null }),
     ...nodes.flatMap(poolReasons),
-    ...staleLeaderReasons(nodes, snapshot.patroni ?? [], [
-      assessments.patroni?.report,
-      ...(assessments.patroni?.others ?? []),
-    ]),
+    ...staleLeaderReasons(nodes, snapshot.patroni ?? [], clusters),
   ];
   return { report: { verdict: worstLevelOf(reasons), members: nodes.map((node) => rowOf(node, snapshot)) }, reasons };
 }
@@ -57,8 +55,8 @@ function poolReasons(node: PgbouncerNode): readonly Reason[] {
   if (status.paused) return [reason('pgbouncer.paused', 'down', 'is paused: its clients wait until it is resumed')];
   const names = (databases: PgbouncerStatus['databases']) =>
     `database${databases.length === 1 ? '' : 's'} ${formatList(databases.map(({ name }) => sanitizeLine(name)))}`;
-  const paused = status.databases.filter((one) => one.paused);
-  const disabled = status.databases.filter((one) => one.disabled);
+  const paused = status.databases.filter((database) => database.paused);
+  const disabled = status.databases.filter((database) => database.disabled);
   const stalledPools = status.pools.filter(
     ({ database, waiting, waitedMs }) =>
       waiting > 0 && waitedMs >= longWaitMs && !paused.some(({ name }) => name === database),

@@ -9,7 +9,7 @@ export const pgbouncerStatusTable: StatusTableSpec<PgbouncerReport> = {
     if (members.some(({ paused }) => paused === null)) return [];
     return [members.some((row) => row.isGlobalPauseUnknown) ? 'global pause unknown (before 1.19)' : 'not paused'];
   },
-  columns: ['MEMBER', 'CONNECTED TO', ...['CLIENTS', 'WAITING', 'SERVERS', 'RTT'].map((one) => rightCell(one)), 'NOTE'],
+  columns: ['MEMBER', 'CONNECTED TO', ...['CLIENTS', 'WAITING', 'SERVERS', 'RTT'].map((id) => rightCell(id)), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
     cell(valueIfCurrent(row, row.to.join(' ')) || format.missingValue),

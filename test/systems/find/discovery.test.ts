@@ -53,8 +53,8 @@ test('the full stack has 13 containers and 12 members, each with an endpoint and
   expect(topology.stack).toBe('paws');
   expect(topology.containers).toHaveLength(13);
   expect(topology.members.map(({ system, name }) => `${system} ${name}`)).toEqual(
-    ['etcd etcd', 'patroni patroni', 'redis redis', 'sentinel sentinel'].flatMap((one) =>
-      [1, 2, 3].map((n) => `${one}${n}`),
+    ['etcd etcd', 'patroni patroni', 'redis redis', 'sentinel sentinel'].flatMap((prefix) =>
+      [1, 2, 3].map((n) => `${prefix}${n}`),
     ),
   );
   const brief = Object.fromEntries(
@@ -91,8 +91,8 @@ test('configuration is cached until the container restarts', async () => {
   expect(reads).toBeGreaterThan(0);
   expect(await discoverTopology(engine, stack, { project: null })).toEqual(first);
   expect(engine.reads).toHaveLength(reads);
-  const restarted = stack.map((one) =>
-    one.container.service === 'sentinel1' ? { ...one, container: { ...one.container, startedAt: 2_000 } } : one,
+  const restarted = stack.map((each) =>
+    each.container.service === 'sentinel1' ? { ...each, container: { ...each.container, startedAt: 2_000 } } : each,
   );
   await discoverTopology(engine, restarted, { project: null });
   expect(engine.reads).toHaveLength(reads + 1);
@@ -228,11 +228,11 @@ const stackOf = async (all: ContainerDetails[], project: string | null = null) =
   (await discoverTopology(engineWith(), all, { project })).topology;
 
 test('the project with the most members is chosen, with ties going to the shipped stack and then by name', async () => {
-  const one = [member('zoo', 'a'), member('zoo', 'b'), member('paws', 'a')];
-  expect((await stackOf(one)).stack).toBe('zoo');
+  const containers = [member('zoo', 'a'), member('zoo', 'b'), member('paws', 'a')];
+  expect((await stackOf(containers)).stack).toBe('zoo');
   expect((await stackOf([member('abc', 'a'), member('paws', 'a')])).stack).toBe('paws');
   expect((await stackOf([member('b', 'x'), member('a', 'x')])).stack).toBe('a');
-  expect((await stackOf(one, 'paws')).members).toHaveLength(1);
+  expect((await stackOf(containers, 'paws')).members).toHaveLength(1);
 });
 
 test('the topology is empty when there is nothing to monitor', async () => {

@@ -16,8 +16,8 @@ const supervised = (rest: Partial<ContainerDetails['container']> = {}): Containe
 const runningRedis = async () => {
   const engine = await fakeEngine([]).connect();
   engine.processes = vi.fn(async () => [{ owner: '0:0', argv: ['redis-server', '*:6379'] }]);
-  const discover = async (one: ContainerDetails) =>
-    (await runStackDiscovery(engine, [one], { project: 'paws' })).topology.members.map(({ name }) => name);
+  const discover = async (details: ContainerDetails) =>
+    (await runStackDiscovery(engine, [details], { project: 'paws' })).topology.members.map(({ name }) => name);
   return { engine, discover };
 };
 
@@ -39,13 +39,13 @@ test('keeps a member when the engine times out once', async () => {
   vi.useFakeTimers({ toFake: ['Date'] });
   try {
     const { engine, discover } = await runningRedis();
-    const one = supervised();
-    expect(await discover(one)).toEqual(['db']);
+    const details = supervised();
+    expect(await discover(details)).toEqual(['db']);
     vi.setSystemTime(Date.now() + 20_000);
     engine.processes = async () => {
       throw new StackError('timeout', 'no answer');
     };
-    expect(await discover(one)).toEqual(['db']);
+    expect(await discover(details)).toEqual(['db']);
   } finally {
     vi.useRealTimers();
   }

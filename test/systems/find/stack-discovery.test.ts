@@ -53,8 +53,8 @@ test('a member of the active profile without a container is reported as missing'
 });
 
 test('expects only the existing containers if the compose file cannot be read', async () => {
-  const elsewhere = { 'com.docker.compose.project.config_files': '/another/machine/compose.yaml' };
-  const { profile, members } = await discover(store(elsewhere));
+  const remoteLabels = { 'com.docker.compose.project.config_files': '/another/machine/compose.yaml' };
+  const { profile, members } = await discover(store(remoteLabels));
   expect(profile).toBeNull();
   expect(members.map(({ name }) => name)).toEqual(['store']);
 });

@@ -6,7 +6,6 @@ export type ConsoleCommand = {
   readonly env: Readonly<Record<string, string>>;
   /** The display name, such as `psql` or `bash`. */
   readonly name: string;
-  /** A hint on how to exit the console. */
   readonly exitHint: string;
   /** True if the exit status is the command's own; a shell exits with the status of the last command typed. */
   readonly hasOwnExitStatus: boolean;

@@ -3,9 +3,9 @@ import type { ActionRunContext, ActionTarget, StackState } from '../types.ts';
 import type { SystemOperations } from './operations.ts';
 import { containerRow, memberOfTarget } from './targets.ts';
 
-/** Time allowed for a started member to become healthy, in ms. */
+/** Time allowed for a started member to become healthy. */
 export const healthyTimeoutMs = 120_000;
-/** Time allowed for a system's remaining members to stabilise, in ms. */
+/** Time allowed for a system's remaining members to stabilise. */
 const settleTimeoutMs = 60_000;
 
 /** Masks the numbers in a reason, so that `out of space (…)` counts as the same reason at 15M and at 8M. */
@@ -15,14 +15,14 @@ const maskedReasonsOf = ({ report }: StackState): ReadonlySet<string> =>
   new Set(report.verdict.reasons.map(({ text }) => maskNumbers(text)));
 
 /** Whether the container is healthy and its member has responded after `since` (epoch ms) with only `known` problems. */
-function isHealthy(target: ActionTarget, seen: StackState, since: number, known: ReadonlySet<string>): boolean {
-  const row = containerRow(target, seen);
+function isHealthy(target: ActionTarget, state: StackState, since: number, known: ReadonlySet<string>): boolean {
+  const row = containerRow(target, state);
   if (row?.state !== 'running' || row.health === 'starting' || row.health === 'unhealthy') return false;
-  const member = memberOfTarget(target, seen);
-  if (member === null) return seen.snapshot.at >= since;
-  const probed = seen.snapshot[member.system]?.find(({ name }) => name === member.name);
+  const member = memberOfTarget(target, state);
+  if (member === null) return state.snapshot.at >= since;
+  const probed = state.snapshot[member.system]?.find(({ name }) => name === member.name);
   if (probed?.reading.status !== 'ok' || (probed.reading.at ?? 0) < since) return false;
-  return !seen.report.verdict.reasons.some(
+  return !state.report.verdict.reasons.some(
     ({ system, member: name, text }) =>
       system === member.system && name === member.name && !known.has(maskNumbers(text)),
   );
@@ -36,7 +36,7 @@ export async function waitUntilHealthy(
   before?: StackState,
 ): Promise<StackState> {
   const known = before === undefined ? new Set<string>() : maskedReasonsOf(before);
-  return dependencies.waitUntil((seen) => isHealthy(target, seen, since, known), {
+  return dependencies.waitUntil((state) => isHealthy(target, state, since, known), {
     timeoutMs: healthyTimeoutMs,
     what: `${target.name} is healthy again`,
     signal,
@@ -57,9 +57,9 @@ export async function waitUntilSystemStable(
 ): Promise<StackState> {
   const { before, since, isStable = () => true } = options;
   const known = new Set(clusterReasons(system, before).map(maskNumbers));
-  const fulfilled = (seen: StackState): boolean =>
-    seen.snapshot.at >= since &&
-    clusterReasons(system, seen).every((text) => known.has(maskNumbers(text))) &&
-    isStable(before, seen, since);
-  return dependencies.waitUntil(fulfilled, { timeoutMs: settleTimeoutMs, what: `${system} is stable`, signal });
+  const isSettled = (state: StackState): boolean =>
+    state.snapshot.at >= since &&
+    clusterReasons(system, state).every((text) => known.has(maskNumbers(text))) &&
+    isStable(before, state, since);
+  return dependencies.waitUntil(isSettled, { timeoutMs: settleTimeoutMs, what: `${system} is stable`, signal });
 }

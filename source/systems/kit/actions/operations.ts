@@ -11,15 +11,15 @@ export type SystemOperations = {
   /** The system's own actions, listed above and below the rolling restart that every system has. */
   readonly actions?: { readonly above?: readonly Action[]; readonly below?: readonly Action[] };
   /** Returns a sentence on the impact on clients while other members take over from these. */
-  readonly describeImpact: (names: readonly string[], away: MemberOutage, seen: StackState) => string;
-  /** Describes what fails when only `left` members respond, as a clause without a period; null if the system keeps working. */
-  readonly describeOutage: (left: number, away: MemberOutage, seen: StackState) => string | null;
+  readonly describeImpact: (names: readonly string[], outage: MemberOutage, state: StackState) => string;
+  /** Describes what fails when only `remaining` members respond, as a clause without a period; null if the system keeps working. */
+  readonly describeOutage: (remaining: number, outage: MemberOutage, state: StackState) => string | null;
   /** Describes the impact when a system that this one depends on fails, as the end of a sentence. */
-  readonly dependencyLossImpact?: (seen: StackState) => string;
+  readonly dependencyLossImpact?: (state: StackState) => string;
   /** Describes the impact of pausing every process of the stack. */
   readonly pauseImpact?: {
     /** The sentence shown before the pause. */
-    readonly before: (seen: StackState) => string;
+    readonly before: (state: StackState) => string;
     /** The clause shown after the pause, without a period. */
     readonly after: string;
     /** Whether the system is still recovering from the pause. If omitted, it recovers immediately. */
@@ -64,23 +64,23 @@ export type LeadershipOperations = {
   /** Null if there is no leader. */
   readonly leader: (report: Report) => string | null;
   /** Returns the failover candidates that could take over now, best first, excluding those in `without`. */
-  readonly candidates: (seen: StackState, without: readonly string[]) => readonly string[];
+  readonly candidates: (state: StackState, without: readonly string[]) => readonly string[];
   /** Returns the member that becomes a candidate once the current candidates are gone. If omitted, there is none. */
-  readonly nextCandidate?: (seen: StackState, without: readonly string[]) => string | undefined;
+  readonly nextCandidate?: (state: StackState, without: readonly string[]) => string | undefined;
   /** Whether commits wait for this member's acknowledgement (a synchronous standby). */
   readonly isSyncStandby?: (name: string, report: Report) => boolean;
   /** Describes the impact on clients if the leader stops without a switchover. `hasCandidate`: a failover candidate exists. */
   readonly describeLeaderLoss: (
     leader: string,
     options: { outage: MemberOutage; hasCandidate: boolean },
-    seen: StackState,
+    state: StackState,
   ) => string;
   /** Describes the impact of a switchover, as the rest of a sentence that begins with the leader's name. */
   readonly switchoverImpact: string;
   /** Returns the exact requests that a switchover sends. */
-  readonly switchoverCommands: (move: SwitchoverMembers, seen: StackState) => readonly string[];
-  /** Sends the switchover request. @throws StackError */
-  readonly switchover: (running: SwitchoverContext, move: SwitchoverMembers) => Promise<void>;
+  readonly switchoverCommands: (members: SwitchoverMembers, state: StackState) => readonly string[];
+  /** Sends the request without waiting for the takeover. @throws StackError */
+  readonly switchover: (context: SwitchoverContext, members: SwitchoverMembers) => Promise<void>;
 };
 
 export type SwitchoverMembers = { readonly leader: string; readonly candidate: string };

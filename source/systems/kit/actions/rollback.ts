@@ -6,6 +6,7 @@ import type { ActionDependencies, ActionRunContext, StackState, SystemUndo } fro
 import type { PreparedSwitchover } from './scale-down.ts';
 import { findMemberAccess } from './targets.ts';
 
+type Journal = Pick<ActionDependencies, 'journalUndo'>;
 type Change = {
   readonly what: string;
   readonly steps: readonly SystemUndo[];
@@ -18,7 +19,7 @@ type Change = {
  * may still have taken effect. The journal entry remains until the rollback is verified. @throws StackError
  */
 export async function withRollback<T>(
-  dependencies: Pick<ActionDependencies, 'journalUndo'>,
+  dependencies: Journal,
   { what, steps, undo }: Change,
   apply: () => Promise<T>,
 ): Promise<T> {
@@ -33,8 +34,8 @@ export async function withRollback<T>(
       for (const step of steps.toReversed()) await undo(step);
     } catch (error) {
       await release({ keepEntry: true });
-      const left = `the ${what} may still be in effect because the rollback failed (${toProblem(error).message})`;
-      throw new StackError(code, `${message}; ${left}: run paws-top heal`, { cause });
+      const warning = `the ${what} may still be in effect because the rollback failed (${toProblem(error).message})`;
+      throw new StackError(code, `${message}; ${warning}: run paws-top heal`, { cause });
     }
     await release();
     throw new StackError(code, `${message}; the ${what} is not in effect`, { cause });
@@ -48,7 +49,7 @@ export const undoIfStillRunning =
   (undo: (access: MemberAccess, step: SystemUndo) => Promise<string | null>): RunUndo =>
   async (step, { engine, access }) => {
     const { member, container } = step.data;
-    const isListed = access.some((one) => one.member.container === container);
+    const isListed = access.some((entry) => entry.member.container === container);
     if (container && (await hasEnded(engine, String(container), isListed))) return null;
     return undo(await findMemberAccess({ access: async () => access }, step.system, String(member)), step);
   };
@@ -65,7 +66,7 @@ const displayTimeoutMs = 3_000;
 /** Waits for a poll to show a change that is already confirmed, so that the menu offers the opposite action. */
 export async function waitUntilDisplayed(
   { dependencies, signal }: ActionRunContext,
-  isDisplayed: (seen: StackState) => boolean,
+  isDisplayed: (state: StackState) => boolean,
 ): Promise<void> {
   await dependencies
     .waitUntil(isDisplayed, { timeoutMs: displayTimeoutMs, what: 'a poll shows the change', signal })
@@ -74,12 +75,12 @@ export async function waitUntilDisplayed(
     });
 }
 
-const timeoutMs = 20_000;
+const undoTimeoutMs = 20_000;
 
 /** Waits until earlier changes are undone. Retries, because a member may have only just started. @throws StackError */
 export async function undoLeftoverChanges(dependencies: ActionDependencies): Promise<void> {
   const settled = () => dependencies.undoLeftovers().then(() => true as const);
-  await pollUntil(settled, { intervalMs: 500, timeoutMs: timeoutMs, what: 'an earlier change is undone' });
+  await pollUntil(settled, { intervalMs: 500, timeoutMs: undoTimeoutMs, what: 'an earlier change is undone' });
 }
 
 /**
@@ -87,10 +88,7 @@ export async function undoLeftoverChanges(dependencies: ActionDependencies): Pro
  * order. If restoring fails, the journal entry remains. @throws the error of `work`, or StackError
  */
 export async function withTemporaryChanges<T>(
-  {
-    dependencies,
-    log,
-  }: { readonly dependencies: Pick<ActionDependencies, 'journalUndo'>; readonly log: (text: string) => void },
+  { dependencies, log }: Pick<ActionRunContext, 'log'> & { readonly dependencies: Journal },
   what: string,
   changes: readonly Pick<PreparedSwitchover, 'undo' | 'revert'>[],
   work: () => Promise<T>,

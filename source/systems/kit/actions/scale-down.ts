@@ -8,8 +8,7 @@ import type { ActionDependencies, ActionUndo, StackState } from '../types.ts';
 export type ProfileStep = {
   /**
    * `start`: Compose starts the new profile's services, or absent ones that are needed to elect a leader. `remove`:
-   * stops and removes the container but keeps its volumes. `await`: waits for an ok verdict. Systems define other
-   * kinds.
+   * stops and removes the container, keeping its volumes. `await`: waits for an ok verdict. Systems define other kinds.
    */
   readonly kind: string;
   /** The affected services or members, in order. For a switchover: the new leader, then the current one. */
@@ -25,13 +24,13 @@ export type ScaleDownRules = {
   /** Reads the live settings that a plan depends on. @throws StackError if no member responds */
   readonly settings?: (access: readonly MemberAccess[]) => Promise<UnknownRecord>;
   /** Whether an earlier change is still taking effect, so that the plan may soon be different. */
-  readonly isChangePending?: (seen: StackState, settings: UnknownRecord) => boolean;
+  readonly isChangePending?: (state: StackState, settings: UnknownRecord) => boolean;
   /** Returns a message explaining why the members cannot be removed, regardless of the leader; null if they can. */
   readonly obstacle?: (context: ScaleDownContext) => string | null;
   /** Plans a switchover if the leader is removed. Returns a message if that is impossible, or null if none is needed. */
   readonly planSwitchover?: (context: ScaleDownContext) => PlannedSwitchover | string | null;
   /** Returns messages about other effects on clients and about lost redundancy. */
-  readonly effects?: (seen: StackState | null, sizes: MemberCountChange) => readonly string[];
+  readonly effects?: (state: StackState | null, sizes: MemberCountChange) => readonly string[];
   readonly forget?: ForgetRemovedMembers;
 };
 
@@ -45,7 +44,7 @@ export type ScaleDownContext = {
   readonly settings: UnknownRecord;
 };
 
-/** Whether any members are removed (`removesMembers`) or added (`addsMembers`), and how many there are afterwards (`remaining`). */
+/** `remaining` is the number of members after the change. */
 export type MemberCountChange = {
   readonly removesMembers: boolean;
   readonly addsMembers: boolean;
@@ -65,7 +64,7 @@ export type PlannedSwitchover = {
   /** Reads the current state of the settings that the switchover will change. @throws StackError */
   readonly begin: (access: readonly MemberAccess[]) => Promise<PreparedSwitchover>;
   /** Whether the former leader can be stopped without leaving work unfinished. If omitted, it can be stopped at once. */
-  readonly canStopOldLeader?: (seen: StackState) => boolean;
+  readonly canStopOldLeader?: (state: StackState) => boolean;
 };
 
 export type PreparedSwitchover = {
@@ -74,7 +73,7 @@ export type PreparedSwitchover = {
   /** Reverts the temporary changes, whatever the outcome. Returns a message, or null if not needed. @throws StackError */
   readonly revert: () => Promise<string | null>;
   /** Resolves once the new leader has taken over. @throws StackError */
-  readonly run: (moving: SwitchoverDependencies) => Promise<void>;
+  readonly run: (context: SwitchoverDependencies) => Promise<void>;
 };
 
 export type SwitchoverDependencies = {
@@ -91,7 +90,7 @@ export type SwitchoverDependencies = {
 export type ForgetRemovedMembers = {
   readonly kind: string;
   /** `names` are the remaining running services. Returns null if there is nothing to forget. */
-  step(names: readonly string[], gone: ReadonlySet<string | null>, seen: StackState | null): ProfileStep | null;
+  step(names: readonly string[], removed: ReadonlySet<string | null>, state: StackState | null): ProfileStep | null;
   /** Returns a message if forgetting the removed members would resolve all of these verdict reasons, otherwise null. */
   readonly resolves: (reasons: readonly Reason[]) => string | null;
   run(dependencies: ActionDependencies, options: Pick<SwitchoverDependencies, 'log' | 'signal'>): Promise<unknown>;
@@ -103,7 +102,5 @@ export function redundancyWarnings(
   { removesMembers, remaining }: MemberCountChange,
 ): readonly string[] {
   if (!removesMembers || remaining > 1) return [];
-  return [
-    remaining === 0 ? `${systemTitle} is removed completely` : `${systemTitle} has only one member and no redundancy`,
-  ];
+  return [`${systemTitle} ${remaining === 0 ? 'is removed completely' : 'has only one member and no redundancy'}`];
 }

@@ -8,17 +8,17 @@ export const takeoverTimeoutMs = 45_000;
 
 /** Performs a switchover and waits until the leader has changed. Does nothing if there is no leader. @throws StackError */
 export async function performSwitchover(
-  running: SwitchoverContext & Pick<ActionRunContext, 'stackState'>,
+  context: SwitchoverContext & Pick<ActionRunContext, 'stackState'>,
   leadership: LeadershipOperations,
   /** A null `to` selects the best candidate. Members listed in `without` are excluded. */
   { to = null, without = [] }: { readonly to?: string | null; readonly without?: readonly string[] } = {},
 ): Promise<void> {
-  const { dependencies, log, signal } = running;
-  const leader = leadership.leader((dependencies.stackState() ?? running.stackState).report);
+  const { dependencies, log, signal } = context;
+  const leader = leadership.leader((dependencies.stackState() ?? context.stackState).report);
   if (leader === null) return;
-  const candidate = to ?? (await waitForCandidate(running, leadership, without));
+  const candidate = to ?? (await waitForCandidate(context, leadership, without));
   log(`switching over from ${leader} to ${candidate}`);
-  await leadership.switchover(running, { leader, candidate });
+  await leadership.switchover(context, { leader, candidate });
   const what = `${candidate} has taken over from ${leader}`;
   const hasNewLeader = ({ report }: StackState) => ![null, leader].includes(leadership.leader(report));
   await dependencies.waitUntil(hasNewLeader, { timeoutMs: takeoverTimeoutMs, what, signal });
@@ -30,12 +30,12 @@ async function waitForCandidate(
   { candidates }: LeadershipOperations,
   without: readonly string[],
 ): Promise<string> {
-  const seen = await dependencies.waitUntil((now) => candidates(now, without).length > 0, {
+  const state = await dependencies.waitUntil((now) => candidates(now, without).length > 0, {
     timeoutMs: candidateTimeoutMs,
     what: 'a failover candidate is available',
     signal,
   });
-  const [best] = candidates(seen, without);
+  const [best] = candidates(state, without);
   if (best === undefined) throw new StackError('precondition.no-candidate', 'no failover candidate is available');
   return best;
 }

@@ -6,23 +6,19 @@ import type { ContainerRow } from '../../../stack/report.ts';
 import type { ActionDependencies, ActionTarget, StackState } from '../types.ts';
 import type { LeadershipOperations } from './operations.ts';
 
+type ContainerTarget = Pick<ActionTarget, 'container'>;
 export type SystemMemberRef = { readonly system: SystemName; readonly name: string };
 
 /** Returns the member in a target's container; null if the container holds no monitored member. */
-export function memberOfTarget(
-  { container }: Pick<ActionTarget, 'container'>,
-  { snapshot }: StackState,
-): SystemMemberRef | null {
+export function memberOfTarget({ container }: ContainerTarget, { snapshot }: StackState): SystemMemberRef | null {
   const role = snapshot.containers.find(({ name }) => name === container)?.role ?? null;
   const system = role === 'backend' ? null : role;
   const found = system && snapshot[system]?.find((member) => member.container === container);
   return found ? { system, name: found.name } : null;
 }
 
-export const containerRow = (
-  { container }: Pick<ActionTarget, 'container'>,
-  { report }: StackState,
-): ContainerRow | null => report.containers.find(({ name }) => name === container) ?? null;
+export const containerRow = ({ container }: ContainerTarget, { report }: StackState): ContainerRow | null =>
+  report.containers.find(({ name }) => name === container) ?? null;
 
 export function memberTarget(system: SystemName, name: string, { snapshot }: StackState): ActionTarget {
   const container = snapshot[system]?.find((member) => member.name === name)?.container ?? null;
@@ -32,15 +28,15 @@ export function memberTarget(system: SystemName, name: string, { snapshot }: Sta
 /** Sorts targets into the safest shutdown order: ordinary members first, then synchronous standbys, then leaders. */
 export function sortForShutdown(
   targets: readonly ActionTarget[],
-  seen: StackState,
+  state: StackState,
   leadershipOf: (system: SystemName) => LeadershipOperations | undefined,
 ): readonly ActionTarget[] {
   const rank = (target: ActionTarget): number => {
-    const member = memberOfTarget(target, seen);
+    const member = memberOfTarget(target, state);
     const leadership = member === null ? undefined : leadershipOf(member.system);
     if (member === null || leadership === undefined) return 0;
-    if (leadership.leader(seen.report) === member.name) return 2;
-    return leadership.isSyncStandby?.(member.name, seen.report) ? 1 : 0;
+    if (leadership.leader(state.report) === member.name) return 2;
+    return leadership.isSyncStandby?.(member.name, state.report) ? 1 : 0;
   };
   return targets.toSorted((a, b) => rank(a) - rank(b));
 }
