@@ -19,7 +19,7 @@ type Fail = (problem: string, key?: string) => never;
 /** Parses a URL, an app object, or a list of either. Calls `fail` if the value is invalid. */
 export function parseApps(value: unknown, fail: Fail): readonly App[] {
   if (value === undefined || value === null) return [];
-  return (Array.isArray(value) ? value : [value]).map((one: unknown) => parseApp(one, fail));
+  return (Array.isArray(value) ? value : [value]).map((app: unknown) => parseApp(app, fail));
 }
 
 function parseApp(value: unknown, fail: Fail): App {

@@ -18,7 +18,7 @@ export type StackEvent = {
   /** A stable identifier such as `patroni.leader-changed`. Each is listed in manual/codes.md. */
   readonly code: EventCode;
   readonly text: string;
-  /** The fact that it states, used to merge duplicates from several sources; null if only one source reports it. */
+  /** The fact that the event states, used to merge duplicates from several sources; null if only one source reports it. */
   readonly fact: Fact | null;
   /** The affected component, such as the system of a container's member. Defaults to `source` if that is a system. */
   readonly system?: StackComponent | null;
@@ -73,10 +73,7 @@ export function sortEventsByTime(events: readonly StackEvent[]): readonly StackE
   return ordered;
 }
 
-/**
- * Returns an event's initiator (` · drill patroni-leader-kill`) or reporter (` · via etcd2`) as a suffix for its text.
- * Empty if that is unknown or already in the text. The result is not sanitised.
- */
+/** Returns an unsanitised suffix: ` · drill NAME` (initiator), ` · via etcd2` (reporter), or '' if it adds nothing. */
 export function eventAttribution({ by, text, subject }: Pick<StackEvent, 'by' | 'text' | 'subject'>): string {
   if (by === null || by === subject || text.includes(by)) return '';
   return ` · ${by.includes(' ') ? by : `via ${by}`}`;

@@ -1,4 +1,4 @@
-/** Shared formatters for numbers and text. They are pure, add no colour, and always render null as this dash. */
+/** Shared formatters for numbers and text. They are pure, add no colour, and render null as `missingValue`. */
 import stringWidth from 'string-width';
 import { singleWidthPattern } from './single-width.ts';
 
@@ -47,10 +47,10 @@ export function formatAge(ms: number | null): string {
 /** Formats a duration with up to two units: `14 s`, `2m 14s`, `3h 02m`. */
 export function formatElapsed(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
-  const two = (value: number) => String(value).padStart(2, '0');
+  const twoDigits = (value: number) => String(value).padStart(2, '0');
   if (seconds < 60) return `${seconds} s`;
-  if (seconds < 3600) return `${Math.floor(seconds / 60)}m ${two(seconds % 60)}s`;
-  return `${Math.floor(seconds / 3600)}h ${two(Math.floor((seconds % 3600) / 60))}m`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)}m ${twoDigits(seconds % 60)}s`;
+  return `${Math.floor(seconds / 3600)}h ${twoDigits(Math.floor((seconds % 3600) / 60))}m`;
 }
 
 function formatLargestUnit(seconds: number): string {
@@ -62,9 +62,7 @@ function formatLargestUnit(seconds: number): string {
 /** Formats a rounded number with thousands separators: `18 204`. */
 export function formatCount(value: number | null): string {
   if (value === null || !Number.isFinite(value)) return missingValue;
-  return Math.round(value)
-    .toString()
-    .replace(/\B(?=(\d{3})+$)/g, ' ');
+  return String(Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ' ');
 }
 
 /** Formats a rate: `0.4`, `41`, `1 204`. */
@@ -117,10 +115,10 @@ export function clip(text: string, columns: number, ellipsis = '…'): string {
   let kept = '';
   let used = 0;
   for (const { segment } of segmenter.segment(line)) {
-    const wide = stringWidth(segment);
-    if (used + wide > availableColumns) break;
+    const width = stringWidth(segment);
+    if (used + width > availableColumns) break;
     kept += segment;
-    used += wide;
+    used += width;
   }
   return kept + ellipsis;
 }

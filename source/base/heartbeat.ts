@@ -33,8 +33,6 @@ export function describeUnacknowledgedWrites(
   const why = beat?.why == null ? '' : `: ${sanitizeLine(beat.why)}`;
   // Only one write has been sent so far, so there is no duration to report.
   if (ms < 1_000) return { level: 'degraded', text: `did not acknowledge a test write${why}` };
-  return {
-    level: ms < downMs ? 'degraded' : 'down',
-    text: `has not acknowledged a test write for ${formatElapsed(ms)}${why}`,
-  };
+  const level = ms < downMs ? 'degraded' : 'down';
+  return { level, text: `has not acknowledged a test write for ${formatElapsed(ms)}${why}` };
 }

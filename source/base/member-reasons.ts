@@ -14,11 +14,10 @@ export function createReason(code: ReasonCode, level: Level, member: string | nu
 /** Formats a member's name with its role: `patroni2 (leader)`. */
 export const nameWithRole = (name: string, role: string | null): string => (role === null ? name : `${name} (${role})`);
 
-/** Options for describing a system's unresponsive members. */
 export type MemberReasonOptions<M> = {
   readonly system: SystemName;
   readonly role: (member: M) => string | null;
-  /** True if no member of the system can be read; an unresponsive member is then `isSystemUnknown` instead of `degraded`. */
+  /** True if no member of the system can be read; an unresponsive member is then `unknown` instead of `degraded`. */
   readonly isSystemUnknown: boolean;
   /** The tolerance, appended to the reason for the first failed member; null to omit it. */
   readonly canLose: number | null;
@@ -51,20 +50,16 @@ export function memberReasons<M extends AnyMember>(
 }
 
 /** Groups members that are starting or not yet polled into one reason each, instead of one per member. */
-function startupReasons(system: SystemName, members: readonly AnyMember[], unknown: boolean): readonly Reason[] {
+function startupReasons(system: SystemName, members: readonly AnyMember[], isUnknown: boolean): readonly Reason[] {
   return (['starting', 'pending'] as const).flatMap((presence) => {
     const names = members.filter((member) => member.presence === presence).map((member) => member.name);
     if (names.length === 0) return [];
     const [member, is, has] = names.length === 1 ? [names[0] ?? null, 'is', 'has'] : [null, 'are', 'have'];
-    const level = unknown ? 'unknown' : 'degraded';
+    const level = isUnknown ? 'unknown' : 'degraded';
+    const list = formatList(names);
     return presence === 'starting'
-      ? createReason(`${system}.member-starting`, level, member, `${formatList(names)} ${is} starting`)
-      : createReason(
-          `${system}.member-not-polled`,
-          'unknown',
-          member,
-          `${formatList(names)} ${has} not been polled yet`,
-        );
+      ? createReason(`${system}.member-starting`, level, member, `${list} ${is} starting`)
+      : createReason(`${system}.member-not-polled`, 'unknown', member, `${list} ${has} not been polled yet`);
   });
 }
 

@@ -30,13 +30,9 @@ export function hostOf(address: string): string {
 
 /** Returns the most frequent non-null value and its count (the first wins a tie); null if there is none. */
 export function mostFrequent<T>(values: readonly (T | null)[]): { readonly value: T; readonly votes: number } | null {
-  const groups = Map.groupBy(
-    values.filter((value) => value !== null),
-    (value) => value,
-  );
-  return (
-    [...groups].map(([value, { length }]) => ({ value, votes: length })).sort((a, b) => b.votes - a.votes)[0] ?? null
-  );
+  const known = values.filter((value) => value !== null);
+  const counts = [...Map.groupBy(known, (value) => value)].map(([value, { length }]) => ({ value, votes: length }));
+  return counts.sort((a, b) => b.votes - a.votes)[0] ?? null;
 }
 
 /** Returns the largest non-null value; null if there is none. */

@@ -22,7 +22,6 @@ export type MemberWithPresence<P extends ProbedMember<unknown>> = P & {
   readonly silentMs: number | null;
 };
 
-/** Joins members with their containers and determines the presence of each. */
 export function withPresence<P extends ProbedMember<unknown>>(
   members: readonly P[],
   snapshot: Snapshot,
@@ -38,11 +37,12 @@ export function withPresence<P extends ProbedMember<unknown>>(
 }
 
 /** Determines a member's presence from its reading and its container (null if unknown). */
-export function presenceOf(reading: Reading<unknown>, behind: Container | null): Presence {
-  if (reading.status === 'absent' || (behind !== null && behind.state !== 'running')) return 'gone';
+export function presenceOf(reading: Reading<unknown>, container: Container | null): Presence {
+  if (reading.status === 'absent' || (container !== null && container.state !== 'running')) return 'gone';
   if (reading.status === 'ok') return reading.value === null ? 'pending' : 'current';
   // The last response, if there is one, predates this start of the container.
-  if (behind?.health === 'starting' && (reading.at === null || reading.at < (behind.startedAt ?? 0))) return 'starting';
+  if (container?.health === 'starting' && (reading.at === null || reading.at < (container.startedAt ?? 0)))
+    return 'starting';
   if (reading.status === 'stale') return reading.value === null ? 'pending' : 'late';
   const kind = reading.problem?.kind;
   return kind === 'refused' || kind === 'closed' ? 'refusing' : 'silent';
@@ -92,19 +92,17 @@ function describeUnresponsive({ problem }: Reading<unknown>, silentMs: number | 
       return ['error', `rejected the status query: ${message}`];
     case 'timeout':
     case undefined:
-      return [
-        'unresponsive',
-        silentMs === null ? 'has never answered' : `has not answered for ${formatDuration(silentMs)}`,
-      ];
+      if (silentMs === null) return ['unresponsive', 'has never answered'];
+      return ['unresponsive', `has not answered for ${formatDuration(silentMs)}`];
     default:
       return ['error', `cannot be polled: ${message}`];
   }
 }
 
 /** Describes why a container is not running, as text to follow its name. */
-export function describeContainerProblem(behind: Container | null): string {
-  const exit = behind?.exitCode == null ? '' : ` (exit ${behind.exitCode})`;
-  switch (behind?.state) {
+export function describeContainerProblem(container: Container | null): string {
+  const exit = container?.exitCode == null ? '' : ` (exit ${container.exitCode})`;
+  switch (container?.state) {
     case 'exited':
       return `is stopped${exit}`;
     case 'paused':
@@ -137,14 +135,14 @@ export function rowReading(member: MemberWithPresence<ProbedMember<unknown>>, no
 }
 
 /** Explains why a reading is not ok, preferring the container's state as the cause; empty if it is ok. */
-export function rowErrorFields(reading: Reading<unknown>, behind: Container | null, now: number): ErrorFields {
+export function rowErrorFields(reading: Reading<unknown>, container: Container | null, now: number): ErrorFields {
   const { status, problem, at } = reading;
   if (status === 'ok') return {};
-  if (behind !== null && behind.state !== 'running') {
-    const exit = behind.state === 'exited' && behind.exitCode !== null ? ` (${behind.exitCode})` : '';
-    const ago = behind.finishedAt == null ? '' : ` ${formatDuration(now - behind.finishedAt)} ago`;
-    const state = behind.state === 'missing' ? 'is missing' : `${behind.state}${exit}${ago}`;
-    return { error: `container ${state}`, code: `not-running.${behind.state}` };
+  if (container !== null && container.state !== 'running') {
+    const exit = container.state === 'exited' && container.exitCode !== null ? ` (${container.exitCode})` : '';
+    const ago = container.finishedAt == null ? '' : ` ${formatDuration(now - container.finishedAt)} ago`;
+    const state = container.state === 'missing' ? 'is missing' : `${container.state}${exit}${ago}`;
+    return { error: `container ${state}`, code: `not-running.${container.state}` };
   }
   if (problem !== null) return { error: sanitizeLine(problem.message), code: errorCodeOf(problem) };
   if (at === null) return { error: 'not polled yet', code: 'precondition.not-polled' };

@@ -55,7 +55,7 @@ export type PatroniProbeResult = {
   /** According to this member, no member holds the leader key. */
   readonly clusterUnlocked: boolean;
   readonly failsafe: boolean;
-  /** When it last reached the DCS. */
+  /** When this member last reached the DCS (the distributed configuration store, such as etcd). */
   readonly dcsLastSeen: number | null;
   readonly tags: Readonly<Record<string, unknown>>;
   /** The replication connections of this primary. */
@@ -207,11 +207,7 @@ export type RedisCluster = {
 };
 
 /** One Sentinel's view, from SENTINEL MASTERS, REPLICAS, SENTINELS, CKQUORUM and INFO sentinel. */
-export type SentinelProbeResult = {
-  readonly myId: string;
-  readonly tilt: boolean;
-  readonly masters: readonly SentinelMaster[];
-};
+export type SentinelProbeResult = Readonly<{ myId: string; tilt: boolean; masters: readonly SentinelMaster[] }>;
 
 export type SentinelMaster = {
   readonly name: string;

@@ -28,10 +28,7 @@ export type ProbeHistory<T> = Omit<Reading<T>, 'status'>;
 const staleAfter = 1.5;
 const failedAfter = 2.5;
 
-/**
- * Derives a reading's status from its age: ok up to 1.5 intervals, stale up to 2.5, then failed. Any error other than a
- * timeout fails it immediately, since waiting would not help. A hung probe makes the reading stale by age alone.
- */
+/** Derives the status from the age. Any error but a timeout fails the reading at once: waiting would not help. */
 export function toReading<T>(history: ProbeHistory<T>, now: number, intervalMs: number, present: boolean): Reading<T> {
   return { ...history, status: present ? statusOf(history, now, intervalMs) : 'absent' };
 }

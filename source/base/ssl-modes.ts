@@ -12,7 +12,7 @@ export const requiresTls = (mode: SslMode | undefined): boolean => mode === 'req
 
 /** `source` names the flag or variable in the error. @throws StackError `usage` */
 export function sslModeOf(text: string, source: string): SslMode {
-  const mode = sslModes.find((one) => one === text);
+  const mode = sslModes.find((known) => known === text);
   if (mode !== undefined) return mode;
   const message = `invalid ${source} ${JSON.stringify(text)}: use one of ${sslModes.join(', ')}`;
   throw new StackError('usage.invalid-sslmode', message);

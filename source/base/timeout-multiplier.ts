@@ -23,7 +23,7 @@ export const latencyMultiplier = (): number =>
   Math.min(2 * maxLoadMultiplier, 1 + loadSources.roundTripMs() / roundTripStepMs);
 
 /** Sources of CPU load and network latency. Tests of hung members replace them to get fixed timeouts. */
-export const loadSources = { runnableProcesses: runnable, roundTripMs: maxRoundTripMs };
+export const loadSources = { runnableProcesses, roundTripMs: maxRoundTripMs };
 
 let lastSample = { at: Number.NEGATIVE_INFINITY, multiplier: 1 };
 
@@ -39,7 +39,7 @@ export const loadMultiplierFor = (running: number, processors: number): number =
   Math.min(maxLoadMultiplier, Math.max(1, running / processors / overloadPerCore));
 
 /** Runnable processes: the larger of the 1-minute load average and, on Linux, the current count (proc_loadavg(5)). */
-function runnable(): number {
+function runnableProcesses(): number {
   const [minute = 0] = loadavg();
   if (process.platform !== 'linux') return minute;
   return Math.max(minute, Number(/ (\d+)\//.exec(readFileSync('/proc/loadavg', 'utf8'))?.[1] ?? 0));

@@ -6,11 +6,7 @@ export const majorityOf = (size: number): number => Math.floor(size / 2) + 1;
 export const spareVotes = (healthy: number, needed: number): number => Math.max(0, healthy - needed);
 
 /** The parsed value of `synchronous_standby_names` (see the PostgreSQL documentation of that setting). */
-export type SyncNames = {
-  readonly mode: 'off' | 'on' | 'quorum';
-  readonly needed: number;
-  readonly names: readonly string[];
-};
+export type SyncNames = Readonly<{ mode: 'off' | 'on' | 'quorum'; needed: number; names: readonly string[] }>;
 
 /** Parses `a,b`, `2 (a,b)`, `FIRST 2 (a,b)`, `ANY 1 (a,"b c")`, `*` and the empty setting. */
 export function parseSyncNames(setting: string): SyncNames {
@@ -20,11 +16,8 @@ export function parseSyncNames(setting: string): SyncNames {
   const names = [...(match?.[3] ?? text).matchAll(/"((?:[^"]|"")*)"|[^,"\s]+/g)].map(
     (name) => name[1]?.replaceAll('""', '"') ?? name[0],
   );
-  return {
-    mode: match?.[1]?.toLowerCase() === 'any' ? 'quorum' : 'on',
-    needed: match === null ? 1 : Number(match[2]),
-    names,
-  };
+  const mode = match?.[1]?.toLowerCase() === 'any' ? 'quorum' : 'on';
+  return { mode, needed: match === null ? 1 : Number(match[2]), names };
 }
 
 /** The inputs that decide whether a Patroni cluster can elect a new leader. Only responsive members are counted. */

@@ -6,7 +6,7 @@ export type SystemName = keyof typeof systems;
 /** The role of a container; `backend` is the bundled sample application, and null is anything unrecognised. */
 export type ContainerRole = SystemName | 'backend' | null;
 
-/** The container label that sets the role explicitly. A value that is not a known role means that it has no role. */
+/** The container label that sets the role explicitly. With an unknown value, the container has no role. */
 export const systemLabel = 'paws-top.system';
 
 /** Docker's container states (API `State.Status`), plus `missing` for an expected container that does not exist. */

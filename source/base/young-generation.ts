@@ -1,6 +1,6 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-const size = (): number =>
+const currentSize = (): number =>
   getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')?.space_size ?? 0;
 
 /**
@@ -8,10 +8,10 @@ const size = (): number =>
  * a core. V8 also shrinks it when idle; if it could not grow back, garbage collection would stay three times slower.
  */
 export function limitYoungGenerationSize(): void {
-  const targetSize = size(); // the size reached during startup
+  const targetSize = currentSize(); // the size reached during startup
   let factor = 2;
   const adjustGrowth = (): void => {
-    const wanted = size() < targetSize ? 2 : 1;
+    const wanted = currentSize() < targetSize ? 2 : 1;
     if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
     factor = wanted;
   };

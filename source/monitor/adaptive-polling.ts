@@ -33,7 +33,7 @@ export function createAdaptivePolling() {
     const spent = Math.min(passed, Math.max(0, until - (countedAt ?? at)));
     budget = Math.min(budgetMs, Math.max(0, budget - spent) + passed * refillRate);
     countedAt = at;
-    if (budget < fastIntervalMs) until = at; // budget spent: poll normally until the next `wake`
+    if (budget < fastIntervalMs) until = at; // budget spent: poll normally until the next `startFastPolling`
   }
 
   function startFastPolling(at: number, elected = false): void {
@@ -44,21 +44,16 @@ export function createAdaptivePolling() {
   }
 
   return {
-    /** Starts fast polling because an event may change the state of the stack. */
-    startFastPolling: startFastPolling,
+    startFastPolling,
     /** Starts fast polling if a verdict has changed, and ends it once the stack is healthy. */
     onReport(report: Report, at: number): void {
       updateBudget(at);
-      const now = [report.verdict.level, ...systemNames.map((system) => report[system]?.verdict ?? '')].join(' ');
-      const changed = verdicts !== null && verdicts !== now;
-      verdicts = now;
+      const current = [report.verdict.level, ...systemNames.map((system) => report[system]?.verdict ?? '')].join(' ');
+      const changed = verdicts !== null && verdicts !== current;
+      verdicts = current;
       if (changed) startFastPolling(at);
-      if (report.verdict.level !== 'ok') {
-        healthySince = null;
-        return;
-      }
-      healthySince ??= at;
-      if (at - healthySince >= healthyForMs) until = Math.min(until, at);
+      healthySince = report.verdict.level === 'ok' ? (healthySince ?? at) : null;
+      if (healthySince !== null && at - healthySince >= healthyForMs) until = Math.min(until, at);
     },
     nextDelayMs: (at: number, defaultIntervalMs: number): number =>
       isPollingFast(at) ? Math.min(fastIntervalMs, defaultIntervalMs) : defaultIntervalMs,

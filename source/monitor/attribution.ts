@@ -16,13 +16,13 @@ export type InitiatorLookup = (
 
 type AttributionDependencies = {
   readonly findInitiator: InitiatorLookup;
-  readonly times: ReturnType<typeof createShutdownTracker>;
+  readonly shutdowns: ReturnType<typeof createShutdownTracker>;
   readonly containers: () => ReadonlyMap<string, Container>;
   readonly log: () => readonly StackEvent[];
 };
 
 /** Adds the time and the initiator to events, where neither the observed state nor the system itself provides them. */
-export function createAttribution({ findInitiator, times, containers, log }: AttributionDependencies) {
+export function createAttribution({ findInitiator, shutdowns, containers, log }: AttributionDependencies) {
   return {
     /** Gives a container event the engine's more accurate timestamp, and its initiator if known. */
     attributeContainerEvent(event: EventInput, events: readonly EngineEvent[]): EventInput {
@@ -32,7 +32,7 @@ export function createAttribution({ findInitiator, times, containers, log }: Att
         return container !== undefined && containerLabelOf(container) === event.subject;
       });
       if (found === undefined) return event;
-      const at = times.shutdownStartOf(found);
+      const at = shutdowns.shutdownStartOf(found);
       const by = findInitiator({ id: found.containerId, action: found.action }, at);
       return { ...event, at, by: by ?? (event.mark === 'cause' ? runningActionOn(log(), event.subject, at) : null) };
     },

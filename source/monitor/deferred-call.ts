@@ -15,7 +15,7 @@ export function createDeferredCall(run: () => void) {
       timer ??= setTimeout(flush, ms).unref();
     },
     /** Runs the callback immediately if it is scheduled. */
-    flush: flush,
+    flush,
     stop,
   };
 }

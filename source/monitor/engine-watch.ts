@@ -31,7 +31,7 @@ export type EngineWatchOptions = {
 
 const settleMs = 5; // a kill produces several events within a millisecond
 const retryMs = [250, 500, 1_000, 2_000];
-const heartbeatMs = 5_000;
+const pingIntervalMs = 5_000;
 
 export function watchEngine({ connect, now, onChange, onEvent = () => {} }: EngineWatchOptions): EngineWatch {
   const stopping = new AbortController();
@@ -81,7 +81,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
     const ended = new AbortController();
     const signal = AbortSignal.any([stopping.signal, ended.signal]);
     const opened = Promise.withResolvers<void>();
-    const touched = collect(current, signal);
+    const handleEvent = createEventBatcher(current, signal);
     const skew = current.skew();
     skew.catch(() => {}); // reported where it is awaited below
     const lost = Promise.withResolvers<never>();
@@ -93,7 +93,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
       for await (const event of current.events(signal, open)) {
         const at = event.at - (await skew).ms;
         // A network event has only the container's ID, so take the name from the known containers.
-        touched({ ...event, at, name: event.name || known.get(event.containerId)?.container.name || '' });
+        handleEvent({ ...event, at, name: event.name || known.get(event.containerId)?.container.name || '' });
       }
       throw new Error('the container engine closed its event stream');
     })();
@@ -106,7 +106,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
       failures = 0;
       publish([]);
       void resync();
-      await Promise.race([stream, lost.promise, heartbeat(current, signal)]);
+      await Promise.race([stream, lost.promise, pingPeriodically(current, signal)]);
     } finally {
       pingNow = () => {};
       ended.abort();
@@ -117,12 +117,12 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
   /** Inspects all containers again because events may have been missed, e.g. while one of several hosts was down. */
   async function catchUp(current: Engine): Promise<void> {
     if (view.state === 'connected') publish([]);
-    for (const { container } of [...(await current.list()), ...known.values()]) ticketFor(container.id);
+    for (const { container } of [...(await current.list()), ...known.values()]) markForInspection(container.id);
     await resync();
   }
 
   /** Batches events briefly, then inspects each affected container once. */
-  function collect(current: Engine, signal: AbortSignal): (event: EngineEvent) => void {
+  function createEventBatcher(current: Engine, signal: AbortSignal): (event: EngineEvent) => void {
     let pending: EngineEvent[] = [];
     let touched = new Set<string>();
     async function settle(): Promise<void> {
@@ -150,14 +150,14 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
     const before = known.get(event.containerId);
     const after = before === undefined ? null : applyContainerEvent(before, event);
     if (after !== null) known.set(event.containerId, after);
-    ticketFor(event.containerId);
+    markForInspection(event.containerId);
     return after !== null;
   }
 
   /** Inspects a container. A response that a newer event has made stale is dropped; a failed request is retried later. */
   async function reinspect(current: Engine, id: string): Promise<void> {
     if (dying.has(id)) return;
-    const ticket = ticketFor(id);
+    const ticket = markForInspection(id);
     try {
       const found = await current.inspect(id);
       if (pendingInspections.get(id) !== ticket) return;
@@ -169,7 +169,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
     }
   }
 
-  function ticketFor(id: string): symbol {
+  function markForInspection(id: string): symbol {
     const ticket = Symbol(id);
     pendingInspections.set(id, ticket);
     return ticket;
@@ -182,12 +182,12 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
     publish([]);
   }
 
-  async function heartbeat(current: Engine, signal: AbortSignal): Promise<never> {
+  async function pingPeriodically(current: Engine, signal: AbortSignal): Promise<never> {
     while (!signal.aborted) {
-      await pause(heartbeatMs, signal);
+      await pause(pingIntervalMs, signal);
       if (signal.aborted) break;
       await current.ping();
-      for (const [id, details] of known) if (mayChangeWithoutEvent(details)) ticketFor(id);
+      for (const [id, details] of known) if (mayChangeWithoutEvent(details)) markForInspection(id);
       await resync();
       dying.clear(); // a container that survived is inspected as running next time
       publish([]); // retries files in containers that were unreadable or not written yet

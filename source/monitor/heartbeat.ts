@@ -1,6 +1,6 @@
 import type { EventInput } from '../base/events.ts';
 import type { Member } from '../base/topology.ts';
-import type { DiscoveredStack } from '../engine/types.ts';
+import type { DiscoveredStack, MemberAccess } from '../engine/types.ts';
 import type { openHeartbeat } from '../heartbeat/heartbeat.ts';
 import type { sendTestWrite } from '../heartbeat/test-write.ts';
 import type { Report } from '../stack/report.ts';
@@ -10,7 +10,7 @@ import { systems } from '../systems/systems.ts';
 import type { TunnelProblemCheck } from './members/tunnel-problem.ts';
 
 export type HeartbeatOptions = {
-  /** Loads the heartbeat writer once there is a member to write to. null: write only when `sendTestWrite` is called. */
+  /** Loads the heartbeat writer once there is a member to write to. null: write only when `sendTestWrites` is called. */
   readonly open: (() => Promise<typeof openHeartbeat>) | null;
   readonly loadTestWrite: () => Promise<typeof sendTestWrite>;
   /** If true, write to any stack; otherwise only to the shipped stack. */
@@ -26,8 +26,8 @@ export function createHeartbeat(
   type Heartbeat = Awaited<ReturnType<typeof openHeartbeat>>;
   let opening: Promise<Heartbeat> | null = null;
   let opened: Heartbeat | null = null;
-  let access: DiscoveredStack['access'] = [];
-  let currentTargets: DiscoveredStack['access'] = [];
+  let access: readonly MemberAccess[] = [];
+  let currentTargets: readonly MemberAccess[] = [];
   let closed = false;
   let testWrites: Snapshot['heartbeat'] = {};
 
@@ -48,11 +48,8 @@ export function createHeartbeat(
       if (options === null || closed) return;
       const isIn = ({ system, name }: Member) => report[system]?.members.some((row) => row.name === name) === true;
       const targets = access.filter((target) => isIn(target.member) && tunnelProblemOf(target) === null);
-      if (
-        targets.length === currentTargets.length &&
-        targets.every((target, index) => target === currentTargets[index])
-      )
-        return;
+      const isUnchanged = (target: MemberAccess, index: number) => target === currentTargets[index];
+      if (targets.length === currentTargets.length && targets.every(isUnchanged)) return;
       // Failures of our own connection reveal nothing about the stack, so restart with the reachable members.
       if (currentTargets.some(tunnelProblemOf)) opened?.setMembers([]);
       currentTargets = targets;
@@ -73,11 +70,10 @@ export function createHeartbeat(
       const targets = access.filter(({ member }) => isLeader(member));
       if (options === null || targets.length === 0) return;
       const sendWrite = await options.loadTestWrite();
-      const result = await Promise.all(
-        targets.map(async (target) => [target.member.system, await sendWrite(target)] as const),
-      );
+      const writeTo = async (target: MemberAccess) => [target.member.system, await sendWrite(target)] as const;
+      const results = await Promise.all(targets.map(writeTo));
       // A write that could not be sent does not cancel an earlier one that failed.
-      testWrites = { ...testWrites, ...Object.fromEntries(result.filter(([, beat]) => beat !== null)) };
+      testWrites = { ...testWrites, ...Object.fromEntries(results.filter(([, beat]) => beat !== null)) };
     },
     async close(): Promise<void> {
       closed = true;

@@ -147,9 +147,9 @@ export function createTimeGrid() {
       if (open === null || (slot + 1) * seconds <= first) return Number.NaN;
       for (let from: HistoryTier = tier; from <= 2; from += 1) {
         const at = from as HistoryTier;
-        const there = slotOf(at, slot * seconds);
-        if (there < (oldest[at] ?? 0)) continue;
-        return at > 0 && there >= slotOf(at, open) ? Number.NaN : read(series, at, there);
+        const sourceSlot = slotOf(at, slot * seconds);
+        if (sourceSlot < (oldest[at] ?? 0)) continue;
+        return at > 0 && sourceSlot >= slotOf(at, open) ? Number.NaN : read(series, at, sourceSlot);
       }
       return Number.NaN;
     },

@@ -14,22 +14,22 @@ const empty: Points = [];
 /** More graphs than fit on a screen. The cache is cleared at this size and refilled on demand. */
 const maxCachedGraphs = 64;
 
-export type MetricSeriesSource<Line extends object> = {
+export type MetricSeriesSource<Series extends object> = {
   /** Returns the current second, or null if no data has been recorded yet. */
   currentSecond(): number | null;
   /** Returns a metric's series, or undefined if it has no data. A different object invalidates the cached graphs. */
-  seriesOf(key: string): Line | undefined;
+  seriesOf(key: string): Series | undefined;
   /** Returns the mean of a slot, or NaN for no data. Slots are `step` seconds long and numbered from the epoch. */
-  valueAt(line: Line, step: SlotSeconds, slot: number): number;
+  valueAt(series: Series, step: SlotSeconds, slot: number): number;
 };
 
 /**
  * Builds the sparklines and graphs as of any time in epoch ms (null: now). They end at the last complete five seconds,
  * so that the screen changes every five seconds rather than on every poll, which saves bandwidth on a slow connection.
  */
-export function createHistoryView<Line extends object>(source: MetricSeriesSource<Line>) {
-  const sparks = new WeakMap<Line, { readonly end: number; readonly points: Points }>();
-  const graphCache = new Map<string, { readonly line: Line; readonly graph: MetricGraph }>();
+export function createHistoryView<Series extends object>(source: MetricSeriesSource<Series>) {
+  const sparklineCache = new WeakMap<Series, { readonly end: number; readonly points: Points }>();
+  const graphCache = new Map<string, { readonly series: Series; readonly graph: MetricGraph }>();
 
   function historyAsOf(at: number | null): MetricHistory {
     const second = (): number | null => {
@@ -39,30 +39,30 @@ export function createHistoryView<Line extends object>(source: MetricSeriesSourc
 
     return {
       series(key) {
-        const line = source.seriesOf(key);
+        const series = source.seriesOf(key);
         const open = second();
-        if (line === undefined || open === null) return empty;
+        if (series === undefined || open === null) return empty;
         const end = Math.floor(open / bucketSeconds);
-        const known = sparks.get(line);
+        const known = sparklineCache.get(series);
         if (known?.end === end) return known.points;
-        const points = pointsBetween(end - keptBuckets, end, (slot) => source.valueAt(line, bucketSeconds, slot));
-        sparks.set(line, { end, points });
+        const points = pointsBetween(end - keptBuckets, end, (slot) => source.valueAt(series, bucketSeconds, slot));
+        sparklineCache.set(series, { end, points });
         return points;
       },
       graph(key, span) {
-        const line = source.seriesOf(key);
+        const series = source.seriesOf(key);
         const open = second();
         const step = stepOf[span];
-        if (line === undefined || open === null) return { stepMs: 1_000 * step, to: 0, points: empty };
+        if (series === undefined || open === null) return { stepMs: 1_000 * step, to: 0, points: empty };
         const every = Math.max(step, bucketSeconds);
         const end = (Math.floor(open / every) * every) / step;
         const to = 1_000 * step * end;
         const known = graphCache.get(`${span} ${key}`);
-        if (known?.line === line && known.graph.to === to) return known.graph;
-        const points = pointsBetween(end - pointsOf[span], end, (slot) => source.valueAt(line, step, slot));
+        if (known?.series === series && known.graph.to === to) return known.graph;
+        const points = pointsBetween(end - pointsOf[span], end, (slot) => source.valueAt(series, step, slot));
         const graph = { stepMs: 1_000 * step, to, points };
         if (graphCache.size >= maxCachedGraphs) graphCache.clear();
-        graphCache.set(`${span} ${key}`, { line, graph });
+        graphCache.set(`${span} ${key}`, { series, graph });
         return graph;
       },
       until: historyAsOf,

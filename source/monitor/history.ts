@@ -60,10 +60,7 @@ export function createHistory(intervalMs = 1_000) {
       let present = 0;
       forEachMetricRow(report, (kind, name, read) => {
         const key = `${kind}:${name}`;
-        const owner = owners.get(key) ?? {
-          series: trackedMetrics[kind].map(createMetricSeries),
-          lastSeenSecond: second,
-        };
+        const owner = owners.get(key) ?? { series: trackedMetrics[kind].map(createMetricSeries), lastSeenSecond: 0 };
         owners.set(key, owner);
         owner.lastSeenSecond = second;
         present += 1;

@@ -4,14 +4,14 @@ import type { ContainerDetails, DiscoveredStack } from '../engine/types.ts';
 
 /** Merges a new discovery result with the previous one, retaining missing members and last known addresses. */
 export const mergeDiscovery = (before: DiscoveredStack | null, found: DiscoveredStack): DiscoveredStack =>
-  before === null ? found : withAddresses(before, withMissing(before, found));
+  before === null ? found : keepOldAddresses(before, keepMissingMembers(before, found));
 
 /** Updates the container states without a new discovery. Returns the same object if nothing has changed. */
 export function withContainerStates(known: DiscoveredStack, details: readonly ContainerDetails[]): DiscoveredStack {
-  const now = new Map(details.map(({ container }) => [container.id, container]));
+  const byId = new Map(details.map(({ container }) => [container.id, container]));
   let changed = false;
   const containers = known.topology.containers.map((before) => {
-    const { state, health, exitCode, startedAt } = now.get(before.id) ?? before;
+    const { state, health, exitCode, startedAt } = byId.get(before.id) ?? before;
     if (state === before.state && health === before.health) return before;
     changed = true;
     return { ...before, state, health, exitCode, startedAt };
@@ -23,12 +23,10 @@ export function withContainerStates(known: DiscoveredStack, details: readonly Co
  * Docker releases a stopped container's IP address, but the Sentinels still refer to it by that address. A member
  * therefore keeps its old addresses until another member takes them.
  */
-function withAddresses(before: DiscoveredStack, { topology, access }: DiscoveredStack): DiscoveredStack {
+function keepOldAddresses(before: DiscoveredStack, { topology, access }: DiscoveredStack): DiscoveredStack {
   const previousMembers = new Map(before.topology.members.map((member) => [nameOf(member), member]));
   const missing = new Set(topology.containers.flatMap(({ name, state }) => (state === 'missing' ? name : [])));
-  const taken = new Set(
-    topology.members.flatMap(({ system, aliases }) => aliases.map((alias) => `${system}:${alias}`)),
-  );
+  const taken = new Set(topology.members.flatMap(({ system, aliases }) => aliases.map((name) => `${system}:${name}`)));
   const keep = (member: Member): Member => {
     const was = previousMembers.get(nameOf(member));
     const kept = (was?.aliases ?? []).filter((alias) => isIP(alias) && !taken.has(`${member.system}:${alias}`));
@@ -42,16 +40,11 @@ function withAddresses(before: DiscoveredStack, { topology, access }: Discovered
   };
 }
 
-/**
- * Keeps members whose container has disappeared in the list, marked as missing. This is skipped if a Compose profile is
- * known, because the compose file then defines the members.
- */
-function withMissing(before: DiscoveredStack, found: DiscoveredStack): DiscoveredStack {
+/** Keeps members whose container has disappeared, marked as missing, unless a Compose profile defines the members. */
+function keepMissingMembers(before: DiscoveredStack, found: DiscoveredStack): DiscoveredStack {
   if (found.topology.profile !== null) return found;
   const present = new Set(found.topology.containers.map(identity));
-  const gone = before.topology.containers.filter(
-    (container) => container.role !== null && !present.has(identity(container)),
-  );
+  const gone = before.topology.containers.filter((old) => old.role !== null && !present.has(identity(old)));
   if (gone.length === 0) return found;
   const members = new Set(found.topology.members.map(nameOf));
   const missing = before.access

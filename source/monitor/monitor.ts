@@ -5,7 +5,7 @@ import type { EventInput } from '../base/events.ts';
 import { latencyMultiplier, timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import { type Container, compareByName } from '../base/topology.ts';
 import type { ContainerDetails, DiscoveredStack, EngineEvent } from '../engine/types.ts';
-import { assessSnapshot as assess } from '../stack/assess.ts';
+import { assessSnapshot } from '../stack/assess.ts';
 import { engineEventToDifference } from '../stack/container-differences.ts';
 import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
 import type { Snapshot, UnhealedFault } from '../stack/snapshot.ts';
@@ -48,7 +48,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     (pushed) => {
       if (watch === null) return;
       log.add(pushed.map(attributePushedEvent), now());
-      if (pushed.some(isAlarming)) wake(pushed.some(({ mark }) => mark === 'elected'));
+      if (pushed.some(isAlarming)) startFastPolling(pushed.some(({ mark }) => mark === 'elected'));
       publish([]);
     },
     now,
@@ -57,17 +57,15 @@ export function createMonitor(options: MonitorOptions): Monitor {
   const heartbeat = createHeartbeat(options.heartbeat ?? null, addEvent, tunnelProblemOf);
   const members = createMemberPollers(openProbe, timeoutMs, now, tunnelProblemOf);
   const usage = createResourceUsageTracker(now);
-  const times = createShutdownTracker();
+  const shutdowns = createShutdownTracker();
   const { attributeContainerEvent, attributePushedEvent } = createAttribution({
     findInitiator: options.findInitiator ?? (() => null),
-    times,
+    shutdowns,
     containers: () => containers,
     log: () => log.events,
   });
-  const stranded = createStrandedClientTracker(
-    () => ({ ...watch, discovered, snapshot: store.get()?.snapshot }),
-    addEvent,
-  );
+  const getState = () => ({ ...watch, discovered, snapshot: store.get()?.snapshot });
+  const stranded = createStrandedClientTracker(getState, addEvent);
   let discovered: DiscoveredStack | null = null;
   let unhealed: readonly UnhealedFault[] = [];
   let sampledContainers: ReadonlySet<string> | null = null;
@@ -94,7 +92,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       view?.state === 'connected' && discovered !== null ? withContainerStates(discovered, details) : discovered;
     if (updated !== null && updated !== discovered) {
       setDiscovered(updated);
-      if (events.some(({ name }) => containers.has(name))) wake();
+      if (events.some(({ name }) => containers.has(name))) startFastPolling();
       publish(events);
     }
     discovering = discovering.then(async () => {
@@ -112,7 +110,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       const key = JSON.stringify([discovered?.topology, state, problem, hosts, error]);
       if (key === lastDiscoveryKey) return; // only unrelated containers changed
       lastDiscoveryKey = key;
-      if (events.some(({ name }) => containers.has(name))) wake();
+      if (events.some(({ name }) => containers.has(name))) startFastPolling();
       publish(events);
       if (events.some(({ action }) => action === 'start' || action === 'unpause')) void pollRound();
     });
@@ -163,7 +161,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     if (watch === null) return; // already stopped
     const at = now();
     const current = focusOnCluster(options.cluster, snapshot(at));
-    const report = assess(current);
+    const report = assessSnapshot(current);
     const known = log.events;
     if (settled) {
       const changes = eventsBetween(previous, report, at);
@@ -218,11 +216,11 @@ export function createMonitor(options: MonitorOptions): Monitor {
 
   /** Logs every container event on arrival; inspecting alone would merge two quick exits into one. */
   function onEvent(event: EngineEvent): void {
-    times.record([event]);
+    shutdowns.record([event]);
     const container = containers.get(event.name);
     if (container === undefined || !settled) return;
     // Ignore the network disconnect that accompanies a container's exit.
-    if (event.action.startsWith('network-') && times.hasEnded(event)) return;
+    if (event.action.startsWith('network-') && shutdowns.hasEnded(event)) return;
     const change = engineEventToDifference(container, event);
     if (change !== null) log.add([attributeContainerEvent({ ...change, at: event.at }, [event])], now());
   }
@@ -232,14 +230,14 @@ export function createMonitor(options: MonitorOptions): Monitor {
   }
 
   /** Switches to fast polling, so that the next changes are timed accurately. */
-  function wake(elected = false): void {
+  function startFastPolling(elected = false): void {
     scheduler.startFastPolling(elected);
     pushes.checkNow();
   }
 
   function addEvent(event: EventInput): void {
     log.add([event], now());
-    if (watch !== null && isAlarming(event)) wake();
+    if (watch !== null && isAlarming(event)) startFastPolling();
     if (watch !== null) publish([]);
   }
 

@@ -6,12 +6,11 @@ import { type ProbeResults, systems } from '../systems/systems.ts';
 /** The kinds of status query that a member can receive. PostgreSQL is queried separately from its Patroni. */
 export type ProbeKind = keyof ProbeResults;
 
-/** The probe loaders of all systems, by query kind. */
 const loaders = Object.assign({}, ...Object.values(systems).map(({ probes }) => probes)) as {
   readonly [Kind in ProbeKind]: () => Promise<OpenProbe<ProbeResults[Kind]>>;
 };
 
-/** Opens a probe for one member. It does not connect until the first `ask`. The timeout applies to each call. */
+/** Opens a probe for one member. It does not connect until the first `query`. The timeout applies to each call. */
 export async function openProbe<Kind extends ProbeKind>(
   probeKind: Kind,
   access: MemberAccess,

@@ -8,7 +8,7 @@ export type LoadSubscriptions = () => Promise<typeof openSystemSubscriptions>;
 
 /** Keeps the systems' event subscriptions open on the current members, and converts pushed messages to events. */
 export function createPushReceiver(
-  open: LoadSubscriptions | null,
+  load: LoadSubscriptions | null,
   emit: (events: readonly EventInput[]) => void,
   now: () => number = Date.now,
 ) {
@@ -32,8 +32,8 @@ export function createPushReceiver(
   return {
     follow(found: readonly MemberAccess[]): void {
       access = found;
-      if (open === null || closed || (subscriptions === null && found.length === 0)) return;
-      subscriptions ??= open().then((openPushes) => openPushes(enqueue));
+      if (load === null || closed || (subscriptions === null && found.length === 0)) return;
+      subscriptions ??= load().then((open) => open(enqueue));
       void subscriptions.then((opened) => !closed && opened.follow(access));
     },
     /** Prompts a check for changes in etcd, which does not push its own state. */

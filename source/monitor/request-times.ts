@@ -14,27 +14,21 @@ const settleMs = 2_000;
  * current. Engine events override inspected container state, unless none came recently or the stream was lost.
  */
 export function requestTimesOf(snapshot: Snapshot): RequestTimeLookup {
-  const oldest = (readings: readonly Reading<unknown>[]): number =>
-    Math.min(
-      snapshot.at,
-      ...readings.flatMap(({ status, at, tookMs }) => (status === 'ok' && at !== null ? [at - (tookMs ?? 0)] : [])),
-    );
+  const requestedAt = ({ status, at, tookMs }: Reading<unknown>): readonly number[] =>
+    status === 'ok' && at !== null ? [at - (tookMs ?? 0)] : [];
   const { engine } = snapshot;
   const isStreamSettled = engine.state === 'connected' && snapshot.at - engine.since > settleMs;
   return (source) => {
     if (source === 'docker') return isStreamSettled ? snapshot.at - settleMs : Number.POSITIVE_INFINITY;
     if (source === 'paws-top') return Number.POSITIVE_INFINITY;
     const { reportingDelay }: System = systems[source];
-    return (
-      oldest([source, reportingDelay?.of ?? source].flatMap((name) => readingsOf(snapshot, name))) -
-      (reportingDelay?.ms ?? 0)
-    );
+    const readings = [source, reportingDelay?.of ?? source].flatMap((name) => readingsOf(snapshot, name));
+    return Math.min(snapshot.at, ...readings.flatMap(requestedAt)) - (reportingDelay?.ms ?? 0);
   };
 }
 
 type ReadingsByKey = Readonly<Record<string, Reading<unknown> | undefined>>;
 
-/** Returns the readings of all queries to all members of a system. */
 const readingsOf = (snapshot: Snapshot, system: Name): readonly Reading<unknown>[] =>
   (snapshot[system] ?? []).flatMap((member) =>
     probeKeysOf(system).flatMap(({ key }) => (member as unknown as ReadingsByKey)[key] ?? []),

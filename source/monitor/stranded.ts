@@ -36,7 +36,7 @@ const maxSearchMs = 300_000;
 /** A pool may drop its connection after each error, so a stranded client is often seen without one. */
 const maxAbsenceMs = 30_000;
 
-/** Returns the current state and the engine connection, as far as they are available. */
+/** Returns the current state and the engine connection, if they are available. */
 type GetMonitorState = () => Partial<Pick<EngineWatch, 'engine' | 'details' | 'view'>> & {
   readonly snapshot: Snapshot | undefined;
   readonly discovered: DiscoveredStack | null;
@@ -44,8 +44,8 @@ type GetMonitorState = () => Partial<Pick<EngineWatch, 'engine' | 'details' | 'v
 type TimedLeaderChange = LeaderChange & { readonly at: number };
 type StrandedClientFinder = ReturnType<typeof createStrandedClientFinder>;
 
-const isAbout = ({ system, from }: LeaderChange, one: StrandedClient): boolean =>
-  one.system === system && one.member === from;
+const isAbout = ({ system, from }: LeaderChange, entry: StrandedClient): boolean =>
+  entry.system === system && entry.member === from;
 
 /** Local programs have their pid in their name (clients/programs.ts) and are found only on Linux. */
 function hasExited(client: string): boolean {
@@ -72,30 +72,29 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
   let sampling = Promise.resolve();
   const nextSample = createDeferredCall(() => enqueue(sample));
 
-  function emitInfo(code: EventCode, text: string, one?: StrandedClient): void {
-    const about = one === undefined ? { subject: null } : { system: one.system as Name, subject: one.client };
+  function emitInfo(code: EventCode, text: string, entry?: StrandedClient): void {
+    const about = entry === undefined ? { subject: null } : { system: entry.system as Name, subject: entry.client };
     emit({ at: Date.now(), source: 'paws-top', ...about, level: 'info', code, text });
   }
-  const failed = (error: unknown): void =>
-    emitInfo(
-      'client.check-failed',
-      `cannot check which members the clients are connected to: ${toProblem(error).message}`,
-    );
-  const findStranded = (one: StrandedClient, among = strandedNow) =>
-    among.find((other) => strandedClientKey(other) === strandedClientKey(one));
+  function onError(error: unknown): void {
+    const { message } = toProblem(error);
+    emitInfo('client.check-failed', `cannot check which members the clients are connected to: ${message}`);
+  }
+  const findStranded = (entry: StrandedClient, among = strandedNow) =>
+    among.find((other) => strandedClientKey(other) === strandedClientKey(entry));
 
-  function setStranded(now: readonly StrandedClient[]): void {
+  function setStranded(next: readonly StrandedClient[]): void {
     const before = strandedNow;
-    strandedNow = now;
-    for (const one of now) {
-      const was = findStranded(one, before);
-      if (was === undefined) lastSeen.set(strandedClientKey(one), performance.now());
-      if (was === undefined || was.writes !== one.writes)
-        emitInfo('client.stranded', describeStrandedClients([one])[0] ?? '', one);
+    strandedNow = next;
+    for (const entry of next) {
+      const was = findStranded(entry, before);
+      if (was === undefined) lastSeen.set(strandedClientKey(entry), performance.now());
+      if (was === undefined || was.writes !== entry.writes)
+        emitInfo('client.stranded', describeStrandedClients([entry])[0] ?? '', entry);
     }
-    for (const one of before.filter((was) => !findStranded(was))) {
-      lastSeen.delete(strandedClientKey(one));
-      emitInfo('client.recovered', `${one.client} is no longer stuck on the former leader ${one.member}`, one);
+    for (const entry of before.filter((was) => !findStranded(was))) {
+      lastSeen.delete(strandedClientKey(entry));
+      emitInfo('client.recovered', `${entry.client} is no longer stuck on the former leader ${entry.member}`, entry);
     }
   }
 
@@ -115,52 +114,48 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
         if (changes.length > 0)
           nextSample.schedule((isCheap ? rapidMs : null) ?? (isQuick ? quickMs : sampleIntervalMs));
       })
-      .catch(failed);
+      .catch(onError);
   }
 
   async function sample(finder: StrandedClientFinder, context: ClientLookupContext): Promise<void> {
     const { rapidSamplingMs, rapidSamplingPauseMs, createIntermittentClientDetector, isConnectedToLeader } =
       await import('./clients/sightings.ts');
     const { stranded: all, connectedToLeader } = await finder.locate(changes, context);
-    const found = all.filter((one) => findStranded(one) || writableLeaders.has(`${one.system} ${one.leader}`));
+    const found = all.filter((entry) => findStranded(entry) || writableLeaders.has(`${entry.system} ${entry.leader}`));
     const now = performance.now();
     seenSince = new Map(found.map(strandedClientKey).map((key) => [key, seenSince.get(key) ?? now]));
     sightings ??= createIntermittentClientDetector();
     const intermittent = sightings.add({ stranded: found, connectedToLeader }, now);
-    const isConfirmed = (one: StrandedClient): boolean =>
-      (now - (seenSince.get(strandedClientKey(one)) ?? now) >= minConnectedMs || intermittent.includes(one)) &&
-      changes.some((change) => isAbout(change, one) && now - change.at >= graceMs);
+    const isConfirmed = (entry: StrandedClient): boolean =>
+      (now - (seenSince.get(strandedClientKey(entry)) ?? now) >= minConnectedMs || intermittent.includes(entry)) &&
+      changes.some((change) => isAbout(change, entry) && now - change.at >= graceMs);
     const present = found
-      .filter((one) => findStranded(one) || isConfirmed(one))
-      .map((one) => ({ ...findStranded(one), ...one }));
-    for (const one of present) lastSeen.set(strandedClientKey(one), now);
-    const absentMs = (one: StrandedClient): number => now - (lastSeen.get(strandedClientKey(one)) ?? now);
+      .filter((entry) => findStranded(entry) || isConfirmed(entry))
+      .map((entry) => ({ ...findStranded(entry), ...entry }));
+    for (const entry of present) lastSeen.set(strandedClientKey(entry), now);
+    const absentMs = (entry: StrandedClient): number => now - (lastSeen.get(strandedClientKey(entry)) ?? now);
     // A disconnected client stays stranded until it is seen at the leader, exits, or is absent for `maxAbsenceMs`.
-    const absent = strandedNow.flatMap((one) => {
-      const leader = changes.find((change) => isAbout(change, one))?.to;
-      if (leader === undefined || findStranded(one, present)) return [];
-      const isOver =
-        isConnectedToLeader({ ...one, leader }, connectedToLeader) ||
-        absentMs(one) >= maxAbsenceMs ||
-        hasExited(one.client);
-      return isOver ? [] : [{ ...one, leader }];
+    const absent = strandedNow.flatMap((entry) => {
+      const leader = changes.find((change) => isAbout(change, entry))?.to;
+      if (leader === undefined || findStranded(entry, present)) return [];
+      if (isConnectedToLeader({ ...entry, leader }, connectedToLeader)) return [];
+      return absentMs(entry) >= maxAbsenceMs || hasExited(entry.client) ? [] : [{ ...entry, leader }];
     });
     const isUndecided =
-      absent.some((one) => absentMs(one) >= maxAbsenceMs - rapidSamplingMs) ||
-      sightings.unconfirmed().some((one) => !findStranded(one));
+      absent.some((entry) => absentMs(entry) >= maxAbsenceMs - rapidSamplingMs) ||
+      sightings.unconfirmed().some((entry) => !findStranded(entry));
     if (isUndecided) rapidMs = rapidSamplingPauseMs();
     // Sort the clients, so that the reason that lists them does not change with every sample.
     setStranded([...present, ...absent].sort((a, b) => strandedClientKey(a).localeCompare(strandedClientKey(b))));
-    changes = changes.filter(
-      (change) => now - change.at < maxSearchMs || strandedNow.some((one) => isAbout(change, one)),
-    );
+    const hasStrandedClient = (change: LeaderChange) => strandedNow.some((entry) => isAbout(change, entry));
+    changes = changes.filter((change) => now - change.at < maxSearchMs || hasStrandedClient(change));
     if (strandedNow.length === 0 || now - writesCheckedAt < sampleIntervalMs) return;
     // Check for writes concurrently with the next samples, because a member or its log may take seconds to respond.
     writesCheckedAt = Infinity;
     finder.withWrites(strandedNow, context).then((checked) => {
       writesCheckedAt = performance.now();
-      setStranded(strandedNow.map((one) => ({ ...findStranded(one, checked), ...one })));
-    }, failed);
+      setStranded(strandedNow.map((entry) => ({ ...findStranded(entry, checked), ...entry })));
+    }, onError);
   }
 
   /** Handles a leader change from before monitoring began. Any member may be the former leader, so evidence is required. */
@@ -170,12 +165,12 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
     context: ClientLookupContext,
   ): Promise<void> {
     const first = await finder.withWrites(await finder.stranded(candidates, context), context);
-    const causes = await Promise.all(first.map((one) => one.writes ?? finder.hasLed(one, context)));
-    if (!causes.includes(true)) return;
+    const evidence = await Promise.all(first.map((entry) => entry.writes ?? finder.hasLed(entry, context)));
+    if (!evidence.includes(true)) return;
     await sleep(minConnectedMs);
     const still = await finder.stranded(candidates, context);
-    const found = first.filter((one, index) => causes[index] && findStranded(one, still));
-    changes = [...changes, ...candidates.filter((change) => found.some((one) => isAbout(change, one)))];
+    const found = first.filter((entry, index) => evidence[index] && findStranded(entry, still));
+    changes = [...changes, ...candidates.filter((change) => found.some((entry) => isAbout(change, entry)))];
     setStranded([...strandedNow, ...found]);
   }
 
@@ -201,10 +196,8 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
             continue;
           }
           // A client that missed the previous change is still stranded, unless its member has become the leader again.
-          changes = [
-            ...changes,
-            { system, from: before.name, to, connections: before.connections, at: performance.now() },
-          ]
+          const latest = { system, from: before.name, to, connections: before.connections, at: performance.now() };
+          changes = [...changes, latest]
             .map((change) => (change.system === system && change.to === before.name ? { ...change, to } : change))
             .filter((change) => change.from !== change.to);
           sightings = null;

@@ -24,8 +24,8 @@ export function openSystemSubscriptions(onPush: (push: PushNotification) => void
     if (!closed) onPush(push);
   };
 
-  async function load(keep: NonNullable<System['subscribe']>): Promise<EventSubscription> {
-    const subscription = await keep(emit, checkNow);
+  async function load(subscribe: NonNullable<System['subscribe']>): Promise<EventSubscription> {
+    const subscription = await subscribe(emit, checkNow);
     opened.add(subscription);
     if (closed) subscription.close();
     else subscription.follow(access);

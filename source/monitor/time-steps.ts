@@ -3,10 +3,7 @@ import type { Incident } from '../stack/incidents.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { SnapshotHistory } from './types.ts';
 
-/**
- * Returns when an event was observed, in epoch ms by the local clock; snapshots from then on show its effect. For an
- * event from before monitoring began, returns the event's own time.
- */
+/** Returns when an event was observed, in local epoch ms; for an event from before monitoring began, its own time. */
 export function eventObservedAt({ id, at, seenAt }: StackEvent): number {
   return id < 0 ? at : seenAt;
 }
@@ -74,13 +71,13 @@ export function adjacentTime(
   const { range } = past;
   if (range === null) return null;
   if (unit === 'second') return adjacentSecond(past, at, direction);
-  const first = new Set(incidents.map(({ id }) => id));
+  const firstEventIds = new Set(incidents.map(({ id }) => id));
   const times = events
-    .filter(({ id }) => unit === 'event' || first.has(id))
+    .filter(({ id }) => unit === 'event' || firstEventIds.has(id))
     .map((event) => firstSnapshotTimeFrom(eventObservedAt(event), past))
     .filter((time) => isInDirection(time, at, direction) && time >= range.from && time <= range.to);
   if (times.length === 0) return null;
-  return times.reduce((one, other) => (isInDirection(one, other, direction) ? other : one));
+  return times.reduce((nearest, time) => (isInDirection(nearest, time, direction) ? time : nearest));
 }
 
 const isInDirection = (time: number, at: number, direction: 1 | -1): boolean =>

@@ -1,13 +1,10 @@
 import type { StackEvent } from '../base/events.ts';
-import { assessSnapshot as assess } from '../stack/assess.ts';
+import { assessSnapshot } from '../stack/assess.ts';
 import { type Incident, incidentsOf } from '../stack/incidents.ts';
 import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './time-steps.ts';
 import type { Monitor, StackView, TimeTravel } from './types.ts';
 
-/**
- * Navigates the history that the monitor has collected since it started. The live position shows `store`. At a past
- * position the monitor keeps running, but listeners are notified only of moves. Stepping past the end returns to live.
- */
+/** Navigates a running monitor's history. In the past, only moves notify listeners; stepping past the end goes live. */
 export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'>): TimeTravel {
   const listeners = new Set<() => void>();
   /** The past view being shown; null when live. */
@@ -27,7 +24,7 @@ export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'
     const events = latest.events.filter((event) => eventObservedAt(event) <= at);
     const incidents = incidentsUntil(at, latest.incidents, events);
     const history = latest.history.until(at);
-    pastView = { at, view: { snapshot, report: assess(snapshot), events, incidents, history } };
+    pastView = { at, view: { snapshot, report: assessSnapshot(snapshot), events, incidents, history } };
     notifyListeners();
   }
 
@@ -68,11 +65,9 @@ export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'
 /** Returns the incidents as they were known at `at`: those still ongoing then have no end yet. */
 function incidentsUntil(at: number, incidents: readonly Incident[], events: readonly StackEvent[]) {
   const begun = incidents.filter(({ from }) => from <= at);
-  const over = ({ to }: Incident): boolean => to !== null && to <= at;
-  if (begun.every(over)) return begun;
+  const isOver = ({ to }: Incident): boolean => to !== null && to <= at;
+  if (begun.every(isOver)) return begun;
   const rebuilt = incidentsOf(events);
   // An incident whose first events have been evicted from the log cannot be rebuilt.
-  return begun.flatMap((incident) =>
-    over(incident) ? incident : (rebuilt.find(({ id }) => id === incident.id) ?? []),
-  );
+  return begun.flatMap((known) => (isOver(known) ? known : (rebuilt.find(({ id }) => id === known.id) ?? [])));
 }

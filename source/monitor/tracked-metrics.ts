@@ -35,10 +35,7 @@ export function forEachMetricRow(
   report: Report,
   visit: (kind: MetricKind, owner: string, read: (metricIndex: number) => number | null) => void,
 ): void {
-  const visitRows = <Kind extends MetricKind>(
-    kind: Kind,
-    rows: readonly (Rows[Kind] & { readonly name: string })[],
-  ) => {
+  const visitRows = <Kind extends MetricKind>(kind: Kind, rows: readonly (Rows[Kind] & { name: string })[]) => {
     const list = trackedMetrics[kind];
     for (const row of rows) visit(kind, metricOwnerOf(row), (metricIndex) => list[metricIndex]?.read(row) ?? null);
   };
@@ -47,10 +44,10 @@ export function forEachMetricRow(
 }
 
 /** Returns one owner's metric values from a report, in list order. Empty if the report has no such row. */
-export function metricValuesOf(report: Report, of: MetricKind, owner: string): readonly (number | null)[] {
+export function metricValuesOf(report: Report, ownerKind: MetricKind, owner: string): readonly (number | null)[] {
   let found: readonly (number | null)[] = [];
   forEachMetricRow(report, (kind, name, read) => {
-    if (kind === of && name === owner) found = trackedMetrics[kind].map((_, index) => read(index));
+    if (kind === ownerKind && name === owner) found = trackedMetrics[kind].map((_, index) => read(index));
   });
   return found;
 }

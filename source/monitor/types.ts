@@ -92,10 +92,7 @@ export type RecordingControls = {
 };
 
 /** For `useSyncExternalStore`. `get` is null until the first snapshot. */
-export type MonitorStore = {
-  get(): StackView | null;
-  subscribe(listener: () => void): () => void;
-};
+export type MonitorStore = { get(): StackView | null; subscribe(listener: () => void): () => void };
 
 export type Monitor = {
   readonly store: MonitorStore;

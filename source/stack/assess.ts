@@ -13,10 +13,7 @@ import type { Snapshot, UnhealedFault } from './snapshot.ts';
 import { strandedReasons } from './stranded.ts';
 import { isSnapshotStale, verdictOf } from './verdict.ts';
 
-/**
- * Assesses a snapshot: a row for each container and member, and a verdict with reasons for each system and the whole
- * stack. This is a pure function, and its only clock is `snapshot.at`.
- */
+/** Builds the rows, and the verdicts of each system and the whole stack. It is pure: its only clock is `snapshot.at`. */
 export function assessSnapshot(snapshot: Snapshot): Report {
   const containers = assessContainers(snapshot);
   const assessed = assessSystems(snapshot);
@@ -91,12 +88,9 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
     if (first === null || others.length === 0) return first;
     return { ...first, others: others.flatMap((assessment) => assessment?.report ?? []) };
   };
-  return new Map(
-    systemNames.map((name) => [
-      name,
-      clustersOf(name).map((cluster) => ({ name: cluster.name, assessment: assess(name, cluster.snapshot) })),
-    ]),
-  );
+  const assessEachCluster = (name: Name): readonly AssessedCluster[] =>
+    clustersOf(name).map((cluster) => ({ name: cluster.name, assessment: assess(name, cluster.snapshot) }));
+  return new Map(systemNames.map((name) => [name, assessEachCluster(name)]));
 }
 
 /** Tags reasons with their cluster, and prefixes the text with its name unless the reason names a member. */
@@ -108,8 +102,6 @@ const reasonsOf = (cluster: string, assessment: SystemAssessment | null): readon
   }));
 
 function withUnknownIfStale(assessment: SystemAssessment | null | undefined, isStale: boolean) {
-  const assessSnapshot = assessment?.report ?? null;
-  return (assessSnapshot !== null && isStale ? { ...assessSnapshot, verdict: 'unknown' } : assessSnapshot) as
-    | ReportsBySystem[Name]
-    | null;
+  const report = assessment?.report ?? null;
+  return (report !== null && isStale ? { ...report, verdict: 'unknown' } : report) as ReportsBySystem[Name] | null;
 }

@@ -15,7 +15,7 @@ export function clustersIn<Kind extends Name>(
 ): readonly { readonly name: string; readonly report: ReportsBySystem[Kind] }[] {
   const several = (report.clusters ?? []).filter((cluster) => cluster.system === system);
   const all = several.length > 0 ? several : [report[system] ?? null].filter((only) => only !== null);
-  return all.map((one) => ({ name: 'name' in one ? one.name : '', report: one as unknown as ReportsBySystem[Kind] }));
+  return all.map((own) => ({ name: 'name' in own ? own.name : '', report: own as unknown as ReportsBySystem[Kind] }));
 }
 
 /** Returns the members of all of a system's clusters, each once, although a Sentinel may monitor several clusters. */
@@ -24,13 +24,10 @@ export function membersIn<Kind extends Name>(report: Report, system: Kind): read
   return [...new Map(rows.map((row) => [row.name, row])).values()];
 }
 
-/**
- * Returns an error message if a change is ambiguous because there are several clusters, each with its own leader and
- * tolerance; otherwise null. `of` lists the systems to be changed (default: all).
- */
-export function ambiguousClusterMessage({ clusters = [] }: Report, of: readonly (string | null)[] = systemNames) {
+/** Returns an error message if the `targets` of a change or their dependencies have several clusters; otherwise null. */
+export function ambiguousClusterMessage({ clusters = [] }: Report, targets: readonly (string | null)[] = systemNames) {
   const concerned = systemNames.flatMap((name) =>
-    of.includes(name) ? [name, ...((systems[name] as System).dependsOn ?? [])] : [],
+    targets.includes(name) ? [name, ...((systems[name] as System).dependsOn ?? [])] : [],
   );
   const names = [...new Set(clusters.filter(({ system }) => concerned.includes(system)).map(({ name }) => name))];
   if (names.length === 0) return null;
@@ -44,7 +41,7 @@ export function describeStackSize(report: Report): string {
   return length === 0 && members > 0 ? plural(members, 'member') : plural(length, 'container');
 }
 
-/** Narrows a report to one cluster. Systems that share its clustering keep their matching cluster (its Sentinels) or none. */
+/** Narrows a report to one cluster. Systems with the same clusters (Redis and Sentinel) are narrowed together. */
 export function narrowReportToCluster(report: Report, { system, name }: Pick<ClusterReport, 'system' | 'name'>) {
   const { clusters = [], ...rest } = report;
   const clusteringOf = (kind: Name) => (systems[kind] as System).clusters;
@@ -53,10 +50,7 @@ export function narrowReportToCluster(report: Report, { system, name }: Pick<Clu
   return { ...rest, ...Object.fromEntries(alike.map((other) => [other, own(other)])) } as Report;
 }
 
-/**
- * Narrows a snapshot to the named cluster, its dependencies, and the systems that do not have several clusters. Returns
- * null if no cluster has that name.
- */
+/** Keeps the named cluster, its dependencies and the single-cluster systems. Returns null if no cluster has that name. */
 export function narrowSnapshotToCluster(snapshot: Snapshot, name: string): Snapshot | null {
   const several = systemNames.flatMap((system) => {
     const clusters = (systems[system] as System).clusters?.(snapshot) ?? [];
@@ -64,25 +58,21 @@ export function narrowSnapshotToCluster(snapshot: Snapshot, name: string): Snaps
     // A single cluster may still match, because it can be the last one left of several.
     return clusters.length < 2 && match === undefined ? [] : [{ system, match }];
   });
-  const matches = several.filter((one) => one.match !== undefined);
+  const matches = several.filter(({ match }) => match !== undefined);
   if (matches.length === 0) return null;
   const dependencies = new Set(matches.flatMap(({ system }) => (systems[system] as System).dependsOn ?? []));
-  const others = several.filter((one) => one.match === undefined && !dependencies.has(one.system));
+  const others = several.filter(({ system, match }) => match === undefined && !dependencies.has(system));
   const without = { ...snapshot, ...Object.fromEntries(others.map(({ system }) => [system, null])) };
-  const kept = matches.reduce<Snapshot>((all, one) => intersectMembers(all, one.match?.snapshot ?? all), without);
+  const kept = matches.reduce<Snapshot>((all, { match }) => intersectMembers(all, match?.snapshot ?? all), without);
   const containersOf = (source: Snapshot) =>
     new Set(systemNames.flatMap((system) => (source[system] ?? []).map(({ container }) => container)));
-  const [here, before] = [containersOf(kept), containersOf(snapshot)];
-  return {
-    ...kept,
-    containers: snapshot.containers.filter((container) => here.has(container.name) || !before.has(container.name)),
-  };
+  const [after, before] = [containersOf(kept), containersOf(snapshot)];
+  return { ...kept, containers: snapshot.containers.filter((row) => after.has(row.name) || !before.has(row.name)) };
 }
 
-/** Keeps only the members that are in both snapshots. */
-function intersectMembers(one: Snapshot, other: Snapshot): Snapshot {
+function intersectMembers(first: Snapshot, other: Snapshot): Snapshot {
   const members = systemNames.map((system) => {
-    const names = new Set((one[system] ?? []).map(({ name }) => name));
+    const names = new Set((first[system] ?? []).map(({ name }) => name));
     const both = (other[system] ?? []).filter(({ name }) => names.has(name));
     return [system, both.length === 0 ? null : both];
   });

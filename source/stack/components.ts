@@ -7,27 +7,24 @@ import { systemByName, systems } from '../systems/systems.ts';
 const declaredDependencies = (name: Name): readonly StackComponent[] => (systems[name] as System).dependsOn ?? [];
 
 /** Returns the role name of the member that accepts a component's writes, such as `master`; null if it accepts none. */
-export const writerRoleOf = (part: StackComponent): string | null => systemByName(part)?.writes?.role ?? null;
-export const isWriteTarget = (part: StackComponent): boolean => writerRoleOf(part) !== null;
+export const writerRoleOf = (component: StackComponent): string | null => systemByName(component)?.writes?.role ?? null;
+export const isWriteTarget = (component: StackComponent): boolean => writerRoleOf(component) !== null;
 
 /** Returns the systems that a component depends on. Containers that are not cluster members may depend on any system. */
-export const componentDependenciesOf = (part: StackComponent): readonly StackComponent[] =>
-  part === 'containers'
+export const componentDependenciesOf = (component: StackComponent): readonly StackComponent[] =>
+  component === 'containers'
     ? systemNames
-    : systemNames.flatMap((name) => (name === part ? declaredDependencies(name) : []));
+    : systemNames.flatMap((name) => (name === component ? declaredDependencies(name) : []));
 
-/**
- * Returns the system that a component only exists to support, as the Sentinels support Redis: the component neither
- * accepts nor forwards writes, and that system depends on it. Returns null for a component that has its own incidents.
- */
-export const systemSupportedBy = (part: StackComponent): Name | null =>
-  systemByName(part)?.writes === undefined
-    ? (systemNames.find((name) => declaredDependencies(name).includes(part)) ?? null)
+/** Returns the system that a component only supports (Redis for the Sentinels); null if it has its own incidents. */
+export const systemSupportedBy = (component: StackComponent): Name | null =>
+  systemByName(component)?.writes === undefined
+    ? (systemNames.find((name) => declaredDependencies(name).includes(component)) ?? null)
     : null;
 
 /** Whether a supporting system, such as Sentinel, elects this component's leader. */
-export const hasExternalElector = (part: StackComponent): boolean =>
-  componentDependenciesOf(part).some((base) => systemSupportedBy(base) === part);
+export const hasExternalElector = (component: StackComponent): boolean =>
+  componentDependenciesOf(component).some((base) => systemSupportedBy(base) === component);
 
 /** Whether a cluster accepts writes; null if unknown, or if this kind of system never accepts writes. */
 export function isWritable(system: Name, report: SystemTypes['report']): boolean | null {

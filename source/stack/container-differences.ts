@@ -77,13 +77,11 @@ export function engineEventToDifference(
 
 const defaultNetworkName = /^(bridge|default|podman)$/;
 
-/** Whether the container was created with this network. The engine reports the first; Compose prefixes all with the project. */
+/** Whether the container was created with this network. `network` is only its first; Compose prefixes all with the project. */
 function isOwnNetwork({ project, network }: ComparedContainer, name: string | undefined): boolean {
   if (name === undefined || network === undefined || name === network || name === project) return true;
-  return (
-    (defaultNetworkName.test(network) && defaultNetworkName.test(name)) ||
-    (project != null && name.startsWith(`${project}_`))
-  );
+  if (defaultNetworkName.test(network) && defaultNetworkName.test(name)) return true;
+  return project != null && name.startsWith(`${project}_`);
 }
 
 const isRunning = ({ state }: ComparedContainer): boolean => state === 'running' || state === 'paused';

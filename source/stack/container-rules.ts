@@ -13,7 +13,7 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
   const members = new Set(systemNames.flatMap((system) => (snapshot[system] ?? []).map((member) => member.container)));
   const others = snapshot.containers.filter((container) => !members.has(container.name));
   return {
-    rows: snapshot.containers.map((container) => row(container, snapshot.at)),
+    rows: snapshot.containers.map((container) => containerRow(container, snapshot.at)),
     reasons: [...reasonsOf(others), ...noticesOf(snapshot.containers)],
   };
 }
@@ -43,12 +43,8 @@ function reasonsOf(containers: readonly SnapshotContainer[]): readonly Reason[] 
     const code: ReasonCode = `containers.${group[0].state === 'running' ? group[0].health : 'not-running'}`;
     const labels = group.map(containerLabelOf);
     if (labels.length <= 3) return labels.map((label) => createReason(code, 'degraded', label, `${label} ${problem}`));
-    return createReason(
-      code,
-      'degraded',
-      null,
-      `each of ${labels.length} containers (${formatList(labels)}) ${problem}`,
-    );
+    const text = `each of ${labels.length} containers (${formatList(labels)}) ${problem}`;
+    return createReason(code, 'degraded', null, text);
   });
 }
 
@@ -62,7 +58,7 @@ function describeProblem(container: SnapshotContainer): string | null {
   return describeContainerProblem(container);
 }
 
-function row(container: SnapshotContainer, now: number): ContainerRow {
+function containerRow(container: SnapshotContainer, now: number): ContainerRow {
   const isRunning = container.state === 'running' || container.state === 'paused';
   const status = isRunning ? container.usage.status : 'absent';
   const usage = status === 'ok' || status === 'stale' ? container.usage.value : null;

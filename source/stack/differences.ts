@@ -40,7 +40,7 @@ function differencesBetween({ report: previous, systems, levels }: DiffBaseline,
     ...hosts,
     ...containerDifferences(previous.containers, next.containers),
     ...systemDifferences(previous, next, systems),
-    ...verdicts.filter((line) => line !== engineVerdict),
+    ...verdicts.filter((event) => event !== engineVerdict),
   ];
 }
 

@@ -25,12 +25,8 @@ export function withOutageStart(incident: Incident, log: readonly StackEvent[]):
   );
   // Sentinels may declare the old master down after its successor has taken over.
   const isLateDetection = ({ detected }: IncidentSignal): boolean => detected && incident.outageMs !== 0;
-  const outageEvent =
-    events[
-      signals.findIndex(
-        (signal, index) => index > resumed && signal.acceptsWrites === false && !isLateDetection(signal),
-      )
-    ];
+  const startsOutage = (signal: IncidentSignal): boolean => signal.acceptsWrites === false && !isLateDetection(signal);
+  const outageEvent = events[signals.findIndex((signal, index) => index > resumed && startsOutage(signal))];
   // An event with a timestamp in the future means that the system clock has since been set back.
   if (outageEvent === undefined || outageEvent.seenAt > (events.at(-1)?.seenAt ?? 0)) return incident;
   const floor = Math.max(incident.from, events[resumed]?.at ?? 0);
@@ -38,9 +34,8 @@ export function withOutageStart(incident: Incident, log: readonly StackEvent[]):
   const within = (ms: number) => causes.filter(({ at }) => outageEvent.at - at <= ms);
   const { isTestWrite } = incidentSignalOf(outageEvent);
   const leader = isTestWrite ? null : lostLeader(events.slice(resumed + 1));
-  const leaderFaults = within(leaseWindowMs).filter(
-    (cause) => cause.subject === leader && isInEffect(cause, events, outageEvent),
-  );
+  const isLeaderFault = (cause: StackEvent) => cause.subject === leader && isInEffect(cause, events, outageEvent);
+  const leaderFaults = within(leaseWindowMs).filter(isLeaderFault);
   const recent = within(isTestWrite ? heartbeatWindowMs : pollWindowMs);
   if (leader !== null && leaderFaults.length > 0)
     return { ...incident, outageSince: Math.min(...timesOf(leaderFaults)) };

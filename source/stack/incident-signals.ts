@@ -57,8 +57,8 @@ function componentOf(event: StackEvent): StackComponent | null {
   const { system, source, fact } = event;
   const topic = fact?.topic ?? '';
   if (topic.startsWith(verdictTopicPrefix)) return topic.slice(verdictTopicPrefix.length) as StackComponent;
-  const { system: of = system } = factMeaningOf(event);
-  if (of !== undefined) return of;
+  const { system: component = system } = factMeaningOf(event);
+  if (component !== undefined) return component;
   return source === 'docker' || source === 'paws-top' ? null : source;
 }
 

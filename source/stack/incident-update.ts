@@ -61,9 +61,9 @@ function beganAt({ from }: Incident, { at }: StackEvent, { isProblem }: Incident
 }
 
 function withStart(incident: Incident, from: number): Incident {
-  const by = incident.from - from;
-  if (by === 0) return incident;
-  const phases = Object.entries(incident.phases).map(([phase, ms]) => [phase, ms === null ? null : ms + by]);
+  const shiftMs = incident.from - from;
+  if (shiftMs === 0) return incident;
+  const phases = Object.entries(incident.phases).map(([phase, ms]) => [phase, ms === null ? null : ms + shiftMs]);
   return { ...incident, from, phases: Object.fromEntries(phases) };
 }
 
@@ -90,9 +90,8 @@ function updateOutage(incident: Incident, at: number, signal: IncidentSignal): I
   const { outageSince, outageMs, from } = incident;
   if (signal.acceptsWrites === null || outageMs === null) return incident;
   if (signal.acceptsWrites) {
-    return outageSince === null || (incident.hasFailedWrite && !signal.isTestWrite)
-      ? incident
-      : endOutage(incident, outageSince, at);
+    const awaitsTestWrite = incident.hasFailedWrite && !signal.isTestWrite;
+    return outageSince === null || awaitsTestWrite ? incident : endOutage(incident, outageSince, at);
   }
   // This detection is about the old master; a new master may have taken over already, so do not start a second outage.
   if (outageSince !== null || (signal.detected && outageMs > 0)) return incident;

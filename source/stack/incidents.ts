@@ -20,13 +20,8 @@ export type Incident = {
   readonly to: number | null;
   /** A short description of the first symptom. It is shown in place of the cause when no cause is known. */
   readonly symptom?: string;
-  /** null if unknown. `code` is that of the causing event; `system` is set instead if that dependency failed. */
-  readonly cause: Readonly<{
-    code?: EventCode;
-    text: string;
-    by: string | null;
-    system?: StackComponent;
-  }> | null;
+  /** null if unknown. `code` is that of the causing event; if a dependency failed, `system` names it instead. */
+  readonly cause: Readonly<{ code?: EventCode; text: string; by: string | null; system?: StackComponent }> | null;
   /** Members that went down, stopped responding or changed their role. */
   readonly affected: readonly string[];
   /** Offsets from `from` in ms, as in a drill report; null if the phase was not observed. */
@@ -66,49 +61,46 @@ const maxEventsScanned = 1_000;
  * returns the same array if nothing changed.
  */
 export function updateIncidents(incidents: Incidents, event: StackEvent, log: Log = []): Incidents {
-  const sign = incidentSignalOf(event);
-  if (sign.component === null) return incidents;
-  const index = indexOfOpen(incidents, sign.component, sign.cause);
+  const signal = incidentSignalOf(event);
+  if (signal.component === null) return incidents;
+  const index = indexOfOpen(incidents, signal.component, signal.cause);
   const found = incidents[index];
   const current = found === undefined ? undefined : adjustForClockChange(event, found, log);
-  if (sign.level === null) {
+  if (signal.level === null) {
     if (current === undefined) return incidents;
     const floor = earliestStartOf(incidents, current.system, event);
-    return upsertIncident(incidents, index, addIncidentEvent(current, event, sign, floor, log));
+    return upsertIncident(incidents, index, addIncidentEvent(current, event, signal, floor, log));
   }
-  if (sign.level === 'ok') {
-    if (current === undefined || !current.open.includes(sign.component)) return incidents;
-    const updated = addIncidentEvent(current, event, sign, event.at, log);
-    const open = current.open.filter((part) => part !== sign.component);
+  if (signal.level === 'ok') {
+    if (current === undefined || !current.open.includes(signal.component)) return incidents;
+    const updated = addIncidentEvent(current, event, signal, event.at, log);
+    const open = current.open.filter((component) => component !== signal.component);
     const next = open.length > 0 ? { ...updated, open } : closeIncident({ ...updated, open }, event.at);
     return upsertIncident(incidents, index, next);
   }
   // The component is unknown because the engine is unreachable, which the engine's incident already covers.
-  if (sign.level === 'unknown' && sign.component !== 'engine' && indexOfOpen(incidents, 'engine', true) >= 0)
+  if (signal.level === 'unknown' && signal.component !== 'engine' && indexOfOpen(incidents, 'engine', true) >= 0)
     return incidents;
   // Do not split off a component that another system's incident already waits for, or that incident would never close.
   const isOtherSystem =
-    current !== undefined && current.system !== sign.component && !current.open.includes(sign.component);
-  const own =
-    isOtherSystem && precedingEvents(incidents, event, sign.component, log).some((one) => incidentSignalOf(one).cause);
-  if (current === undefined || own) return openIncident(incidents, event, sign.component, log);
-  const updated = addIncidentEvent(current, event, sign, event.at, log);
-  const open = [...new Set([...current.open, sign.component])];
+    current !== undefined && current.system !== signal.component && !current.open.includes(signal.component);
+  const preceding = isOtherSystem ? precedingEvents(incidents, event, signal.component, log) : [];
+  const hasOwnCause = preceding.some((earlier) => incidentSignalOf(earlier).cause);
+  if (current === undefined || hasOwnCause) return openIncident(incidents, event, signal.component, log);
+  const updated = addIncidentEvent(current, event, signal, event.at, log);
+  const open = [...new Set([...current.open, signal.component])];
   return upsertIncident(incidents, index, withDependencyCause({ ...updated, open }, incidents));
 }
 
 /** Derives incidents from an event log. To continue from known incidents (`after`), pass the first new index as `from`. */
-export function incidentsOf(
-  log: Log,
-  { after = [], from = 0 }: { readonly after?: Incidents; readonly from?: number } = {},
-): Incidents {
+export function incidentsOf(log: Log, { after = [], from = 0 }: { after?: Incidents; from?: number } = {}): Incidents {
   return log.slice(from).reduce((incidents, event) => updateIncidents(incidents, event, log), after);
 }
 
 /** Finds a component's open incident or, unless `strictly`, that of the system it serves (Redis for the Sentinels). */
-function indexOfOpen(incidents: Incidents, part: StackComponent, strictly: boolean): number {
-  const own = incidents.findLastIndex(({ system, to }) => to === null && system === part);
-  const served = strictly ? null : systemSupportedBy(part);
+function indexOfOpen(incidents: Incidents, component: StackComponent, strictly: boolean): number {
+  const own = incidents.findLastIndex(({ system, to }) => to === null && system === component);
+  const served = strictly ? null : systemSupportedBy(component);
   if (own >= 0 || served === null) return own;
   return incidents.findLastIndex(({ system, to }) => to === null && system === served);
 }
@@ -123,54 +115,55 @@ function upsertIncident(incidents: Incidents, index: number, next: Incident): In
   return sorted.toSpliced(Math.max(0, oldest), 1);
 }
 
-function openIncident(incidents: Incidents, event: StackEvent, part: StackComponent, log: Log): Incidents {
-  const floor = earliestStartOf(incidents, part, event);
-  const before = precedingEvents(incidents, event, part, log);
-  const signs = before.map((one) => ({ event: one, sign: incidentSignalOf(one) }));
-  const first = signs.find(({ sign }) => sign.isProblem)?.event ?? event;
+function openIncident(incidents: Incidents, event: StackEvent, component: StackComponent, log: Log): Incidents {
+  const floor = earliestStartOf(incidents, component, event);
+  const before = precedingEvents(incidents, event, component, log);
+  const problems = before.filter((earlier) => incidentSignalOf(earlier).isProblem);
+  const [first = event] = problems;
   let incident: Incident = {
     id: first.id,
-    system: part,
-    from: Math.max(floor, Math.min(event.at, ...signs.filter(({ sign }) => sign.isProblem).map((one) => one.event.at))),
+    system: component,
+    from: Math.max(floor, Math.min(event.at, ...problems.map(({ at }) => at))),
     to: null,
-    // A verdict event reads `CHANGE: REASON`. The parts are only displayed.
+    // A verdict event reads `CHANGE: REASON`. The extracted text is only displayed, never interpreted.
     symptom: stripTrailingParentheses(first === event ? event.text.replace(/^.*?: /, '') : first.text),
-    cause: part === 'engine' ? causeOf({ ...event, text: event.text.replace(/: .*/, ''), by: null }) : null,
+    cause: component === 'engine' ? causeOf({ ...event, text: event.text.replace(/: .*/, ''), by: null }) : null,
     affected: [],
     phases: { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null },
-    outageMs: isWriteTarget(part) ? 0 : null,
+    outageMs: isWriteTarget(component) ? 0 : null,
     outageSince: null,
-    open: [part],
+    open: [component],
     events: [],
   };
-  for (const one of signs) incident = addIncidentEvent(incident, one.event, one.sign, floor, log);
-  incident = addIncidentEvent(incident, event, incidentSignalOf(event), floor, log);
+  for (const next of [...before, event])
+    incident = addIncidentEvent(incident, next, incidentSignalOf(next), floor, log);
   return upsertIncident(incidents, -1, withDependencyCause(withStackWideCause(incident, event, log), incidents));
 }
 
 /** Returns the component's recent events from the first symptom on, except our own changes that had already ended. */
-function precedingEvents(incidents: Incidents, event: StackEvent, part: StackComponent, log: Log): Log {
-  const lastIds = incidents.flatMap(({ system, events }) => (system === part ? (events.at(-1) ?? 0) : []));
+function precedingEvents(incidents: Incidents, event: StackEvent, component: StackComponent, log: Log): Log {
+  const lastIds = incidents.flatMap(({ system, events }) => (system === component ? (events.at(-1) ?? 0) : []));
   const since = Math.max(0, ...lastIds);
   const end = log.findLastIndex(({ id }) => id < event.id);
   const found: StackEvent[] = [];
   let first = 0;
   for (let index = end; index >= Math.max(0, end - maxEventsScanned); index -= 1) {
-    const one = log[index];
-    if (one === undefined || one.id <= since || Math.abs(event.seenAt - one.seenAt) > causeWindowMs) break;
-    const sign = incidentSignalOf(one);
-    if (sign.component !== part || sign.level !== null || isAnnouncedActionOver(one, log, event.at)) continue;
-    found.unshift(one);
+    const earlier = log[index];
+    if (earlier === undefined || earlier.id <= since || Math.abs(event.seenAt - earlier.seenAt) > causeWindowMs) break;
+    const signal = incidentSignalOf(earlier);
+    if (signal.component !== component || signal.level !== null || isAnnouncedActionOver(earlier, log, event.at))
+      continue;
+    found.unshift(earlier);
     first += 1;
-    const begins = sign.cause || (sign.isProblem && event.at - one.at <= incidentLookbackMs);
+    const begins = signal.cause || (signal.isProblem && event.at - earlier.at <= incidentLookbackMs);
     if (begins) first = 0;
   }
   return found.slice(first);
 }
 
 /** Returns the earliest allowed start: the end of the previous incident. Future ends (clock set back) are ignored. */
-function earliestStartOf(incidents: Incidents, part: StackComponent, { seenAt }: StackEvent): number {
-  return incidents.findLast(({ system, to }) => system === part && to !== null && to <= seenAt)?.to ?? 0;
+function earliestStartOf(incidents: Incidents, component: StackComponent, { seenAt }: StackEvent): number {
+  return incidents.findLast(({ system, to }) => system === component && to !== null && to <= seenAt)?.to ?? 0;
 }
 
 /**
@@ -190,10 +183,10 @@ function withStackWideCause(incident: Incident, event: StackEvent, log: Log): In
   if (incident.cause !== null) return incident;
   const end = log.findLastIndex(({ id }) => id < event.id);
   for (let index = end; index >= Math.max(0, end - maxEventsScanned); index -= 1) {
-    const one = log[index];
-    if (one === undefined || Math.abs(event.seenAt - one.seenAt) > causeWindowMs) break;
-    if (one.mark === 'cause' && incidentSignalOf(one).component === null && !isAnnouncedActionOver(one, log, event.at))
-      return { ...incident, cause: causeOf(one) };
+    const earlier = log[index];
+    if (earlier === undefined || Math.abs(event.seenAt - earlier.seenAt) > causeWindowMs) break;
+    const isStackWide = earlier.mark === 'cause' && incidentSignalOf(earlier).component === null;
+    if (isStackWide && !isAnnouncedActionOver(earlier, log, event.at)) return { ...incident, cause: causeOf(earlier) };
   }
   return incident;
 }
@@ -202,11 +195,11 @@ function withStackWideCause(incident: Incident, event: StackEvent, log: Log): In
 function withDependencyCause(incident: Incident, incidents: Incidents): Incident {
   if (incident.cause !== null) return incident;
   const dependencies = componentDependenciesOf(incident.system);
-  const base = incidents.find(
+  const dependency = incidents.find(
     ({ system, to, outageSince }) => to === null && outageSince !== null && dependencies.includes(system),
   );
-  if (base === undefined) return incident;
-  const summary = `${base.system} has no ${writerRoleOf(base.system) ?? 'leader'}`;
-  const text = base.cause === null ? summary : `${summary}: ${base.cause.text}`;
-  return { ...incident, cause: { text, by: base.cause?.by ?? null, system: base.system } };
+  if (dependency === undefined) return incident;
+  const summary = `${dependency.system} has no ${writerRoleOf(dependency.system) ?? 'leader'}`;
+  const text = dependency.cause === null ? summary : `${summary}: ${dependency.cause.text}`;
+  return { ...incident, cause: { text, by: dependency.cause?.by ?? null, system: dependency.system } };
 }

@@ -1,10 +1,10 @@
+/** These types define the output of `status --json` and the data that the UI renders. Times are ms, sizes are bytes. */
 import type { ErrorFields } from '../base/errors.ts';
 import type { ReadingStatus } from '../base/reading.ts';
 import type { ConnectionRoute, ContainerState, Health, SystemName } from '../base/topology.ts';
 import type { BySystem, ReportsBySystem } from '../systems/systems.ts';
 import type { StrandedClient, UnhealedFault } from './snapshot.ts';
 
-/** These types define the output of `status --json` and the data that the UI renders. Times are ms, sizes are bytes. */
 export type Level = 'ok' | 'degraded' | 'down' | 'unknown';
 
 /** A stable identifier such as `patroni.no-leader`. Each is listed in manual/codes.md. */
@@ -116,12 +116,7 @@ export type SentinelRow = RowReading & {
   readonly latencyMs: number | null;
 };
 
-export type QuorumReport = {
-  readonly size: number;
-  readonly needed: number;
-  readonly healthy: number;
-  readonly canLose: number;
-};
+export type QuorumReport = Readonly<{ size: number; needed: number; healthy: number; canLose: number }>;
 
 export type EtcdReport = {
   readonly verdict: Level;
@@ -166,7 +161,7 @@ export type SentinelReport = {
   readonly members: readonly SentinelRow[];
 };
 
-/** The report of one of a system's several clusters. The system's own key has the same shape, for the first cluster. */
+/** The report of one of a system's several clusters. `report[system]` has the same shape and holds the first cluster. */
 export type ClusterReport = {
   readonly [Kind in SystemName]: { readonly system: Kind; readonly name: string } & ReportsBySystem[Kind];
 }[SystemName];

@@ -2,21 +2,12 @@ import { type ErrorCode, errorCodeOf, type Problem, StackError } from '../base/e
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { ResourceUsageSample } from '../base/probe-results.ts';
 import type { Reading } from '../base/reading.ts';
-import type { ConnectionRoute, Container, DashboardServer, SystemName } from '../base/topology.ts';
+import type { ConnectionRoute, Container, DashboardServer, Member, SystemName } from '../base/topology.ts';
 import type { HostStatus } from '../engine/types.ts';
 import type { BySystem, MembersBySystem } from '../systems/systems.ts';
 
 /** A member and its latest probe result. */
-export type ProbedMember<T> = {
-  readonly name: string;
-  readonly container: string;
-  readonly aliases: readonly string[];
-  /** Copied from the discovered `Member`. */
-  readonly cluster?: string;
-  readonly keptBy?: readonly string[];
-  readonly via: ConnectionRoute | null;
-  readonly reading: Reading<T>;
-};
+export type ProbedMember<T> = Omit<Member, 'system'> & Readonly<{ via: ConnectionRoute | null; reading: Reading<T> }>;
 
 /** A client that is still connected to the former leader and has no connection to the current leader. */
 export type StrandedClient = {

@@ -7,15 +7,15 @@ import type { Snapshot, StrandedClient } from './snapshot.ts';
 export const strandedClientKey = ({ system, member, client }: StrandedClient): string =>
   `${system} ${member} ${client}`;
 
-const short = (name: string): string => clip(name, 80);
+const clipName = (name: string): string => clip(name, 80);
 
 /** One message per pair of members: `backend still has 3 connections to patroni1 and none to the leader patroni2`. */
 export const describeStrandedClients = (stranded: readonly StrandedClient[]): readonly string[] =>
   [...Map.groupBy(stranded, ({ member, leader }) => `${member} and none to the leader ${leader}`)].map(
     ([where, group]) => {
-      const connections = group.reduce((sum, one) => sum + one.connections, 0);
-      const clientNames = formatList(group.map(({ client }) => short(client)));
-      const writers = group.flatMap(({ client, writes }) => (writes ? [short(client)] : []));
+      const connections = group.reduce((sum, client) => sum + client.connections, 0);
+      const clientNames = formatList(group.map(({ client }) => clipName(client)));
+      const writers = group.flatMap(({ client, writes }) => (writes ? [clipName(client)] : []));
       const tries = `; ${group.length > 1 ? formatList(writers) : 'it'} ${writers.length > 1 ? 'are' : 'is'} trying to write to ${group[0]?.member}`;
       return `${clientNames} still ${group.length > 1 ? 'have' : 'has'} ${plural(connections, 'connection')} to ${where}${writers.length > 0 ? tries : ''}`;
     },

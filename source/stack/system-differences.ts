@@ -40,7 +40,7 @@ const writableOf = (now: SystemTypes['report'], last: SystemTypes['report'] | un
  * unknown, only changes in responsiveness are reported. Added or removed systems are skipped.
  */
 export function systemDifferences(previous: Report, next: Report, known: KnownSystems): ChangeEvent[] {
-  const before = new Map(listClusters(previous).map((one) => [one.key, one.report]));
+  const before = new Map(listClusters(previous).map(({ key, report }) => [key, report]));
   const changesIn = ({ key, system, cluster, report: now }: ClusterEntry): readonly ChangeEvent[] => {
     const old = before.get(key);
     if (old === undefined || isUnknown(now) || hasRenamedMember(known[key] ?? old, now)) return [];
@@ -50,7 +50,7 @@ export function systemDifferences(previous: Report, next: Report, known: KnownSy
   const all = listClusters(next);
   return systemNames.flatMap((system) => [
     ...responsivenessChanges(system, membersIn(previous, system), membersIn(next, system)),
-    ...all.filter((one) => one.system === system).flatMap(changesIn),
+    ...all.filter((cluster) => cluster.system === system).flatMap(changesIn),
   ]);
 }
 
@@ -62,13 +62,13 @@ const hasRenamedMember = (old: SystemTypes['report'], now: SystemTypes['report']
 
 /** Scopes a difference to one cluster, so that its facts do not collide with those of other clusters. */
 function scopeToCluster(cluster: string, { fact, implies, text, subject, ...difference }: ChangeEvent): ChangeEvent {
-  const own = (one: Fact): Fact => ({ ...one, topic: `${one.topic}@${cluster}` });
+  const scope = (unscoped: Fact): Fact => ({ ...unscoped, topic: `${unscoped.topic}@${cluster}` });
   return {
     ...difference,
     subject,
     text: subject === null ? `${sanitizeLine(cluster)}: ${text}` : text,
-    ...(fact == null ? {} : { fact: own(fact) }),
-    ...(implies === undefined ? {} : { implies: implies.map(own) }),
+    ...(fact == null ? {} : { fact: scope(fact) }),
+    ...(implies === undefined ? {} : { implies: implies.map(scope) }),
   };
 }
 

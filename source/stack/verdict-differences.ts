@@ -6,7 +6,7 @@ import { isWriteTarget } from './components.ts';
 import type { ChangeEvent } from './differences.ts';
 import type { Level, Report } from './report.ts';
 
-const parts: readonly StackComponent[] = ['engine', ...systemNames, 'containers'];
+const components: readonly StackComponent[] = ['engine', ...systemNames, 'containers'];
 
 export const eventLevelByVerdict: Readonly<Record<Level, StackEvent['level']>> = {
   ok: 'good',
@@ -24,13 +24,13 @@ export function updateKnownLevels(next: Report, before: KnownLevels | null = nul
 }
 
 /**
- * Lists verdict changes: one per component (fact `verdict.PART`; null if an unhealthy component left the stack), and one
+ * Lists verdict changes: one per component (fact `verdict.NAME`; null if an unhealthy component left the stack), and one
  * for the stack (fact `verdict`) unless a component's change is identical. Either way, `whole` has the stack's level.
  */
 export function verdictDifferences(previous: Report, next: Report, was: KnownLevels): ChangeEvent[] {
   const is = levelsOf(next);
   const isStale = isStaleReport(next);
-  const changed = parts.flatMap((part) => {
+  const changed = components.flatMap((part) => {
     // A component that was removed counts as ok.
     const [from, to] = [was[part], is[part] ?? 'ok'];
     return from === undefined || from === to || (isStale && part !== 'engine') ? [] : [{ part, from, to }];

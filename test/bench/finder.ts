@@ -64,7 +64,7 @@ async function type(everyMs: number): Promise<(number | null)[]> {
 }
 
 function tableRow(what: string, times: readonly (number | null)[]): string {
-  const sorted = times.filter((time) => time !== null).sort((one, other) => one - other);
+  const sorted = times.filter((time) => time !== null).sort((a, b) => a - b);
   const at = (part: number) => (sorted[Math.min(sorted.length - 1, Math.floor(part * sorted.length))] ?? 0).toFixed(1);
   return `| ${what} | ${times.length} | ${times.length - sorted.length} | ${at(0.5)} | ${at(0.99)} | ${at(1)} |`;
 }

@@ -17,12 +17,12 @@ const out = new Console(process.stdout);
 const site = await createSite('10.211.4', ['far']);
 const {
   workstation,
-  servers: { far },
+  servers: { far: remote },
 } = site;
 const near = ['--host', 'ssh://far-direct'];
 const up = await workstation.cli(['up', 'full', ...near], { timeoutMs: 300_000 });
 if (up.code !== 0) throw new Error(up.stderr);
-far.link.roundTripMs = 200;
+remote.link.roundTripMs = 200;
 
 const folder = mkdtempSync('/tmp/paws-bench-');
 const logins = (): readonly string[] => globSync(`${folder}/*/control`);
@@ -31,7 +31,7 @@ async function watch(machine: Machine, args: readonly string[]) {
   const [begun, before] = [now(), logins()];
   const terminal = terminalOn(machine, args, { env: { TMPDIR: folder } });
   // ssh creates its control socket as soon as the login succeeds.
-  while (machine === workstation && logins().every((one) => before.includes(one))) await sleep(10);
+  while (machine === workstation && logins().every((login) => before.includes(login))) await sleep(10);
   const connected = now();
   const firstData = await terminal.waitFor(/etcd1 +running/, 60_000);
   const okAt = await terminal.waitFor(/● OK/, 60_000);
@@ -39,7 +39,7 @@ async function watch(machine: Machine, args: readonly string[]) {
 }
 
 const setups = [
-  ['local', far, []],
+  ['local', remote, []],
   ['ssh', workstation, near],
   ['ssh, 200 ms', workstation, ['--host', 'ssh://far']],
 ] as const;
@@ -90,7 +90,7 @@ for (const { setup, falseAlarms, before, terminal } of meters) {
   terminal.press('q');
 }
 
-const docker = new Docker({ socketPath: `/proc/${far.pid}/root/run/docker.sock` });
+const docker = new Docker({ socketPath: `/proc/${remote.pid}/root/run/docker.sock` });
 const flood = await startGenerator({ docker, rate: 10_000, seconds: 40 });
 const { terminal } = await watch(workstation, near);
 for (const key of ['/', 'flood', 'Enter', 'l']) terminal.press(key);

@@ -27,7 +27,7 @@ export async function listenToEngine(
   stream.on('data', (chunk: Buffer) => {
     const lines = (rest + chunk.toString()).split('\n');
     rest = lines.pop() ?? '';
-    for (const line of lines.filter((one) => one.trim() !== '')) {
+    for (const line of lines.filter((text) => text.trim() !== '')) {
       const { Action, Actor, timeNano } = JSON.parse(line);
       const describe = containerActions[Action];
       const service = Actor.Attributes['com.docker.compose.service'];
@@ -90,20 +90,20 @@ export async function keyChanges(url: string, from: number, to: number): Promise
   });
   const changes: KeyChange[] = [];
   let rest = '';
-  let seen = from;
+  let lastRevision = from;
   try {
     for await (const chunk of response.body ?? []) {
       const lines = (rest + Buffer.from(chunk).toString()).split('\n');
       rest = lines.pop() ?? '';
-      for (const line of lines.filter((one) => one.trim() !== '')) {
+      for (const line of lines.filter((text) => text.trim() !== '')) {
         for (const { type, kv } of JSON.parse(line).result.events ?? []) {
-          seen = Number(kv.mod_revision);
+          lastRevision = Number(kv.mod_revision);
           const key = Buffer.from(kv.key, 'base64').toString().slice(prefix.length);
           const value = type === 'DELETE' ? null : Buffer.from(kv.value ?? '', 'base64').toString();
-          if (['leader', 'failover', 'history'].includes(key)) changes.push({ revision: seen, key, value });
+          if (['leader', 'failover', 'history'].includes(key)) changes.push({ revision: lastRevision, key, value });
         }
       }
-      if (seen >= to) break;
+      if (lastRevision >= to) break;
     }
   } catch (error) {
     if (!ending.signal.aborted) throw error; // a timeout means there are no more changes

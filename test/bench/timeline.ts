@@ -170,13 +170,13 @@ const rows: readonly [what: string, expected: readonly string[], seen: readonly 
   ['masters (+switch-master)', switchesOf(sentinelLog), topicValues('redis.master', before.redis?.master)],
   [
     's_down of the master',
-    downTransitionsOf(sentinelLog, 'sdown').filter((one) => one.startsWith('+')),
-    flagged('sdown').filter((one) => one.startsWith('+')),
+    downTransitionsOf(sentinelLog, 'sdown').filter((transition) => transition.startsWith('+')),
+    flagged('sdown').filter((transition) => transition.startsWith('+')),
   ],
   [
     'o_down of the master',
-    downTransitionsOf(sentinelLog, 'odown').filter((one) => one.startsWith('+')),
-    flagged('odown').filter((one) => one.startsWith('+')),
+    downTransitionsOf(sentinelLog, 'odown').filter((transition) => transition.startsWith('+')),
+    flagged('odown').filter((transition) => transition.startsWith('+')),
   ],
 ];
 

@@ -10,7 +10,7 @@ import { project as ours } from './stack.ts';
 
 /** Opens the dependencies of actions for the real stack or another project, and closes them after `use` finishes. */
 export async function withActionDependencies<T>(
-  use: (means: ActionDependencies) => Promise<T>,
+  use: (dependencies: ActionDependencies) => Promise<T>,
   project = ours,
 ): Promise<T> {
   const { env } = process;

@@ -19,7 +19,7 @@ export type ActionDriver = {
   readonly timelineMessages: readonly string[];
   readonly stackState: () => StackState;
   /** Resolves when the stack state satisfies the condition. */
-  readonly until: (fulfilled: (seen: StackState) => boolean, what: string) => Promise<StackState>;
+  readonly until: (fulfilled: (state: StackState) => boolean, what: string) => Promise<StackState>;
   /** Runs an action with the given choice, or else the first one, as a user would. Resolves with the outcome. */
   readonly act: (id: string, how?: ActionOptions) => Promise<ActionRunResult>;
 };
@@ -47,7 +47,7 @@ export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, 
       stackState,
       until: (fulfilled, what) => dependencies.waitUntil(fulfilled, { timeoutMs: 60_000, what }),
       async act(id, { on, input = '', choice } = {}) {
-        const action = actions.list().find((one) => one.id === id);
+        const action = actions.list().find((candidate) => candidate.id === id);
         if (action === undefined) throw new Error(`unknown action "${id}"`);
         const targets = [targetOf(action, on ?? null, stackState())];
         // Retry, because one late response from a member can briefly block some actions.

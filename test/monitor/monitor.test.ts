@@ -10,10 +10,10 @@ import { healthySnapshot } from '../helpers/snapshots.ts';
 const names = ['redis1', 'redis2', 'redis3'];
 const statuses = new Map(healthySnapshot().redis?.map((member) => [member.name, member.reading.value]));
 
-/** Creates a monitor of Redis members only, each queried through `ask`. */
+/** Creates a monitor of Redis members only, each queried through `query`. */
 function watch(
   engine: FakeEngine,
-  ask: (name: string) => Promise<unknown>,
+  query: (name: string) => Promise<unknown>,
   {
     onDiscovery = () => {},
     intervalMs = 200,
@@ -39,7 +39,7 @@ function watch(
       };
     },
     openProbe: (async (_system: string, access: MemberAccess) => ({
-      query: () => ask(access.member.name),
+      query: () => query(access.member.name),
       close: () => {},
     })) as unknown as OpenMemberProbe,
     intervalMs,
@@ -58,11 +58,11 @@ const reading = (name: string) => redis().find((member) => member.name === name)
 test('a hung member becomes stale, then failed, without delaying the other members', async () => {
   let hung = false;
   const engine = fakeEngine(names.map((name) => details(name)));
-  const ask = (name: string) =>
+  const query = (name: string) =>
     hung && name === 'redis2'
       ? new Promise((_, reject) => setTimeout(() => reject(new StackError('timeout', 'no answer')), 200))
       : answer(name);
-  monitor = watch(engine, ask, { intervalMs: 1_000 });
+  monitor = watch(engine, query, { intervalMs: 1_000 });
   monitor.start();
   await expect.poll(() => names.map(reading)).toEqual(['ok', 'ok', 'ok']);
   const readings: (string | undefined)[] = [];

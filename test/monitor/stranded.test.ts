@@ -9,7 +9,7 @@ import { accessTo } from '../systems/fake-server.ts';
 const snapshot = healthySnapshot();
 const [former = '', leader = ''] = ['patroni2', 'patroni3'].map(
   (name) =>
-    `${snapshot.patroni?.find((one) => one.name === name)?.aliases.find((alias) => /^[\d.]+$/.test(alias))}:5432`,
+    `${snapshot.patroni?.find((member) => member.name === name)?.aliases.find((alias) => /^[\d.]+$/.test(alias))}:5432`,
 );
 
 beforeEach(() => {

@@ -8,10 +8,10 @@ const assess = (...modifiers: h.Modifier[]) => assessSnapshot(h.withChanges(h.he
 /** Lists the code and the member of each reason. */
 const reasonsOf = ({ verdict }: Report) => verdict.reasons.map(({ code, member }) => [code, member]);
 const adding =
-  (...boxes: Snapshot['containers'][number][]): h.Modifier =>
-  (snapshot) => ({ ...snapshot, containers: [...snapshot.containers, ...boxes] });
+  (...containers: Snapshot['containers'][number][]): h.Modifier =>
+  (snapshot) => ({ ...snapshot, containers: [...snapshot.containers, ...containers] });
 const forAllMembers = (change: (member: string) => h.Modifier): h.Modifier[] =>
-  h.healthySnapshot().containers.map((box) => change(box.service ?? ''));
+  h.healthySnapshot().containers.map((container) => change(container.service ?? ''));
 
 describe('the overall verdict', () => {
   test.each([
@@ -271,7 +271,7 @@ describe('containers', () => {
       (status: 'stale' | 'failed'): h.Modifier =>
       (snapshot) => ({
         ...snapshot,
-        containers: snapshot.containers.map((box) => ({ ...box, usage: { ...box.usage, status } })),
+        containers: snapshot.containers.map((container) => ({ ...container, usage: { ...container.usage, status } })),
       });
     const none = { cpuPercent: null, memoryBytes: null, receivedBytesPerSecond: null, sentBytesPerSecond: null };
     expect(assess(h.paused('backend'), usage('failed')).containers.at(-1)).toMatchObject({

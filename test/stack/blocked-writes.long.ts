@@ -13,7 +13,7 @@ const reasonTimeoutMs = 15_000;
 const waitForReason = (code: string, member: string, values = /./) =>
   eventually(async () => {
     const { verdict } = (await status()).report;
-    const reason = verdict.reasons.find((one) => one.code === code && one.member === member && values.test(one.text));
+    const reason = verdict.reasons.find((row) => row.code === code && row.member === member && values.test(row.text));
     if (reason === undefined) throw new Error(`the reasons are ${JSON.stringify(verdict.reasons)}`);
     return { level: reason.level, verdict: verdict.level };
   }, reasonTimeoutMs);

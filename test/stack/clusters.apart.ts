@@ -56,7 +56,7 @@ const brief = ({ system, name, verdict }: { system: string; name: string; verdic
 test('each cluster has its own verdict and tolerance, and the first one also fills the top-level keys of the report', async () => {
   const report = await stack.waitForReport(
     ({ verdict, clusters = [] }) =>
-      verdict.level === 'ok' && clusters.every((one) => !('canLose' in one) || one.canLose === 1),
+      verdict.level === 'ok' && clusters.every((cluster) => !('canLose' in cluster) || cluster.canLose === 1),
     150_000,
   );
   expect(report.clusters?.map(brief)).toEqual(

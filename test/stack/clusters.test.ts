@@ -17,8 +17,8 @@ const twoClusters = (first: Snapshot = singleCluster, second: Snapshot = singleC
   ...first,
   containers: [
     ...first.containers,
-    ...renamed(second.containers.filter(({ role }) => role === 'patroni')).map((box) => ({
-      ...box,
+    ...renamed(second.containers.filter(({ role }) => role === 'patroni')).map((container) => ({
+      ...container,
       role: 'patroni' as const,
     })),
   ],

@@ -5,7 +5,7 @@ import { healthySnapshot } from '../helpers/snapshots.ts';
 
 const rows = assessSnapshot(healthySnapshot()).containers;
 const row = (service: string) => {
-  const found = rows.find((one) => one.service === service);
+  const found = rows.find((row) => row.service === service);
   if (found === undefined) throw new Error(`no ${service}`);
   return found;
 };

@@ -69,7 +69,7 @@ test.each([
   polls.forEach((now, index) => {
     const result = containerDifferences(polls[index - 1] ?? now, now);
     log.add(
-      result.map((one) => ({ at: 0, ...one })),
+      result.map((event) => ({ at: 0, ...event })),
       10_000,
       () => 9_000,
     );

@@ -385,8 +385,8 @@ test('losing and regaining the engine produce one event each', () => {
 
 test('no failure produces the same event text twice', () => {
   const breaks = healthy.containers
-    .filter((box) => box.role !== 'backend')
-    .flatMap((box) => [h.stopped, h.paused, h.silent, h.missing].map((how) => how(box.service ?? '')));
+    .filter((container) => container.role !== 'backend')
+    .flatMap((container) => [h.stopped, h.paused, h.silent, h.missing].map((how) => how(container.service ?? '')));
   for (const modifier of breaks) {
     const texts = between(reportWith(), reportWith(modifier)).map(({ text }) => text);
     expect(new Set(texts).size).toBe(texts.length);

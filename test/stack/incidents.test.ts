@@ -7,8 +7,8 @@ import { eventOf } from '../helpers/events.ts';
 
 /** Builds a log from events in arrival order; `at` is in seconds. */
 const logOf = (...partial: readonly (Partial<StackEvent> & { readonly at: number })[]): StackEvent[] =>
-  partial.map((one, index) =>
-    eventOf({ id: index + 1, ...one, at: one.at * 1_000, seenAt: (one.seenAt ?? one.at) * 1_000 }),
+  partial.map((event, index) =>
+    eventOf({ id: index + 1, ...event, at: event.at * 1_000, seenAt: (event.seenAt ?? event.at) * 1_000 }),
   );
 
 const killed = (subject: string, system: StackComponent, at: number, more: Partial<StackEvent> = {}) =>
@@ -84,7 +84,7 @@ describe('a killed leader', () => {
     const during = incidentsOf(leaderKill.slice(0, 5))[0] as Incident;
     expect(during).toMatchObject({ to: null, outageSince: 100_000, open: ['patroni'] });
     const writable = incidentsOf(leaderKill.slice(0, 8))[0] as Incident;
-    const texts = [during, writable].flatMap((one) => [formatIncident(one), formatIncidentBrief(one)]);
+    const texts = [during, writable].flatMap((incident) => [formatIncident(incident), formatIncidentBrief(incident)]);
     expect(texts.map((text) => text.replace(/\d\d:\d\d:\d\d/, 'HH:MM:SS'))).toMatchSnapshot();
   });
 });

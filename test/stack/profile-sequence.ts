@@ -70,8 +70,8 @@ async function collectEngineEvents() {
 }
 
 /** Returns the new leader of each Patroni switchover or failover so far, from Patroni's history. */
-async function historyOf(means: ActionDependencies): Promise<readonly unknown[]> {
-  const access = await means.access();
+async function historyOf(dependencies: ActionDependencies): Promise<readonly unknown[]> {
+  const access = await dependencies.access();
   const answers = await Promise.all(
     patroniConnections(access).map((connection) =>
       fetch(`http://${connection.endpoint?.host}:${connection.endpoint?.port}/history`).then(
@@ -83,8 +83,8 @@ async function historyOf(means: ActionDependencies): Promise<readonly unknown[]>
   return answers.toSorted((a, b) => b.length - a.length)[0]?.map((line) => line[4]) ?? [];
 }
 
-export async function settingsOf(means: ActionDependencies) {
-  const access = await means.access();
+export async function settingsOf(dependencies: ActionDependencies) {
+  const access = await dependencies.access();
   const nodes = openRedisNodes(access);
   try {
     return {
@@ -98,9 +98,9 @@ export async function settingsOf(means: ActionDependencies) {
 }
 
 /** Waits until a switchover's temporary settings are gone, because Patroni reports the settings of its last loop. */
-export const waitForSettledSettings = (means: ActionDependencies) =>
+export const waitForSettledSettings = (dependencies: ActionDependencies) =>
   eventually(async () => {
-    const settings = await settingsOf(means);
+    const settings = await settingsOf(dependencies);
     return settings.syncNodeCount === null ? settings : null;
   }, 15_000);
 
@@ -117,18 +117,18 @@ const servicesWithAction = (engineEvents: readonly string[], action: string) =>
 
 /** Switches through these profiles under write load. Expects no data loss, short downtime and the planned steps. */
 export const runProfileSequence = (profiles: readonly string[]): Promise<void> =>
-  withActionDependencies(async (means) => {
-    await moveLeadersToThirdMembers(means);
-    const before = await waitForSettledSettings(means);
+  withActionDependencies(async (dependencies) => {
+    await moveLeadersToThirdMembers(dependencies);
+    const before = await waitForSettledSettings(dependencies);
     const writer = await startOutsideWriter();
     const events = await collectEngineEvents();
     try {
       for (const profile of profiles) {
-        const [plan, history] = [await planFor(profile), await historyOf(means)];
-        const master = means.stackState()?.report.redis?.master;
+        const [plan, history] = [await planFor(profile), await historyOf(dependencies)];
+        const master = dependencies.stackState()?.report.redis?.master;
         const begunAt = Date.now();
         const change = await changeTo(profile);
-        const { report } = await means.waitUntil((state) => isHealthyProfile(state, profile), {
+        const { report } = await dependencies.waitUntil((state) => isHealthyProfile(state, profile), {
           timeoutMs: 5_000,
           what: profile,
         });
@@ -145,7 +145,7 @@ export const runProfileSequence = (profiles: readonly string[]): Promise<void> =
           [],
         );
         const newLeaders = named('patroni-switchover').map(({ names }) => names[0]);
-        expect((await historyOf(means)).slice(history.length)).toEqual(newLeaders);
+        expect((await historyOf(dependencies)).slice(history.length)).toEqual(newLeaders);
         expect(report.redis?.master).toBe(named('redis-switchover')[0]?.names[0] ?? master);
 
         const outage = writer.gapsSince(begunAt);
@@ -165,7 +165,7 @@ export const runProfileSequence = (profiles: readonly string[]): Promise<void> =
       process.stdout.write(`written: ${JSON.stringify({ postgres, redis })}\n`);
       expect([postgres.lost, redis.lost]).toEqual([0, 0]);
       expect(Math.min(postgres.acked, redis.acked)).toBeGreaterThan(100);
-      await eventually(async () => expect(await settingsOf(means)).toEqual(before), 15_000);
+      await eventually(async () => expect(await settingsOf(dependencies)).toEqual(before), 15_000);
     } finally {
       events.close();
       await writer.remove();

@@ -52,7 +52,7 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
     eventually(() => events().find((event) => event.at >= since && isWanted(event)) ?? null, 15_000);
 
   const sentinels = access.filter(({ member }) => member.name === 'sentinel1' || member.name === 'sentinel2');
-  const sessions = sentinels.map((one) => openRedisSession(one, 2_000));
+  const sessions = sentinels.map((sentinel) => openRedisSession(sentinel, 2_000));
   onTestFinished(() => sessions.forEach((session) => void session.close()));
   const masterName = redis?.masterName ?? '';
   // A Sentinel that still sees a replica as master from the last failover would demote it right after its promotion.

@@ -21,11 +21,11 @@ function withoutUrlPassword(text: string): string {
 
 /** Hides every argument after one that mentions a secret, the rules of ACL SETUSER, and the arguments of scripts. */
 export function redactRedisCommand(args: readonly string[]): string {
-  const marked = args.findIndex((word) => mentionsSecret(word) || /^setuser$/i.test(word));
+  const marked = args.findIndex((arg) => mentionsSecret(arg) || /^setuser$/i.test(arg));
   // EVAL script numkeys key… arg…; EVALSHA and FCALL likewise.
   const lastKey = /^(eval|fcall)/i.test(args[0] ?? '') ? 2 + (Number(args[2]) || 0) : args.length;
   const lastVisible = Math.min(lastKey, marked < 0 ? args.length : marked);
-  return args.map((word, index) => (index > lastVisible ? '…' : redactArgument(word))).join(' ');
+  return args.map((arg, index) => (index > lastVisible ? '…' : redactArgument(arg))).join(' ');
 }
 
 /** Matches one shell argument, including its quoted parts; a quote may be unterminated. */

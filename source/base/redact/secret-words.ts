@@ -11,5 +11,5 @@ export const separateWords = (text: string): string => text.replace(/([a-z])(?=[
 
 /** Whether the text contains a term that suggests a secret. */
 export function mentionsSecret(text: string): boolean {
-  return [text, separateWords(text)].some((form) => [fragments, logins, parts].some((words) => words.test(form)));
+  return [text, separateWords(text)].some((form) => [fragments, logins, parts].some((pattern) => pattern.test(form)));
 }

@@ -11,10 +11,11 @@ import type { ProgramSocket } from './programs.ts';
 export function containersByAddress(containers: readonly ContainerDetails[]): ReadonlyMap<string, string> {
   const all = withReplicaNames(containers).flatMap(({ container, networks }) =>
     networks
-      .flatMap(({ address, ipv6 }) => [address, ipv6].filter((at) => at != null))
-      .map((at) => ({ at, name: displayName(container) })),
+      .flatMap(({ address, ipv6 }) => [address, ipv6].filter((ip) => ip != null))
+      .map((ip) => ({ ip, name: displayName(container) })),
   );
-  return new Map([...Map.groupBy(all, ({ at }) => at)].map(([at, of]) => [at, formatList(of.map(({ name }) => name))]));
+  const byAddress = [...Map.groupBy(all, ({ ip }) => ip)];
+  return new Map(byAddress.map(([ip, group]) => [ip, formatList(group.map(({ name }) => name))]));
 }
 
 /** Returns this host's IP addresses, including container bridges: clients of a published port appear to come from those. */
@@ -56,9 +57,8 @@ export function programsBySession(
   queriedAtUptimeS: number,
 ): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
-  const unmatched = new Map(
-    sockets.filter(({ established }) => established).map(({ port, program }) => [port, program]),
-  );
+  const connected = sockets.filter(({ established }) => established);
+  const unmatched = new Map(connected.map(({ port, program }) => [port, program]));
   for (const { id, port } of sessions) {
     const program = unmatched.get(port ?? 0);
     if (program !== undefined) names.set(id, program.name);
@@ -69,9 +69,10 @@ export function programsBySession(
       ? []
       : [{ name: first.name, ageMs: (queriedAtUptimeS - first.startedS) * 1_000, connections: 1 + more.length }],
   );
-  const proxied = sessions.filter((one) => !names.has(one.id) && !isLocalSession(one));
+  const proxied = sessions.filter((session) => !names.has(session.id) && !isLocalSession(session));
   for (const { id, ageMs } of proxied.sort((a, b) => b.ageMs - a.ageMs)) {
-    const [first, second, ...more] = programs.filter((one) => one.connections > 0 && one.ageMs + slackMs >= ageMs);
+    const candidates = programs.filter((program) => program.connections > 0 && program.ageMs + slackMs >= ageMs);
+    const [first, second, ...more] = candidates;
     if (first === undefined) continue;
     if (second === undefined) first.connections -= 1;
     const others = more.length > 0 ? `one of ${more.length + 1} more` : second?.name;

@@ -40,7 +40,7 @@ export function createLocalProgramFinder({ catchesBrief = false } = {}) {
     for (const inode of missing) known.set(inode, held.get(inode) ?? found.get(inode) ?? null);
     owners = known;
     const listeners = listening.flatMap(({ inode }) => known.get(inode) ?? []);
-    servers = [...new Map(listeners.map((one) => [one.pid, one])).values()].slice(0, maxServers);
+    servers = [...new Map(listeners.map((owner) => [owner.pid, owner])).values()].slice(0, maxServers);
     return sockets.flatMap((socket) => {
       const program = known.get(socket.inode)?.program;
       return program === undefined ? [] : [{ ...socket, program }];
@@ -49,11 +49,10 @@ export function createLocalProgramFinder({ catchesBrief = false } = {}) {
 }
 
 /** Parses the rows of /proc/net/tcp that are in state LISTEN (0A). */
-const listeningIn = (table: string): readonly Pick<TcpConnectionEnd, 'uid' | 'inode'>[] =>
-  [...table.matchAll(/^ *\d+: \S+ \S+ 0A \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm)].map(([, uid, inode = '']) => ({
-    uid: Number(uid),
-    inode,
-  }));
+function listeningIn(table: string): readonly Pick<TcpConnectionEnd, 'uid' | 'inode'>[] {
+  const rows = table.matchAll(/^ *\d+: \S+ \S+ 0A \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm);
+  return [...rows].map(([, uid, inode = '']) => ({ uid: Number(uid), inode }));
+}
 
 function socketsHeldBy(owner: Owner): readonly (readonly [string, Owner])[] {
   const folder = `/proc/${owner.pid}/fd`;

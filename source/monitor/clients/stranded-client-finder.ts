@@ -9,13 +9,8 @@ import { systems } from '../../systems/systems.ts';
 import { accessForPeer, containersByAddress, ownAddresses, programsBySession } from './names.ts';
 import { createLocalProgramFinder } from './programs.ts';
 
-/** A leader change. `connections` holds the endpoints from before it, because a stopped container has no address or port. */
-export type LeaderChange = {
-  readonly system: Name;
-  readonly from: string;
-  readonly to: string;
-  readonly connections: readonly MemberAccess[];
-};
+/** `connections` holds the endpoints from before the change, because a stopped container has no address or port. */
+export type LeaderChange = Readonly<{ system: Name; from: string; to: string; connections: readonly MemberAccess[] }>;
 
 export type ClientLookupContext = {
   readonly engine: Pick<Engine, 'peers' | 'logs'>;
@@ -42,7 +37,6 @@ export const fallbackOnStackError =
     throw error;
   };
 
-/** Finds stranded clients by checking which client is connected to which member. */
 export function createStrandedClientFinder() {
   const programs = createLocalProgramFinder({ catchesBrief: true });
 
@@ -58,17 +52,17 @@ export function createStrandedClientFinder() {
       return isClient ? [{ id, pid, client: displayName(clientContainer) }] : [];
     });
     const inContainers = await Promise.all(
-      clientContainers.map(async (clientContainer) => ({
-        client: clientContainer.client,
-        peers: await engine.peers(clientContainer).catch(fallbackOnStackError([])),
+      clientContainers.map(async (container) => ({
+        client: container.client,
+        peers: await engine.peers(container).catch(fallbackOnStackError([])),
       })),
     );
     const local = Map.groupBy(await programs(isRelevantPeer), ({ program }) => program.name);
-    return [...inContainers, ...[...local].map(([client, of]) => ({ client, peers: of.map(({ peer }) => peer) }))];
+    return [...inContainers, ...[...local].map(([client, own]) => ({ client, peers: own.map(({ peer }) => peer) }))];
   }
 
   function memberOf({ system, member }: StrandedClient, { engine, snapshot, access }: ClientLookupContext) {
-    const connection = access.find((one) => one.member.system === system && one.member.name === member);
+    const connection = access.find((other) => other.member.system === system && other.member.name === member);
     const id = snapshot.containers.find(({ name }) => name === connection?.member.container)?.id ?? '';
     const { clients }: System = systems[system as Name];
     return { connection, log: { engine, id }, clients };
@@ -85,9 +79,8 @@ export function createStrandedClientFinder() {
       const among = (all: readonly MemberAccess[]) => accessForPeer(all.filter(inSystem), peer, own);
       return (among(context.access) ?? among(connections))?.member.name;
     };
-    const clients = await clientsOf(context, (peer) =>
-      changes.some((change) => memberNameAt(change, peer) !== undefined),
-    );
+    const isMember = (peer: string) => changes.some((change) => memberNameAt(change, peer) !== undefined);
+    const clients = await clientsOf(context, isMember);
     const stranded = changes.flatMap((change) => {
       // Containers of one service share a name, but each is checked separately.
       const held = clients.flatMap(({ client, peers }) => {
@@ -115,8 +108,8 @@ export function createStrandedClientFinder() {
     async withWrites(stranded: StrandedClients, context: ClientLookupContext): Promise<StrandedClients> {
       const own = ownAddresses();
       const byAddress = containersByAddress(context.details);
-      const writersAt = async (one: StrandedClient): Promise<readonly (string | undefined)[]> => {
-        const { connection, log, clients } = memberOf(one, context);
+      const writersAt = async (client: StrandedClient): Promise<readonly (string | undefined)[]> => {
+        const { connection, log, clients } = memberOf(client, context);
         const { sessions, writing } = (await clients?.()) ?? {};
         if (connection === undefined || sessions === undefined || writing === undefined) return [];
         const probe = sessions(connection, timeoutMs);
@@ -126,24 +119,24 @@ export function createStrandedClientFinder() {
         const sockets =
           local.length === 0 ? [] : await programs((peer) => accessForPeer([connection], peer, own) !== undefined);
         const names = programsBySession(local, sockets, queriedAtUptimeS);
-        return (await writing(all, connection, log)).map(
-          ({ id, address }) => byAddress.get(address ?? '') ?? names.get(id),
-        );
+        const writingSessions = await writing(all, connection, log);
+        return writingSessions.map(({ id, address }) => byAddress.get(address ?? '') ?? names.get(id));
       };
       const byMember = [...Map.groupBy(stranded, ({ system, member }) => `${system} ${member}`).values()];
-      const each = byMember.map(async (of): Promise<StrandedClients> => {
-        const unchecked = of.find(({ writes }) => writes === undefined);
+      const checked = byMember.map(async (group): Promise<StrandedClients> => {
+        const unchecked = group.find(({ writes }) => writes === undefined);
         const writers =
           unchecked === undefined ? [] : await writersAt(unchecked).catch(fallbackOnStackError<readonly string[]>([]));
-        return of.map((one) => (writers.includes(one.client) ? { ...one, writes: true } : one));
+        return group.map((entry) => (writers.includes(entry.client) ? { ...entry, writes: true } : entry));
       });
-      return (await Promise.all(each)).flat();
+      return (await Promise.all(checked)).flat();
     },
 
     /** Whether the client's member was the leader shortly before monitoring began. */
-    async hasLed(one: StrandedClient, context: ClientLookupContext): Promise<boolean> {
-      const { log, clients } = memberOf(one, context);
-      return (await clients?.())?.wasLeader?.(one, context.snapshot, log).catch(fallbackOnStackError(false)) ?? false;
+    async hasLed(client: StrandedClient, context: ClientLookupContext): Promise<boolean> {
+      const { log, clients } = memberOf(client, context);
+      const wasLeader = (await clients?.())?.wasLeader?.(client, context.snapshot, log);
+      return wasLeader?.catch(fallbackOnStackError(false)) ?? false;
     },
   };
 }

@@ -27,22 +27,13 @@ export function createMemberPollers(
   const allPollers = () => [...entries.values()].flatMap(({ pollers }) => [...pollers.values()]);
 
   function open(access: MemberAccess, before: Entry | undefined): Entry {
-    const questions = probeKeysOf(access.member.system);
-    const poller = (question: ProbeKind) =>
-      createPoller<unknown>(
-        () =>
-          access.endpoint?.via === 'ssh'
-            ? openMemberProbe(question, access, timeoutMs).then(withDelayedFailure)
-            : openMemberProbe(question, access, timeoutMs),
-        now,
-        before?.pollers.get(question)?.history,
-        () => tunnelProblemOf(access),
-      );
-    return {
-      access,
-      key: JSON.stringify(access),
-      pollers: new Map(questions.map(({ probe }) => [probe, poller(probe)])),
+    const pollerFor = (kind: ProbeKind) => {
+      const openDirect = () => openMemberProbe(kind, access, timeoutMs);
+      const connect = access.endpoint?.via === 'ssh' ? () => openDirect().then(withDelayedFailure) : openDirect;
+      return createPoller<unknown>(connect, now, before?.pollers.get(kind)?.history, () => tunnelProblemOf(access));
     };
+    const pollers = new Map(probeKeysOf(access.member.system).map(({ probe }) => [probe, pollerFor(probe)]));
+    return { access, key: JSON.stringify(access), pollers };
   }
 
   /** `redis` becomes `redis-1` when its service is scaled up, and keeps its readings. */
@@ -75,12 +66,12 @@ export function createMemberPollers(
       }
     },
     /** Polls all members whose container is running. Resolves when each has responded or failed. */
-    async poll(running: (container: string) => boolean, answered: () => void): Promise<void> {
+    async poll(isRunning: (container: string) => boolean, onResponse: () => void): Promise<void> {
       const polls: Promise<void>[] = [];
       for (const { access, pollers } of entries.values()) {
-        if (access.member.container !== '' && !running(access.member.container)) continue;
+        if (access.member.container !== '' && !isRunning(access.member.container)) continue;
         for (const poller of pollers.values())
-          polls.push(poller.poll().then((done) => (done ? answered() : undefined)));
+          polls.push(poller.poll().then((done) => (done ? onResponse() : undefined)));
       }
       await Promise.all(polls);
     },

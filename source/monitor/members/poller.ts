@@ -12,7 +12,7 @@ export type Poller<T> = {
   close(): void;
 };
 
-const noAttempts = { value: null, at: null, tookMs: null, problem: null };
+const emptyHistory = { value: null, at: null, tookMs: null, problem: null };
 
 /**
  * @param open opens the probe on first use, and again after it has failed to open
@@ -22,10 +22,10 @@ const noAttempts = { value: null, at: null, tookMs: null, problem: null };
 export function createPoller<T>(
   open: () => Promise<Probe<T>>,
   now: () => number,
-  before: ProbeHistory<T> = noAttempts,
+  before: ProbeHistory<T> = emptyHistory,
   tunnelProblem: () => Problem | null = () => null,
 ): Poller<T> {
-  let attempts = before;
+  let history = before;
   let probe: Probe<T> | null = null;
   let isPolling = false;
   let closed = false;
@@ -36,9 +36,9 @@ export function createPoller<T>(
       probe ??= await open();
       if (closed) return probe.close();
       const value = await probe.query();
-      attempts = { value, at: now(), tookMs: now() - started, problem: null };
+      history = { value, at: now(), tookMs: now() - started, problem: null };
     } catch (error) {
-      attempts = { ...attempts, problem: tunnelProblem() ?? toProblem(error, now() - started) };
+      history = { ...history, problem: tunnelProblem() ?? toProblem(error, now() - started) };
     }
   }
 
@@ -46,8 +46,8 @@ export function createPoller<T>(
     get history() {
       // Store the problem: the tunnel may recover before the next poll, and its failure is not the member's fault.
       const problem = tunnelProblem();
-      if (problem !== null) attempts = { ...attempts, problem };
-      return attempts;
+      if (problem !== null) history = { ...history, problem };
+      return history;
     },
     get isPolling() {
       return isPolling;

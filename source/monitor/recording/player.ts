@@ -1,6 +1,6 @@
 import { toProblem } from '../../base/errors.ts';
 import type { StackEvent } from '../../base/events.ts';
-import { assessSnapshot as assess } from '../../stack/assess.ts';
+import { assessSnapshot } from '../../stack/assess.ts';
 import { type Incident, incidentsOf } from '../../stack/incidents.ts';
 import { createStore } from '../store.ts';
 import { adjacentTime, countUntil, eventObservedAt, firstSnapshotTimeFrom, isSnapshotGap } from '../time-steps.ts';
@@ -12,8 +12,8 @@ export type PlayerOptions = {
   readonly past: SnapshotHistory;
   /** All events of the recording, in the order they were logged. */
   readonly events: readonly StackEvent[];
-  /** Returns the metric history up to `at` (epoch ms), once per frame. `finer` is called when more detail has loaded. */
-  readonly historyAt: (at: number, finer: () => void) => MetricHistory;
+  /** Returns the metric history up to `at` (epoch ms), once per frame. `onLoaded` is called when more detail has loaded. */
+  readonly historyAt: (at: number, onLoaded: () => void) => MetricHistory;
   /** The start position in epoch ms, clamped to the recording; null starts at the beginning. */
   readonly at: number | null;
   readonly speed: number;
@@ -38,10 +38,7 @@ const gapMs = 1_000;
 /** The same limit as the live event log. */
 const maxEvents = 2_000;
 
-/**
- * Plays a recording at real time multiplied by the speed, showing a frame whenever a snapshot is due. Stepping pauses
- * playback, and at the end it stops on the last snapshot.
- */
+/** Plays a recording, showing a frame whenever a snapshot is due. Stepping or reaching the end pauses playback. */
 export function createPlayer(options: PlayerOptions): Player {
   const { name, past, clock, historyAt } = options;
   const store = createStore();
@@ -52,7 +49,7 @@ export function createPlayer(options: PlayerOptions): Player {
   let since: number | null = null;
   let speed = clampSpeed(options.speed);
   let cancel = (): void => {};
-  let trouble = options.warning === undefined ? null : { text: options.warning };
+  let warning = options.warning === undefined ? null : { text: options.warning };
 
   function at(): number {
     return since === null ? from : clamped(from + (clock.now() - since) * speed);
@@ -89,7 +86,7 @@ export function createPlayer(options: PlayerOptions): Player {
       cancel();
       from = shown;
       since = null;
-      trouble = { text: toProblem(error).message };
+      warning = { text: toProblem(error).message };
       republish();
     }
   }
@@ -98,7 +95,7 @@ export function createPlayer(options: PlayerOptions): Player {
     const snapshot = past.snapshotAt(from);
     if (snapshot === null) return;
     const shown = store.get();
-    const report = shown?.snapshot === snapshot ? shown.report : assess(snapshot);
+    const report = shown?.snapshot === snapshot ? shown.report : assessSnapshot(snapshot);
     store.publish({ snapshot, report, ...log.until(from), history: historyAt(from, republish) } satisfies StackView);
   }
 
@@ -124,7 +121,7 @@ export function createPlayer(options: PlayerOptions): Player {
         return speed;
       },
       get warning() {
-        return trouble;
+        return warning;
       },
       toggle() {
         const ended = since === null && past.adjacentTime(from, 1) === null;
@@ -159,7 +156,7 @@ function createPlayedLog(recorded: readonly StackEvent[]) {
   let incidents: readonly Incident[] = [];
   let allIncidents: readonly Incident[] | null = null;
   return {
-    until(at: number): { readonly events: readonly StackEvent[]; readonly incidents: readonly Incident[] } {
+    until(at: number): Pick<StackView, 'events' | 'incidents'> {
       const count = countUntil(observedTimes, at, Number);
       if (count !== known) {
         if (count < known) incidents = [];
@@ -169,7 +166,7 @@ function createPlayedLog(recorded: readonly StackEvent[]) {
       }
       return { events, incidents };
     },
-    all(): { readonly events: readonly StackEvent[]; readonly incidents: readonly Incident[] } {
+    all(): Pick<StackView, 'events' | 'incidents'> {
       allIncidents ??= incidentsOf(recorded);
       return { events: recorded, incidents: allIncidents };
     },

@@ -10,12 +10,12 @@ const checkIntervalMs = 1_000;
 
 /**
  * Creates a file that only its owner can read, and appends to it one write at a time. If the disk fills up or the file
- * is removed, `failed` is called once and nothing more is written.
+ * is removed, `onError` is called once and nothing more is written.
  * @throws StackError `usage` if the file already exists or cannot be created
  */
 export function createRecorderFile(
   path: string,
-  failed: (error: StackError) => void,
+  onError: (error: StackError) => void,
   syncFile: (descriptor: number) => Promise<void> = promisify(fdatasync),
 ) {
   const descriptor = createExclusiveFile(path);
@@ -26,7 +26,6 @@ export function createRecorderFile(
   let ended = false;
   let writing: Promise<void> | null = null;
   let syncing: Promise<void> | null = null;
-  /** True if data was written since the last sync. */
   let unsynced = false;
   let closing: Promise<void> | null = null;
   const checkTimer = setInterval(() => {
@@ -39,7 +38,7 @@ export function createRecorderFile(
     if (ended) return;
     ended = true;
     waiting = [];
-    failed(new StackError('precondition.recording-stopped', `stopped recording to ${path}: ${message}`, { cause }));
+    onError(new StackError('precondition.recording-stopped', `stopped recording to ${path}: ${message}`, { cause }));
   }
 
   async function drain(): Promise<void> {
@@ -82,7 +81,6 @@ export function createRecorderFile(
   }
 
   return {
-    /** Number of bytes appended so far. */
     get bytes() {
       return bytes;
     },

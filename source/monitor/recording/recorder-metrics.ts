@@ -6,24 +6,24 @@ import { type MinuteMetrics, metricKeysOf, minuteMs } from './recording-metrics.
  * Emits the metric history of each minute when it ends, so that a 24-hour graph can later be drawn without decoding
  * snapshots. Call `take` with every view, and `end` to emit the last, partial minute.
  */
-export function createMetricsRecorder(emit: (minute: number, kept: MinuteMetrics) => void) {
+export function createMetricsRecorder(emit: (minute: number, metrics: MinuteMetrics) => void) {
   let latest: StackView | null = null;
   /** The metric keys at the start of the minute, since members may have been removed by its end. */
-  let present: readonly string[] = [];
+  let keys: readonly string[] = [];
 
   function emitMinute({ history }: StackView, minute: number, until: number): void {
     const from = minute * minuteMs;
     const count = Math.floor((Math.min(until, from + minuteMs) - from) / bucketMs);
     const historyUntilEnd = history.until(from + count * bucketMs);
-    const kept: Record<string, readonly (number | null)[]> = {};
-    for (const key of present) {
+    const metrics: Record<string, readonly (number | null)[]> = {};
+    for (const key of keys) {
       const points = historyUntilEnd.series(key).slice(-count);
       if (count === 0 || points.every((point) => point === null)) continue;
       const before = Array<null>(count - points.length).fill(null);
       const after = Array<null>(minuteMs / bucketMs - count).fill(null);
-      kept[key] = [...before, ...points.map(rounded), ...after];
+      metrics[key] = [...before, ...points.map(rounded), ...after];
     }
-    if (Object.keys(kept).length > 0) emit(minute, kept);
+    if (Object.keys(metrics).length > 0) emit(minute, metrics);
   }
 
   return {
@@ -31,17 +31,17 @@ export function createMetricsRecorder(emit: (minute: number, kept: MinuteMetrics
       const minute = minuteOf(view);
       const before = latest === null ? minute : minuteOf(latest);
       if (latest === null || minute !== before) {
-        const now = metricKeysOf(view.report);
-        present = [...new Set([...present, ...now])];
+        const currentKeys = metricKeysOf(view.report);
+        keys = [...new Set([...keys, ...currentKeys])];
         // If the clock was set back, the previous minute has not ended yet.
         if (minute > before) emitMinute(view, before, view.snapshot.at);
-        present = now;
+        keys = currentKeys;
       }
       latest = view;
     },
     end(): void {
       if (latest === null) return;
-      present = [...new Set([...present, ...metricKeysOf(latest.report)])];
+      keys = [...new Set([...keys, ...metricKeysOf(latest.report)])];
       emitMinute(latest, minuteOf(latest), latest.snapshot.at);
     },
   };

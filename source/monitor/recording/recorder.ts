@@ -45,7 +45,7 @@ export type SessionRecorder = {
 export function startRecorder({ path, store, now, version, drillReports, onEnd }: RecorderOptions): SessionRecorder {
   const since = now();
   const encoder = createSnapshotEncoder();
-  const pack = createFrameCompressor();
+  const compress = createFrameCompressor();
   let written: StackView['snapshot'] | null = null;
   let stack: string | null = null;
   let lastEvent = 0;
@@ -65,8 +65,8 @@ export function startRecorder({ path, store, now, version, drillReports, onEnd }
     append(recordKinds.meta, since, Buffer.from(JSON.stringify(meta)));
   };
 
-  const metricsRecorder = createMetricsRecorder((minute, kept) =>
-    append(recordKinds.metrics, minute * minuteMs, compressJson(kept)),
+  const metricsRecorder = createMetricsRecorder((minute, metrics) =>
+    append(recordKinds.metrics, minute * minuteMs, compressJson(metrics)),
   );
 
   function recordCurrentView(): void {
@@ -82,7 +82,7 @@ export function startRecorder({ path, store, now, version, drillReports, onEnd }
     if (snapshot === written) return;
     written = snapshot;
     const frame = encoder.encode(snapshot);
-    append(frame.key ? recordKinds.key : recordKinds.delta, snapshot.at, pack(frame));
+    append(frame.key ? recordKinds.key : recordKinds.delta, snapshot.at, compress(frame));
   }
 
   file.append(Buffer.from(recordingHeaderLine));

@@ -32,7 +32,7 @@ export function createRecordedClock(onClockSetBack: (from: number, to: number, l
       last = Math.max(last, at + shiftMs);
       return last;
     },
-    /** Shifts an event to playback time. One observed before the clock was set back lies ahead and gets the old shift. */
+    /** Shifts an event to playback time. An event observed before the clock was set back gets the previous shift. */
     event(event: StackEvent): StackEvent {
       const ms = event.seenAt > before + clockToleranceMs ? shiftBefore : shiftMs;
       return ms === 0 ? event : { ...event, at: event.at + ms, seenAt: event.seenAt + ms };

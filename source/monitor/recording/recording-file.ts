@@ -42,20 +42,15 @@ export function encodeRecord(kind: RecordKind, at: number, payload: Uint8Array):
   return bytes;
 }
 
-export type FoundRecord = {
-  readonly kind: number;
-  readonly at: number;
-  /** The file offset of the payload. */
-  readonly offset: number;
-  readonly length: number;
-};
+/** `offset` and `length` locate the payload in the file. */
+export type FoundRecord = Readonly<{ kind: number; at: number; offset: number; length: number }>;
 
 /** A corrupt byte range that belongs to no record, either between two records or after the last one. */
 export type CorruptRange = { readonly offset: number; readonly bytes: number; readonly atEnd: boolean };
 
 export type RecordingFile = {
   /** Reports every record and corrupt range in file order. A payload is valid only until the next read. */
-  scan(found: (record: FoundRecord, payload: Buffer) => void, damaged: (damage: CorruptRange) => void): void;
+  scan(onRecord: (record: FoundRecord, payload: Buffer) => void, onCorrupt: (range: CorruptRange) => void): void;
   /** Reads a record's payload. @throws StackError if the file was truncated after it was opened */
   payload(record: Pick<FoundRecord, 'offset' | 'length'>): Buffer;
   close(): void;
@@ -69,7 +64,7 @@ export function openRecordingFile(path: string): RecordingFile {
     const read = createBlockReader(descriptor, size);
     checkFirstLine(path, read(0, Math.min(size, 64)).toString('latin1'));
     return {
-      scan: (found, damaged) => scan(read, size, found, damaged),
+      scan: (onRecord, onCorrupt) => scan(read, size, onRecord, onCorrupt),
       payload({ offset, length }) {
         const bytes = Buffer.from(read(offset, length));
         if (bytes.length === length) return bytes;
@@ -151,7 +146,7 @@ function recordAt(read: Read, offset: number, size: number): FoundRecord | null 
   return { kind, at, offset: offset + headerBytes, length };
 }
 
-function scan(read: Read, size: number, ...[found, damaged]: Parameters<RecordingFile['scan']>): void {
+function scan(read: Read, size: number, ...[onRecord, onCorrupt]: Parameters<RecordingFile['scan']>): void {
   let offset = recordingHeaderLine.length;
   let badFrom: number | null = null;
   while (offset < size) {
@@ -162,10 +157,10 @@ function scan(read: Read, size: number, ...[found, damaged]: Parameters<Recordin
       offset += 1;
       continue;
     }
-    if (badFrom !== null) damaged({ offset: badFrom, bytes: offset - badFrom, atEnd: false });
+    if (badFrom !== null) onCorrupt({ offset: badFrom, bytes: offset - badFrom, atEnd: false });
     badFrom = null;
-    found(record, read(record.offset, record.length));
+    onRecord(record, read(record.offset, record.length));
     offset = record.offset + record.length;
   }
-  if (badFrom !== null) damaged({ offset: badFrom, bytes: size - badFrom, atEnd: true });
+  if (badFrom !== null) onCorrupt({ offset: badFrom, bytes: size - badFrom, atEnd: true });
 }

@@ -16,10 +16,10 @@ const sliceMs = 15;
 
 export type RecordedHistory = {
   /**
-   * Returns the metric history up to `at` (epoch ms). `finer` is called when more detail has loaded for the requested
+   * Returns the metric history up to `at` (epoch ms). `onLoaded` is called when more detail has loaded for the requested
    * series. If it is omitted, all data is read synchronously, which can take seconds.
    */
-  at(at: number, finer?: () => void): MetricHistory;
+  at(at: number, onLoaded?: () => void): MetricHistory;
   close(): void;
 };
 
@@ -32,7 +32,7 @@ export function createRecordedHistory(recordedMetrics: RecordedMetrics): Recorde
   const { range } = recordedMetrics.past;
   const minutes = createMinuteMetricsCache(recordedMetrics);
   /** One identity object per metric. They are discarded when more data is loaded, which invalidates the cached graphs. */
-  const lines = new Map<string, { readonly key: string }>();
+  const handles = new Map<string, { readonly key: string }>();
   /** The requested minutes that are not loaded at the required resolution yet. */
   const wanted = new Map<number, MetricResolution>();
   let reading: Generator<void, void> | null = null;
@@ -42,9 +42,9 @@ export function createRecordedHistory(recordedMetrics: RecordedMetrics): Recorde
   const historyAsOf = createHistoryView({
     currentSecond: () => range && Math.floor(range.to / 1_000),
     seriesOf(key) {
-      const line = lines.get(key) ?? { key };
-      lines.set(key, line);
-      return line;
+      const handle = handles.get(key) ?? { key };
+      handles.set(key, handle);
+      return handle;
     },
     valueAt: ({ key }, step, slot) => minutes.valueAt(key, slot * step, step),
   });
@@ -52,10 +52,10 @@ export function createRecordedHistory(recordedMetrics: RecordedMetrics): Recorde
   /** Starts reading the next requested minute, latest first, because that is the part the user looks at. */
   function next(): typeof reading {
     for (const minute of [...wanted.keys()].sort((a, b) => b - a)) {
-      const fineness = wanted.get(minute) ?? 1;
+      const resolution = wanted.get(minute) ?? 1;
       wanted.delete(minute);
       // The minute may have been loaded since it was requested.
-      if (!minutes.isKnown(minute, fineness)) return minutes.read(minute, fineness);
+      if (!minutes.isKnown(minute, resolution)) return minutes.read(minute, resolution);
     }
     return null;
   }
@@ -68,7 +68,7 @@ export function createRecordedHistory(recordedMetrics: RecordedMetrics): Recorde
       if (reading === null) return true;
       if (reading.next().done !== true) continue;
       reading = null;
-      lines.clear();
+      handles.clear();
     }
     return false;
   }
@@ -104,9 +104,9 @@ export function createRecordedHistory(recordedMetrics: RecordedMetrics): Recorde
   });
 
   return {
-    at(at, finer) {
+    at(at, callback) {
       wanted.clear();
-      onLoaded = finer;
+      onLoaded = callback;
       return withLazyLoading(historyAsOf(at), at);
     },
     close: () => clearImmediate(timer),

@@ -6,7 +6,6 @@ import { decompressJson } from './recording-compression.ts';
 import { type CorruptRange, type RecordingFile, recordKinds } from './recording-file.ts';
 import { minuteMs } from './recording-metrics.ts';
 
-/** A snapshot's location in the file and its time. */
 export type SnapshotIndexEntry = {
   /** The playback time in epoch ms; never earlier than that of the previous snapshot. */
   readonly at: number;

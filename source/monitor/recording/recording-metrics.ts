@@ -1,4 +1,4 @@
-import { assessSnapshot as assess } from '../../stack/assess.ts';
+import { assessSnapshot } from '../../stack/assess.ts';
 import type { Report } from '../../stack/report.ts';
 import { createHistory } from '../history.ts';
 import { forEachMetricRow, trackedMetrics } from '../tracked-metrics.ts';
@@ -6,10 +6,7 @@ import type { RecordedSnapshots } from './recording-snapshots.ts';
 
 export const minuteMs = 60_000;
 
-/**
- * One minute of values for each metric key (such as `cpu:NAME`), evenly spaced over the minute; null means no data. A
- * recording stores twelve per minute, each the mean of five seconds.
- */
+/** Values by metric key (`cpu:NAME`), evenly spaced over a minute; null: no data. Recorded as 12 five-second means. */
 export type MinuteMetrics = Readonly<Record<string, readonly (number | null)[]>>;
 
 export function metricKeysOf(report: Report): readonly string[] {
@@ -26,12 +23,12 @@ export function* estimateMinuteMetrics(past: RecordedSnapshots, minute: number):
   // Prefer a keyframe, which can be decoded without any other snapshot.
   const snapshot = past.snapshotAt(past.keysBetween(from - minuteMs, from + minuteMs - 1).at(-1) ?? next);
   yield;
-  const kept: Record<string, readonly (number | null)[]> = {};
-  if (snapshot === null) return kept;
-  forEachMetricRow(assess(snapshot), (kind, owner, read) => {
-    for (const [index, { key }] of trackedMetrics[kind].entries()) kept[`${key}:${owner}`] = [read(index)];
+  const metrics: Record<string, readonly (number | null)[]> = {};
+  if (snapshot === null) return metrics;
+  forEachMetricRow(assessSnapshot(snapshot), (kind, owner, read) => {
+    for (const [index, { key }] of trackedMetrics[kind].entries()) metrics[`${key}:${owner}`] = [read(index)];
   });
-  return kept;
+  return metrics;
 }
 
 /** Computes per-second metrics for a minute from its snapshots, yielding after each snapshot. */
@@ -46,7 +43,7 @@ export function* computePerSecondMetrics(
   const keys = new Set<string>();
   // Include a snapshot before the minute (a value covers the time since then) and one after, to end the last second.
   for (const snapshot of past.between(from - 2 * intervalMs, past.adjacentTime(to - 0.5, 1) ?? to)) {
-    const report = assess(snapshot);
+    const report = assessSnapshot(snapshot);
     history.record(report, snapshot.at);
     for (const key of metricKeysOf(report)) keys.add(key);
     yield;

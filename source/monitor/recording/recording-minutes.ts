@@ -43,12 +43,12 @@ export function createMinuteMetricsCache({ past, recorded, intervalMs }: Recorde
     /** Returns the mean over `seconds` starting at `second`, within one minute. NaN: no data, or not loaded yet. */
     valueAt(key: string, second: number, seconds: number): number {
       const minute = Math.floor(second / 60);
-      const figures = (seconds === 1 ? perSecond.get(minute) : undefined) ?? coarseOf(minute)?.metrics;
-      const values = figures?.[key];
+      const metrics = (seconds === 1 ? perSecond.get(minute) : undefined) ?? coarseOf(minute)?.metrics;
+      const values = metrics?.[key];
       return values === undefined ? Number.NaN : meanOf(values, second % 60, seconds);
     },
-    isKnown: (minute: number, fineness: MetricResolution): boolean =>
-      (fineness === 60 && perSecond.has(minute)) || (coarseOf(minute)?.resolution ?? 0) >= fineness,
+    isKnown: (minute: number, resolution: MetricResolution): boolean =>
+      (resolution === 60 && perSecond.has(minute)) || (coarseOf(minute)?.resolution ?? 0) >= resolution,
     /** Computes a minute's metrics from its snapshots, yielding after each. If they are unreadable, keeps the known values. */
     *read(minute: number, resolution: MetricResolution): Generator<void, void> {
       const known = coarseOf(minute);
@@ -60,7 +60,7 @@ export function createMinuteMetricsCache({ past, recorded, intervalMs }: Recorde
       } catch {} // the error is reported when that snapshot is displayed
       if (resolution !== 1) putInCache(perSecond, minute, metrics, maxPerSecondMinutes);
       const kept: CachedMinute =
-        resolution === 1 ? { resolution, metrics } : { resolution: 12, metrics: meansOf(metrics) };
+        resolution === 1 ? { resolution, metrics } : { resolution: 12, metrics: downsample(metrics) };
       if ((known?.resolution ?? 0) < kept.resolution) putInCache(coarse, minute, kept, maxCoarseMinutes);
     },
   };
@@ -74,16 +74,11 @@ function putInCache<Value>(known: Map<number, Value>, minute: number, value: Val
 }
 
 /** Downsamples to twelve five-second means, the form in which metrics are recorded. */
-const meansOf = (figures: MinuteMetrics): MinuteMetrics =>
-  Object.fromEntries(
-    Object.entries(figures).map(([key, values]) => [
-      key,
-      Array.from({ length: 12 }, (_, nth) => {
-        const mean = meanOf(values, 5 * nth, 5);
-        return Number.isNaN(mean) ? null : mean;
-      }),
-    ]),
-  );
+const downsample = (metrics: MinuteMetrics): MinuteMetrics =>
+  Object.fromEntries(Object.entries(metrics).map(([key, values]) => [key, fiveSecondMeans(values)]));
+
+const fiveSecondMeans = (values: readonly (number | null)[]) =>
+  Array.from({ length: 12 }, (_, nth) => meanOf(values, 5 * nth, 5)).map((mean) => (Number.isNaN(mean) ? null : mean));
 
 function meanOf(values: readonly (number | null)[], second: number, seconds: number): number {
   const each = 60 / values.length;

@@ -21,15 +21,15 @@ export type RecordedSnapshots = SnapshotHistory & {
 /** Reads snapshots from a recording, decoding each one's minute from its keyframe only as far as needed. */
 export function createRecordedSnapshots(
   file: RecordingFile,
-  indexEntries: readonly SnapshotIndexEntry[],
+  entries: readonly SnapshotIndexEntry[],
 ): RecordedSnapshots {
   const minutes = new Map<number, (nth: number) => Snapshot>();
-  const [first, last] = [indexEntries[0], indexEntries.at(-1)];
+  const [first, last] = [entries[0], entries.at(-1)];
 
-  const countAt = (at: number): number => countUntil(indexEntries, at, (entry) => entry.at);
+  const countAt = (at: number): number => countUntil(entries, at, (entry) => entry.at);
 
   function minuteFrom(key: number): (nth: number) => Snapshot {
-    const minute = minutes.get(key) ?? openMinute(file, indexEntries, key);
+    const minute = minutes.get(key) ?? openMinute(file, entries, key);
     minutes.delete(key);
     minutes.set(key, minute);
     const oldest = minutes.keys().next().value;
@@ -39,7 +39,7 @@ export function createRecordedSnapshots(
 
   function nth(index: number): Snapshot {
     let key = index;
-    while (indexEntries[key]?.key === false) key -= 1;
+    while (entries[key]?.key === false) key -= 1;
     return minuteFrom(key)(index - key);
   }
 
@@ -50,30 +50,30 @@ export function createRecordedSnapshots(
       return count === 0 ? null : nth(count - 1);
     },
     adjacentTime(at, by) {
-      if (by === 1) return indexEntries[countAt(at)]?.at ?? null;
+      if (by === 1) return entries[countAt(at)]?.at ?? null;
       let index = countAt(at) - 1;
-      while (indexEntries[index]?.at === at) index -= 1;
-      return indexEntries[index]?.at ?? null;
+      while (entries[index]?.at === at) index -= 1;
+      return entries[index]?.at ?? null;
     },
     *between(from, to) {
       for (let index = countAt(from); index < countAt(to); index++) yield nth(index);
     },
-    keysBetween: (from, to) => indexEntries.slice(countAt(from), countAt(to)).flatMap(({ key, at }) => (key ? at : [])),
+    keysBetween: (from, to) => entries.slice(countAt(from), countAt(to)).flatMap(({ key, at }) => (key ? at : [])),
   };
 }
 
 /** Returns a function that decodes the nth snapshot after the keyframe at index `first`. */
-function openMinute(file: RecordingFile, indexEntries: readonly SnapshotIndexEntry[], first: number) {
+function openMinute(file: RecordingFile, entries: readonly SnapshotIndexEntry[], first: number) {
   const decoded: Snapshot[] = [];
-  const unpack = createFrameDecompressor();
+  const decompress = createFrameDecompressor();
   const decoder = createSnapshotDecoder();
   return (nth: number): Snapshot => {
     for (let index = decoded.length; index <= nth; index++) {
-      const entry = indexEntries[first + index];
+      const entry = entries[first + index];
       if (entry === undefined) throw new Error('snapshot index out of range');
       const packed = file.payload(entry);
       try {
-        decoded.push(shiftSnapshotTimes(decoder.decode(unpack(entry.key, packed)), entry.shiftMs));
+        decoded.push(shiftSnapshotTimes(decoder.decode(decompress(entry.key, packed)), entry.shiftMs));
       } catch (cause) {
         const message = `the snapshot recorded at ${new Date(entry.at).toISOString()} is corrupt; choose another time`;
         throw new StackError('garbage.corrupt-snapshot', message, { cause });

@@ -1,7 +1,6 @@
 export type ByteWriter = ReturnType<typeof createByteWriter>;
 export type ByteReader = ReturnType<typeof createByteReader>;
 
-/** Appends values to a growing byte buffer. */
 export function createByteWriter() {
   let buffer = Buffer.allocUnsafe(1_024);
   let length = 0;

@@ -78,13 +78,13 @@ export function createSnapshotDecoder() {
 function applyDelta(before: SizedJsonTree, bytes: Uint8Array, read: ReturnType<typeof createValueReader>) {
   const from = createByteReader(bytes);
   const elapsedMs = from.signed();
-  const places: number[] = [];
+  const indexes: number[] = [];
   const kinds: number[] = [];
   for (let left = from.varint(), next = 0; left > 0; left--) {
     const header = from.varint();
     next += Math.floor(header / kindCount);
-    places.push(next++);
+    indexes.push(next++);
     kinds.push(header % kindCount);
   }
-  return applyJsonChanges(before, places, (was, nth) => read(kinds[nth] ?? -1, was, elapsedMs, from));
+  return applyJsonChanges(before, indexes, (was, nth) => read(kinds[nth] ?? -1, was, elapsedMs, from));
 }

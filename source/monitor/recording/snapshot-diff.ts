@@ -32,9 +32,8 @@ function sizeOf(value: unknown): number {
 
 /** Whether two objects have the same keys in the same order, or two arrays have the same length. */
 function sameShape(before: object, after: object, keys: readonly string[] | null): boolean {
-  if (keys === null || Array.isArray(after)) {
+  if (keys === null || Array.isArray(after))
     return Array.isArray(before) && Array.isArray(after) && before.length === after.length;
-  }
   const others = keysOf(after);
   return others.length === keys.length && others.every((key, index) => key === keys[index]);
 }
@@ -82,19 +81,19 @@ const shapeWith = (parts: readonly TreeShape[]): TreeShape => ({
 export type SizedJsonTree = { readonly tree: Json; readonly shape: TreeShape };
 export const toSizedJsonTree = (tree: Json): SizedJsonTree => ({ tree, shape: shapeOf(tree) });
 
-/** Returns the tree with new values at the ascending indexes `places`. `change` is called with each old value in turn. */
+/** Returns the tree with new values at the ascending `indexes`. `change` is called with each old value in turn. */
 export function applyJsonChanges(
   { tree, shape }: SizedJsonTree,
-  places: readonly number[],
+  indexes: readonly number[],
   change: (before: Json, nth: number) => Json,
 ): SizedJsonTree {
   let place = 0;
   let nth = 0;
-  const isChanged = ({ size }: TreeShape): boolean => (places[nth] ?? Number.POSITIVE_INFINITY) < place + size;
+  const isChanged = ({ size }: TreeShape): boolean => (indexes[nth] ?? Number.POSITIVE_INFINITY) < place + size;
 
   /** Called only for nodes that change or contain a change. */
   const walk = (node: Json, known: TreeShape): SizedJsonTree => {
-    if (places[nth] === place || !isTree(node)) {
+    if (indexes[nth] === place || !isTree(node)) {
       place += known.size;
       return toSizedJsonTree(change(node, nth++));
     }

@@ -50,9 +50,9 @@ export function createSnapshotHistory(): SnapshotHistory & {
         for (const tier of tierStores) tier.cut(snapshot.at);
         opened = null;
       }
-      const now = verdictsOf(report);
-      for (const tier of tierStores) tier.keep(snapshot, last !== null && now !== verdicts);
-      verdicts = now;
+      const current = verdictsOf(report);
+      for (const tier of tierStores) tier.keep(snapshot, last !== null && current !== verdicts);
+      verdicts = current;
       last = snapshot;
     },
     snapshotAt(at) {

@@ -81,8 +81,8 @@ test('replayed graphs match the live graphs, including spikes shorter than a min
 
 test('the graphs at a given time are the same after playing on and seeking back, also in an older file', async () => {
   const { path } = await recorded();
-  for (const one of [path, older(path)]) {
-    const { historyAt } = openTestRecording(one);
+  for (const file of [path, older(path)]) {
+    const { historyAt } = openTestRecording(file);
     const before = drawn(historyAt(at(700)));
     for (let second = 760; second < 1_500; second += 60) drawn(historyAt(at(second)));
     expect(drawn(historyAt(at(700)))).toEqual(before);

@@ -107,7 +107,7 @@ test('arbitrary values round-trip as they would through JSON, even when the stru
         at += step.passed;
         return { at, tree: step.tree } as unknown as Snapshot;
       });
-      expect(roundTrip(inputs).decoded).toEqual(inputs.map((one) => JSON.stringify(one)));
+      expect(roundTrip(inputs).decoded).toEqual(inputs.map((input) => JSON.stringify(input)));
     }),
     { numRuns: 1_000 },
   );
@@ -118,7 +118,7 @@ test('numbers that change within the same structure round-trip exactly', () => {
     fc.property(fc.array(fc.array(anyNumber, { minLength: 4, maxLength: 4 }), { maxLength: 12 }), (rows) => {
       const inputs = rows.map((row, index) => ({ at: now + 250 * index, row, same: 'word' }) as unknown as Snapshot);
       const { frames, decoded } = roundTrip(inputs);
-      expect(decoded).toEqual(inputs.map((one) => JSON.stringify(one)));
+      expect(decoded).toEqual(inputs.map((input) => JSON.stringify(input)));
       expect(frames.slice(1).every(({ key }) => !key)).toBe(true);
     }),
     { numRuns: 1_000 },
