@@ -16,9 +16,9 @@ export type ActionsOptions = {
   readonly builtInActions: () => readonly Action[];
   readonly open: () => Promise<{ readonly dependencies: ActionDependencies; readonly close: () => Promise<void> }>;
   /** Loads the actions for the compose file's profiles. */
-  readonly loadProfileActions: (means: ActionDependencies) => Promise<readonly Action[]>;
+  readonly loadProfileActions: (dependencies: ActionDependencies) => Promise<readonly Action[]>;
   /** Returns the reason why changes are blocked right now, or null if they are allowed. */
-  readonly findBlocker: (means: ActionDependencies) => Promise<string | null>;
+  readonly findBlocker: (dependencies: ActionDependencies) => Promise<string | null>;
   /** Adds an event to the timeline. `ends` is the text of the `action.started` event that this event concludes. */
   readonly logEvent: (
     text: string,
@@ -37,14 +37,8 @@ type StartOptions = Parameters<ActionController['start']>[1];
 const idleMs = 30_000;
 
 /** Runs actions for the UI, one at a time, and logs each to the timeline. Connects lazily on first use. */
-export function createActions({
-  builtInActions,
-  open,
-  loadProfileActions,
-  findBlocker,
-  logEvent,
-  now,
-}: ActionsOptions): ActionController {
+export function createActions(options: ActionsOptions): ActionController {
+  const { builtInActions, open, loadProfileActions, findBlocker, logEvent, now } = options;
   let profileActionList: readonly Action[] = [];
   let opened: ReturnType<typeof open> | null = null;
   const progress = createStore<ActionProgress>();
@@ -54,7 +48,7 @@ export function createActions({
   let idle: NodeJS.Timeout | undefined;
 
   /** Runs `use` with a shared connection, which stays open until it has been idle for `idleMs`. */
-  async function withDependencies<T>(use: (means: ActionDependencies) => Promise<T>): Promise<T> {
+  async function withDependencies<T>(use: (dependencies: ActionDependencies) => Promise<T>): Promise<T> {
     clearTimeout(idle);
     users += 1;
     opened ??= open();
@@ -76,7 +70,7 @@ export function createActions({
     opened = null;
     connection?.then(({ close }) => close()).catch(() => {}); // safe to ignore: the connection was only used for reading
   }
-  const change = (parts: Partial<ActionProgress>): void => {
+  const updateProgress = (parts: Partial<ActionProgress>): void => {
     const current = progress.get();
     if (current !== null) progress.publish({ ...current, ...parts });
   };
@@ -87,13 +81,13 @@ export function createActions({
     const subject = targets.length === 1 ? (targets[0]?.member ?? targets[0]?.name ?? null) : null;
     const title = `${action.label.toLowerCase()} ${formatTargetNames(targets)}`.trim();
     const log = (text: string): void => {
-      change({ steps: [...(progress.get()?.steps ?? []), { at: now(), text }] });
+      updateProgress({ steps: [...(progress.get()?.steps ?? []), { at: now(), text }] });
       logEvent(text, subject, 'info', 'action.step');
     };
     let hasStarted = false;
     try {
-      const result = await withDependencies(async (means) => {
-        const context = await checkPreconditions(means, action, startOptions);
+      const result = await withDependencies(async (dependencies) => {
+        const context = await checkPreconditions(dependencies, action, startOptions);
         hasStarted = true;
         logEvent(title, subject, 'warning', 'action.started');
         for (const line of preview.redactedCommands ?? preview.commands)
@@ -101,27 +95,27 @@ export function createActions({
         return action.run({ ...context, choice, log, signal });
       });
       logEvent(`${title}: ${result}`, subject, 'good', 'action.finished', title);
-      change({ stage: 'done', endedAt: now(), result });
+      updateProgress({ stage: 'done', endedAt: now(), result });
     } catch (error) {
       const result = sanitizeLine(toProblem(error).message);
       if (hasStarted) logEvent(`${title} failed: ${result}`, subject, 'bad', 'action.failed', title);
       else logEvent(`${title} was not started: ${result}`, subject, 'info', 'action.not-started');
-      change({ stage: 'failed', endedAt: now(), result });
+      updateProgress({ stage: 'failed', endedAt: now(), result });
     }
   }
 
   /** Returns the action's input if the preview the user confirmed is still valid. @throws StackError `precondition` */
   async function checkPreconditions(
-    connected: ActionDependencies,
+    dependencies: ActionDependencies,
     action: Action,
     { targets, input, choice, preview }: StartOptions,
   ): Promise<ActionContext> {
-    const reason = await findBlocker(connected);
+    const reason = await findBlocker(dependencies);
     if (reason !== null) throw new StackError('precondition.busy', reason);
-    const stackState = connected.stackState();
+    const stackState = dependencies.stackState();
     if (stackState === null)
       throw new StackError('precondition.not-polled', 'the stack has not been polled yet; try again');
-    const context: ActionContext = { targets, input, stackState, dependencies: connected };
+    const context: ActionContext = { targets, input, stackState, dependencies };
     for (const target of targets) {
       const why = action.unavailable(target, stackState);
       if (why !== null) throw new StackError('precondition.action-unavailable', `${target.name}: ${why}`);
@@ -129,7 +123,7 @@ export function createActions({
     const changedPreview = await action.preview(context);
     if (changedPreview.refused !== null) throw new StackError('precondition.action-refused', changedPreview.refused);
     if (JSON.stringify(changedPreview) !== JSON.stringify(preview)) {
-      change({ changedPreview });
+      updateProgress({ changedPreview });
       const detail = changedPreview.effects[0] ?? 'review the action again';
       throw new StackError('precondition.stack-changed', `the stack has changed since the preview: ${detail}`);
     }
@@ -170,7 +164,7 @@ export function createActions({
     async stop() {
       if (running === null) return;
       running.stop.abort(new StackError('precondition.interrupted', 'interrupted'));
-      if (progress.get()?.stage === 'running') change({ stage: 'stopping' });
+      if (progress.get()?.stage === 'running') updateProgress({ stage: 'stopping' });
       await running.ended;
     },
     dismiss() {

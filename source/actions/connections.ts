@@ -8,22 +8,21 @@ import { loadSystemOperations, type SystemWithOperations, sortDependentsFirst } 
 /** Returns connection strings that follow the leader: first for this machine, then for the stack's network. Pure. */
 export function buildConnectionStrings(
   systems: readonly SystemWithOperations[],
-  ways: MemberConnections,
+  members: MemberConnections,
   report: Report | null,
 ): readonly ConnectionString[] {
   const perCluster = sortDependentsFirst(systems).flatMap(({ system, connections }) => {
     if (connections === undefined) return [];
     const clusters = (report?.clusters ?? []).filter((cluster) => cluster.system === system);
-    if (report === null || clusters.length === 0) return [connections(ways, report)];
+    if (report === null || clusters.length === 0) return [connections(members, report)];
     return clusters.map((cluster) => {
       const { local, inNetwork } = connections(
-        connectionsInCluster(ways, report, cluster.name),
+        connectionsInCluster(members, report, cluster.name),
         narrowReportToCluster(report, cluster),
       );
-      return {
-        local: local.map(withClusterPrefix(cluster.name)),
-        inNetwork: inNetwork.map(withClusterPrefix(cluster.name)),
-      };
+      const prefix = `${sanitizeLine(cluster.name)} · `;
+      const addPrefix = (entry: ConnectionString) => ({ ...entry, title: prefix + entry.title });
+      return { local: local.map(addPrefix), inNetwork: inNetwork.map(addPrefix) };
     });
   });
   return [...perCluster.flatMap(({ local }) => local), ...perCluster.flatMap(({ inNetwork }) => inNetwork)];
@@ -43,17 +42,12 @@ const connectionsInCluster = (
   }),
 });
 
-const withClusterPrefix =
-  (cluster: string) =>
-  (string: ConnectionString): ConnectionString => ({ ...string, title: `${sanitizeLine(cluster)} · ${string.title}` });
-
 /** `list` returns the connection strings as of the last `refresh`. The first `refresh` connects to the engine. */
 export function createConnections(dependencies: {
   readonly discover: () => Promise<MemberConnections>;
   readonly report: () => Report | null;
 }): ConnectionStringSource {
-  let known: { readonly connections: MemberConnections; readonly systems: readonly SystemWithOperations[] } | null =
-    null;
+  let known: { connections: MemberConnections; systems: readonly SystemWithOperations[] } | null = null;
   let cached: { known: object; report: Report | null; list: readonly ConnectionString[] } | null = null;
   return {
     list() {

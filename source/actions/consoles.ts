@@ -23,10 +23,8 @@ export function createConsoles(open: () => Promise<ConsoleDependencies>): Consol
   return {
     async find(kind, subject) {
       if (subject.container === null) {
-        throw new StackError(
-          'precondition.no-container',
-          `${subject.name} has no container; select a container or member`,
-        );
+        const message = `${subject.name} has no container; select a container or member`;
+        throw new StackError('precondition.no-container', message);
       }
       const dependencies = await open();
       const { access, containers } = await dependencies.discover();
@@ -34,7 +32,7 @@ export function createConsoles(open: () => Promise<ConsoleDependencies>): Consol
       const running = requireRunning(subject.name, details);
       await checkCli(dependencies.toolsFor(running.container.id).cli);
       const lookup = { details: running, access, command: dependencies.engine.control.command };
-      return consoleOf(dependencies, subject.name, running, await commandFor(kind, subject, lookup));
+      return createConsole(dependencies, subject.name, running, await commandFor(kind, subject, lookup));
     },
   };
 }
@@ -73,13 +71,12 @@ async function commandFor(
   const member = access.find(
     (entry) => entry.member.container === details.container.name && (system === null || entry.member.system === system),
   );
-  const own = (await loadSystemOperations()).find((one) => one.system === member?.member.system);
+  const own = (await loadSystemOperations()).find((entry) => entry.system === member?.member.system);
   if (kind !== 'shell' && (member === undefined || own?.console === undefined)) {
     throw new StackError('precondition.not-a-database', `${name} is not a database; press e to open a shell in it`);
   }
-  const wanted = [kind === 'cluster' ? own?.clusterConsole : undefined, own?.console].filter(
-    (one) => one !== undefined,
-  );
+  const clusterConsole = kind === 'cluster' ? own?.clusterConsole : undefined;
+  const wanted = [clusterConsole, own?.console].filter((entry) => entry !== undefined);
   const programs = wanted.flatMap(({ clients }) => clients);
   const { shell, found } = await detectPrograms(details.container.id, programs, command);
   if (kind === 'shell' || member === undefined) {
@@ -118,7 +115,7 @@ async function detectPrograms(
 /** Exit codes 126 and 127 mean that the program could not be executed. */
 const noSuchProgram = 126;
 
-function consoleOf(
+function createConsole(
   { engine, toolsFor }: ConsoleDependencies,
   name: string,
   details: ContainerDetails,
@@ -140,19 +137,14 @@ function consoleOf(
   const end = async (exitCode: number, tookMs: number): Promise<ConsoleExit> => {
     if (exitCode === 0) return { message: null, hasUnreadOutput: command.exitHint === '' };
     // The CLI sees its process exit before the engine reports that the container has stopped.
-    const pollOptions = {
-      intervalMs: 50,
-      timeoutMs: exitCode === killedExitCode ? 1_500 : 0,
-      what: 'the container exits',
-    };
+    const timeoutMs = exitCode === killedExitCode ? 1_500 : 0;
+    const pollOptions = { intervalMs: 50, timeoutMs, what: 'the container exits' };
     const why = await pollUntil(describeContainerExit, pollOptions).catch(() => null);
     if (why !== null) return { message: `${title} ended: the container ${why}`, hasUnreadOutput: false };
     const ended = `${title} exited with status ${exitCode}`;
     if (command.hasOwnExitStatus) return { message: ended, hasUnreadOutput: true };
     // A shell exits with the status of the last command, so report it only if the user had no time to type one.
-    return tookMs < immediateExitMs
-      ? { message: ended, hasUnreadOutput: true }
-      : { message: null, hasUnreadOutput: false };
+    return tookMs < immediateExitMs ? { message: ended, hasUnreadOutput: true } : silentExit;
   };
 
   return {
@@ -163,9 +155,7 @@ function consoleOf(
       try {
         const argv = consoleExecArgs(engine.swarm?.has(id) ? id : withoutHostSuffix(details.container.name), command);
         const { exitCode } = await toolsFor(id).interactive(argv, { env: command.env, signal });
-        return signal.aborted
-          ? { message: null, hasUnreadOutput: false }
-          : await end(exitCode, performance.now() - startedAt);
+        return signal.aborted ? silentExit : await end(exitCode, performance.now() - startedAt);
       } catch (error) {
         return { message: `${title} ended: ${toProblem(error).message}`, hasUnreadOutput: true };
       }
@@ -175,6 +165,7 @@ function consoleOf(
 /** Exit code of a killed process: 128 + SIGKILL. */
 const killedExitCode = 137;
 const immediateExitMs = 1_000;
+const silentExit: ConsoleExit = { message: null, hasUnreadOutput: false };
 
 /** Shells to search for in a container, most preferred first. */
 const preferredShells = ['bash', 'zsh', 'ash', 'sh'] as const;

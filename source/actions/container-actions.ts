@@ -9,8 +9,8 @@ const base = { scope: 'container', system: null, acceptsMultiple: true, prompt: 
 
 /** Builds an availability check that returns null if the container is in one of `states`, or else the reason. */
 export function availableInStates(states: readonly ContainerState[]) {
-  return (target: ActionTarget, seen: StackState): string | null => {
-    const state = containerRow(target, seen)?.state ?? 'missing';
+  return (target: ActionTarget, stackState: StackState): string | null => {
+    const state = containerRow(target, stackState)?.state ?? 'missing';
     if (states.includes(state)) return null;
     if (state === 'missing') return 'the container is missing; recreate it';
     return `the container is ${state === 'exited' ? 'stopped' : state}`;
@@ -48,7 +48,7 @@ const pause: ContainerOperation = {
 };
 
 const disruptiveAction = (operation: ContainerOperation): Pick<Action, 'preview' | 'run'> => ({
-  preview: (given) => previewContainerOperation(operation, given),
+  preview: (context) => previewContainerOperation(operation, context),
   run: (running) => runContainerOperation(operation, running),
 });
 

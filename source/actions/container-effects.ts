@@ -7,25 +7,23 @@ import type { SystemWithOperations } from './operable-systems.ts';
 
 /** Describes the impact of taking the targets down, and the choices offered to the user. */
 export function describeOutageEffects(
-  away: MemberOutage,
+  outage: MemberOutage,
   targets: readonly ActionTarget[],
-  seen: StackState,
+  state: StackState,
   all: readonly SystemWithOperations[],
 ): Pick<ActionPreview, 'effects' | 'choices'> {
-  const members = targets.flatMap((target) => memberOfTarget(target, seen) ?? []);
-  const others = targets.filter((target) => memberOfTarget(target, seen) === null);
-  const impacts = all.flatMap((one) => {
-    const names = members.filter(({ system }) => system === one.system).map(({ name }) => name);
-    return names.length === 0 ? [] : [systemEffects(away, one, names, seen, all)];
+  const members = targets.flatMap((target) => memberOfTarget(target, state) ?? []);
+  const others = targets.filter((target) => memberOfTarget(target, state) === null).map(({ name }) => name);
+  const impacts = all.flatMap((operations) => {
+    const names = members.filter(({ system }) => system === operations.system).map(({ name }) => name);
+    return names.length === 0 ? [] : [systemEffects(outage, operations, names, state, all)];
   });
   const effects = [
-    ...impacts.flatMap(({ effects: some }) => some),
-    ...(others.length === 0
-      ? []
-      : [`${formatList(others.map(({ name }) => name))}: unavailable to clients while down.`]),
+    ...impacts.flatMap((impact) => impact.effects),
+    ...(others.length === 0 ? [] : [`${formatList(others)}: unavailable to clients while down.`]),
     ...(targets.length > 1 ? ['The containers go down one at a time: least critical first, the leader last.'] : []),
   ];
-  return { effects, choices: choicesFor(away, impacts) };
+  return { effects, choices: choicesFor(outage, impacts) };
 }
 
 type SystemImpact = {
@@ -37,45 +35,45 @@ type SystemImpact = {
 function choicesFor({ verb }: MemberOutage, impacts: readonly SystemImpact[]): readonly ActionChoice[] {
   const anyway = { id: 'anyway', label: `${verb} anyway` };
   const switchFirst = { id: 'handover', label: `switch over first, then ${verb}` };
-  const handsOver = impacts.some((one) => one.canSwitchOver);
+  const canSwitchOver = impacts.some((impact) => impact.canSwitchOver);
   if (impacts.some(({ causesOutage }) => causesOutage))
-    return [cancelChoice, ...(handsOver ? [switchFirst] : []), anyway];
-  return handsOver ? [switchFirst, anyway] : [{ id: 'go', label: verb }];
+    return [cancelChoice, ...(canSwitchOver ? [switchFirst] : []), anyway];
+  return canSwitchOver ? [switchFirst, anyway] : [{ id: 'go', label: verb }];
 }
 
 function systemEffects(
   outage: MemberOutage,
   { system, leadership, describeImpact, describeOutage }: SystemWithOperations,
   names: readonly string[],
-  seen: StackState,
+  state: StackState,
   all: readonly SystemWithOperations[],
 ): SystemImpact {
-  const { report } = seen;
+  const { report } = state;
   // Members that restart one at a time are never down simultaneously.
   const together = outage.isTemporary ? names.slice(0, 1) : names;
-  const failure = describeOutage(
-    respondingMembers(system, seen).filter((name) => !together.includes(name)).length,
-    outage,
-    seen,
-  );
+  const remaining = respondingMembers(system, state).filter((name) => !together.includes(name));
+  const failure = describeOutage(remaining.length, outage, state);
   if (failure !== null) {
-    const dependencyLossImpact = all.flatMap((one) =>
-      one.dependsOn.includes(system) && report[one.system] != null ? (one.dependencyLossImpact?.(seen) ?? []) : [],
+    const dependencyLossImpact = all.flatMap((other) =>
+      other.dependsOn.includes(system) && report[other.system] != null
+        ? (other.dependencyLossImpact?.(state) ?? [])
+        : [],
     );
     return { effects: [`${[failure, ...dependencyLossImpact].join('; ')}.`], causesOutage: true, canSwitchOver: false };
   }
   const leader = leadership?.leader(report) ?? null;
   if (leadership === undefined || leader === null || !names.includes(leader)) {
-    return { effects: [describeImpact(names, outage, seen)], causesOutage: false, canSwitchOver: false };
+    return { effects: [describeImpact(names, outage, state)], causesOutage: false, canSwitchOver: false };
   }
   const without = outage.isTemporary ? [] : names;
   const hasCandidate =
-    leadership.candidates(seen, without).length > 0 || leadership.nextCandidate?.(seen, without) !== undefined;
-  const stops =
+    leadership.candidates(state, without).length > 0 || leadership.nextCandidate?.(state, without) !== undefined;
+  const leaderImpact =
     outage.alwaysSwitchesOver && hasCandidate
       ? `${leader} ${leadership.switchoverImpact}`
-      : leadership.describeLeaderLoss(leader, { outage, hasCandidate }, seen);
-  const confirming = names.filter((name) => leadership.isSyncStandby?.(name, report));
-  const also = confirming.length === 0 ? [] : [describeImpact(confirming, outage, seen)];
-  return { effects: [stops, ...also], causesOutage: !hasCandidate && !outage.isTemporary, canSwitchOver: hasCandidate };
+      : leadership.describeLeaderLoss(leader, { outage, hasCandidate }, state);
+  const syncStandbys = names.filter((name) => leadership.isSyncStandby?.(name, report));
+  const standbyImpact = syncStandbys.length === 0 ? [] : [describeImpact(syncStandbys, outage, state)];
+  const causesOutage = !hasCandidate && !outage.isTemporary;
+  return { effects: [leaderImpact, ...standbyImpact], causesOutage, canSwitchOver: hasCandidate };
 }

@@ -11,10 +11,7 @@ import { loadSystemOperations, type SystemWithOperations } from './operable-syst
 /** An operation that takes containers down, or restarts them, one at a time. */
 export type ContainerOperation = MemberOutage & {
   /** Returns the API calls or commands for one target, as shown in the preview. */
-  readonly commands: (
-    target: ActionTarget,
-    context: Pick<ActionContext, 'stackState' | 'dependencies'>,
-  ) => readonly string[];
+  readonly commands: (target: ActionTarget, context: ActionContext) => readonly string[];
   readonly apply: (target: ActionTarget, running: ActionRunContext) => Promise<void>;
   /** Past participle for messages, such as `stopped` or `restarted`. */
   readonly pastParticiple: string;
@@ -57,24 +54,24 @@ const leadershipIn =
 /** Returns the leadership operations of the system that the target's member leads; null if it is not a leader. */
 function leadershipHeldBy(
   target: ActionTarget,
-  seen: StackState,
+  state: StackState,
   all: readonly SystemWithOperations[],
 ): LeadershipOperations | null {
-  const member = memberOfTarget(target, seen);
+  const member = memberOfTarget(target, state);
   const leadership = member === null ? undefined : leadershipIn(all)(member.system);
-  return leadership !== undefined && leadership.leader(seen.report) === member?.name ? leadership : null;
+  return leadership !== undefined && leadership.leader(state.report) === member?.name ? leadership : null;
 }
 
-/** Switchover commands; empty without a leader or candidate. `without` cannot take over; `before` restart first. */
+/** Empty if there is no leader or candidate. Members in `without` cannot take over; those in `before` restart first. */
 function switchoverCommands(
-  { leader: leaderOf, candidates, nextCandidate, switchoverCommands: literal }: LeadershipOperations,
+  { leader: leaderOf, candidates, nextCandidate, switchoverCommands: commandsFor }: LeadershipOperations,
   { without, before }: { readonly without: readonly string[]; readonly before: readonly string[] },
-  seen: StackState,
+  state: StackState,
 ): readonly string[] {
-  const leader = leaderOf(seen.report);
-  const [now] = candidates(seen, without);
-  const candidate = now === undefined || before.includes(now) ? (nextCandidate?.(seen, without) ?? now) : now;
-  return leader === null || candidate === undefined ? [] : literal({ leader, candidate }, seen);
+  const leader = leaderOf(state.report);
+  const [now] = candidates(state, without);
+  const candidate = now === undefined || before.includes(now) ? (nextCandidate?.(state, without) ?? now) : now;
+  return leader === null || candidate === undefined ? [] : commandsFor({ leader, candidate }, state);
 }
 
 /** Applies the operation to one target at a time, least disruptive first. An abort stops it between targets. */
@@ -85,7 +82,7 @@ export async function runContainerOperation(operation: ContainerOperation, runni
   const all = await loadSystemOperations();
   const ordered = [...sortForShutdown(targets, dependencies.stackState() ?? running.stackState, leadershipIn(all))];
   for (const target of ordered) {
-    const remaining = ordered.filter((one) => !completed.includes(one));
+    const remaining = ordered.filter((other) => !completed.includes(other));
     if (signal.aborted) throw abortedError(operation, completed, remaining);
     try {
       await runOnTarget(operation, running, target, { remaining, all });
@@ -116,7 +113,7 @@ async function runOnTarget(
   if (operation.progressText !== undefined) running.log(`${target.name} ${operation.progressText}`);
   await operation.apply(target, running);
   const since = Date.now();
-  const next = remaining.find((one) => one !== target && memberOfTarget(one, before)?.system === member?.system);
+  const next = remaining.find((other) => other !== target && memberOfTarget(other, before)?.system === member?.system);
   if (operation.isTemporary) await waitUntilHealthy(running, target, since);
   if (member !== null && choice !== 'anyway' && (operation.isTemporary || next !== undefined)) {
     const { isStable } = all.find(({ system }) => system === member.system) ?? {};
@@ -124,8 +121,8 @@ async function runOnTarget(
   }
 }
 
-const namesIn = (targets: readonly ActionTarget[], seen: StackState): readonly string[] =>
-  targets.map((target) => memberOfTarget(target, seen)?.name ?? target.name);
+const namesIn = (targets: readonly ActionTarget[], state: StackState): readonly string[] =>
+  targets.map((target) => memberOfTarget(target, state)?.name ?? target.name);
 
 function abortedError(
   { pastParticiple }: ContainerOperation,

@@ -11,8 +11,8 @@ const importComposeRunner = () => import('../systems/kit/actions/compose-command
 
 const recreateArgs = (service: string): string[] => ['up', '--detach', '--no-build', '--force-recreate', service];
 
-const serviceOf = (target: ActionTarget, seen: StackState): string | null =>
-  containerRow(target, seen)?.service ?? null;
+const serviceOf = (target: ActionTarget, state: StackState): string | null =>
+  containerRow(target, state)?.service ?? null;
 
 const recreate: ContainerOperation = {
   verb: 'recreate',
@@ -25,9 +25,8 @@ const recreate: ContainerOperation = {
     const args = recreateArgs(serviceOf(target, stackState) ?? target.name);
     const { runComposeCommand, wouldAffectOtherContainers } = await importComposeRunner();
     // `--no-deps` makes the next `up` recreate this container, so use it only if other containers would be affected.
-    const noDepsFlag = (await wouldAffectOtherContainers(dependencies, args, targetContainerName(target)))
-      ? ['--no-deps']
-      : [];
+    const affectsOthers = await wouldAffectOtherContainers(dependencies, args, targetContainerName(target));
+    const noDepsFlag = affectsOthers ? ['--no-deps'] : [];
     await runComposeCommand(dependencies, [...args, ...noDepsFlag], { what: `recreating ${target.name}`, signal });
   },
   pastParticiple: 'recreated',
@@ -55,8 +54,8 @@ const remove: ContainerOperation = {
   pastParticiple: 'removed',
 };
 
-const isRunning = (target: ActionTarget, seen: StackState): boolean =>
-  ['running', 'restarting'].includes(containerRow(target, seen)?.state ?? 'missing');
+const isRunning = (target: ActionTarget, state: StackState): boolean =>
+  ['running', 'restarting'].includes(containerRow(target, state)?.state ?? 'missing');
 
 async function previewWithDataLoss(operation: ContainerOperation, context: ActionContext): Promise<ActionPreview> {
   const [{ servicesWithoutDataVolume, withDataLossWarning, withWarning }, preview, all] = await Promise.all([
@@ -73,11 +72,8 @@ async function previewWithDataLoss(operation: ContainerOperation, context: Actio
   const affected = [...names, ...siblings.map(({ name }) => name)];
   const containers = withReplicaNames(all).filter(({ container }) => affected.includes(container.name));
   const warning = `${formatList(siblings.map(displayName))} will be recreated at the same time: Compose recreates all replicas of a service.`;
-  const warned = siblings.length === 0 ? preview : withWarning(preview, warning);
-  return withDataLossWarning(
-    warned,
-    servicesWithoutDataVolume(containers, { keepsAnonymousVolumes: operation === recreate }),
-  );
+  const lost = servicesWithoutDataVolume(containers, { keepsAnonymousVolumes: operation === recreate });
+  return withDataLossWarning(siblings.length === 0 ? preview : withWarning(preview, warning), lost);
 }
 
 async function previewRemove(context: ActionContext): Promise<ActionPreview> {
@@ -95,7 +91,7 @@ export const recreateActions: readonly Action[] = [
     label: 'Recreate',
     description: 'Recreates the container from the compose file, keeps its volumes, and waits until it is healthy.',
     danger: 'disrupts',
-    unavailable: (target, seen) => (serviceOf(target, seen) === null ? 'it was not created by Compose' : null),
+    unavailable: (target, state) => (serviceOf(target, state) === null ? 'it was not created by Compose' : null),
     preview: (context) => previewWithDataLoss(recreate, context),
     run: (running) => runContainerOperation(recreate, running),
   },

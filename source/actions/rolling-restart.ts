@@ -11,18 +11,18 @@ import type { SystemWithOperations } from './operable-systems.ts';
 /** Restarts whole containers, as users expect: this covers both Patroni and its PostgreSQL, with any image. */
 const rollingOperation: ContainerOperation = { ...restartOperation, alwaysSwitchesOver: true };
 
-const memberTargets = (system: SystemName, seen: StackState): readonly ActionTarget[] =>
-  (seen.report[system]?.members ?? []).map(({ name }) => memberTarget(system, name, seen));
+const memberTargets = (system: SystemName, state: StackState): readonly ActionTarget[] =>
+  (state.report[system]?.members ?? []).map(({ name }) => memberTarget(system, name, state));
 
 /** Explains why the cluster is not fully healthy, or returns null. A rolling restart needs every member as a spare. */
-function unhealthyReason(system: SystemName, seen: StackState): string | null {
-  const cluster = seen.report[system] ?? null;
+function unhealthyReason(system: SystemName, state: StackState): string | null {
+  const cluster = state.report[system] ?? null;
   if (cluster === null) return 'the stack has no such cluster';
   const unresponsive = cluster.members.filter(({ reading }) => reading !== 'ok').map(({ name }) => name);
   if (unresponsive.length > 0) return `${formatList(unresponsive)} did not answer; fix that first`;
-  const [why] = clusterReasons(system, seen);
+  const [why] = clusterReasons(system, state);
   if (why !== undefined) return why;
-  const [firstReason] = seen.report.verdict.reasons.filter((reason) => reason.system === system);
+  const [firstReason] = state.report.verdict.reasons.filter((reason) => reason.system === system);
   return firstReason?.text ?? null;
 }
 
@@ -55,7 +55,7 @@ export const rollingRestartAction = ({ system, title }: SystemIdentity): Action 
   danger: 'disrupts',
   acceptsMultiple: false,
   prompt: null,
-  unavailable: (_target, seen) => unhealthyReason(system, seen),
+  unavailable: (_target, state) => unhealthyReason(system, state),
   preview: (context) => preview({ system, title }, context),
   run: (running) => run(system, running),
 });

@@ -19,8 +19,6 @@ export function nonCoreContainers(
   containers: readonly ContainerDetails[],
   core: ReadonlySet<string>,
 ): readonly ContainerDetails[] {
-  return containers.filter(
-    ({ container: { state, service } }) =>
-      core.size > 0 && state === 'running' && service !== null && !core.has(service),
-  );
+  const isNonCore = (service: string | null) => core.size > 0 && service !== null && !core.has(service);
+  return containers.filter(({ container }) => container.state === 'running' && isNonCore(container.service));
 }

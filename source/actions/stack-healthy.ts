@@ -1,5 +1,5 @@
 import { StackError } from '../base/errors.ts';
-import type { ActionRunContext } from '../systems/kit/types.ts';
+import type { ActionRunContext, StackState } from '../systems/kit/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
 /** Long enough for containers to start, a leader election, replicas to stream, and Sentinel's 30 s TILT mode to end. */
@@ -8,15 +8,10 @@ const healthyTimeoutMs = 180_000;
 /** Waits for an ok verdict on a snapshot taken after `since` (epoch ms). @throws StackError `timeout`, with the reason */
 export async function waitForStackHealthy({ dependencies, signal }: ActionRunContext, since: number): Promise<void> {
   const recoveryChecks = (await loadSystemOperations()).flatMap(({ pauseImpact }) => pauseImpact?.isRecovering ?? []);
-  const waitOptions = { timeoutMs: healthyTimeoutMs, what: 'the stack is healthy', signal };
+  const isHealthy = ({ snapshot, report }: StackState): boolean =>
+    snapshot.at >= since && report.verdict.level === 'ok' && !recoveryChecks.some((check) => check(report));
   try {
-    await dependencies.waitUntil(
-      ({ snapshot, report }) =>
-        snapshot.at >= since &&
-        report.verdict.level === 'ok' &&
-        !recoveryChecks.some((isRecovering) => isRecovering(report)),
-      waitOptions,
-    );
+    await dependencies.waitUntil(isHealthy, { timeoutMs: healthyTimeoutMs, what: 'the stack is healthy', signal });
   } catch (error) {
     const reason = dependencies.stackState()?.report.verdict.reasons[0]?.text;
     if (!(error instanceof StackError) || error.kind !== 'timeout' || reason === undefined) throw error;

@@ -31,7 +31,7 @@ function findStopped({ report }: StackState): { start: readonly ContainerRow[]; 
   return { start, create };
 }
 
-function previewUp({ stackState }: ActionContext): ActionPreview {
+async function previewUp({ stackState }: ActionContext): Promise<ActionPreview> {
   const { start, create } = findStopped(stackState);
   const names = [...start.map(displayName), ...create];
   return createActionPreview({
@@ -62,23 +62,23 @@ async function up(running: ActionRunContext): Promise<string> {
   return `${plural(start.length + create.length, 'container')} started; the stack is healthy`;
 }
 
-/** Returns commands that remove the observe containers, which hold the stack's network. `metrics` then exits itself. */
+/** Returns commands that remove the `observe` containers, which hold the stack's network. `metrics` then exits. */
 async function observeTeardownCommands({ engine, project }: ActionDependencies): Promise<string[][]> {
+  const observeProject = observabilityProjectName(project);
   const names = (await engine.list())
-    .filter(
-      ({ container, labels }) =>
-        container.project === observabilityProjectName(project) && observabilityProjectLabel in labels,
-    )
+    .filter(({ container, labels }) => container.project === observeProject && observabilityProjectLabel in labels)
     .map(({ container }) => container.name)
     .sort(); // the engine's order varies, and a changed preview needs another confirmation
   return names.length === 0 ? [] : ['stop', 'rm'].map((verb) => [verb, ...names]);
 }
 
+const countExisting = ({ report }: StackState) => report.containers.filter(({ state }) => state !== 'missing').length;
+
 async function previewDown({ stackState, dependencies }: ActionContext): Promise<ActionPreview> {
   const { servicesWithoutDataVolume, withDataLossWarning } = await import('./data-loss.ts');
   const { project } = await dependencies.compose();
   const lost = servicesWithoutDataVolume(await dependencies.containers());
-  const count = stackState.report.containers.filter(({ state }) => state !== 'missing').length;
+  const count = countExisting(stackState);
   const core = [...coreServicesOf(project)];
   const hasNonCore = core.length < stackState.report.containers.length;
   const observe = await observeTeardownCommands(dependencies);
@@ -113,9 +113,7 @@ async function down(running: ActionRunContext): Promise<string> {
     log(`could not move leadership before stopping: ${error.message}`);
   }
   signal.throwIfAborted();
-  const count = (dependencies.stackState() ?? stackState).report.containers.filter(
-    ({ state }) => state !== 'missing',
-  ).length;
+  const count = countExisting(dependencies.stackState() ?? stackState);
   for (const args of await observeTeardownCommands(dependencies))
     await runEngineCli(dependencies, args, { what: 'stopping observe' });
   await runComposeCommand(dependencies, downArgs, { what: 'taking the stack down' });
@@ -132,11 +130,11 @@ export const stackUpDownActions: readonly Action[] = [
     description:
       'Starts all stopped or missing containers of the current profile and waits until the stack is healthy.',
     danger: 'safe',
-    unavailable(_target, seen) {
-      const { start, create } = findStopped(seen);
+    unavailable(_target, state) {
+      const { start, create } = findStopped(state);
       return start.length + create.length > 0 ? null : 'no container is stopped';
     },
-    preview: async (context) => previewUp(context),
+    preview: previewUp,
     run: up,
   },
   {
@@ -145,8 +143,7 @@ export const stackUpDownActions: readonly Action[] = [
     label: 'Take down',
     description: 'Stops and removes every container of the stack. Volumes are kept.',
     danger: 'destroys',
-    unavailable: (_target, { report }) =>
-      report.containers.some(({ state }) => state !== 'missing') ? null : 'the stack has no containers',
+    unavailable: (_target, state) => (countExisting(state) > 0 ? null : 'the stack has no containers'),
     preview: previewDown,
     run: down,
   },

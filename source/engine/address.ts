@@ -133,7 +133,6 @@ function jsonStringAt(json: string | null, path: readonly string[]): string | nu
   }
 }
 
-/** Returns this process's environment, home folder and user ID for the engine search. */
 export function engineSearchContext(env: EngineSearchContext['env']): EngineSearchContext {
   return { env, home: env.HOME || homedir(), uid: process.getuid?.() ?? null, read: readTextOrNull };
 }

@@ -32,7 +32,7 @@ export function createDockerClient({ address, certificates }: EngineCandidate, t
   return client({ ...target, ca, cert, key, protocol: 'https' }, tlsAgent);
 }
 
-/** Environment that points the docker and podman CLIs at this engine. They reject `https://` and would log in again for ssh. */
+/** Points the docker and podman CLIs at this engine. They reject `https://`, and would log in again for `ssh://`. */
 export async function dockerCliEnvironment(
   { address, certificates }: EngineCandidate,
   tunnel: SshConnection | null,

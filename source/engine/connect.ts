@@ -30,29 +30,29 @@ export async function connectEngine({ host, env }: Options): Promise<Engine> {
   if (path !== null) return (await import('./members-file-engine.ts')).openMembersFileEngine(path, env);
   const nodes = new Map<string, Engine>();
   const engine = await connectAll({ host, env }, async (named) => {
-    const one = await connectToFirstEngine(engineCandidates(named, engineSearchContext(env)), env);
-    if (one.node !== undefined) nodes.set(one.address, one);
-    return one;
+    const single = await connectToFirstEngine(engineCandidates(named, engineSearchContext(env)), env);
+    if (single.node !== undefined) nodes.set(single.address, single);
+    return single;
   });
   return nodes.size === 0 ? engine : (await import('./swarm/swarm.ts')).swarmEngine(engine, () => [...nodes.values()]);
 }
 
-async function connectAll({ host, env }: Options, one: (named: string | null) => Promise<Engine>): Promise<Engine> {
+async function connectAll({ host, env }: Options, open: (named: string | null) => Promise<Engine>): Promise<Engine> {
   const several = splitEngineAddresses(host ?? '');
-  if (several.length === 1) return one(host);
+  if (several.length === 1) return open(host);
   const addresses = several.flatMap((named) =>
     engineCandidates(named, engineSearchContext(env)).map(({ address }) => address),
   );
-  return (await import('./hosts/multi-host-engine.ts')).joinEngines(addresses, one);
+  return (await import('./hosts/multi-host-engine.ts')).joinEngines(addresses, open);
 }
 
 /** Connects to the first candidate that responds; throws like `connectEngine`. */
 export async function connectToFirstEngine(
-  engineAddresses: readonly EngineCandidate[],
+  candidates: readonly EngineCandidate[],
   env: Options['env'] = {},
 ): Promise<Engine> {
   const tried: FailedConnection[] = [];
-  for (const candidate of engineAddresses) {
+  for (const candidate of candidates) {
     try {
       return await connect(candidate, env);
     } catch (error) {
@@ -91,14 +91,13 @@ async function connect(candidate: EngineCandidate, env: Options['env']): Promise
     getJson(docker, { operation: 'info', path: '/info', timeoutMs }) as Promise<EngineInfoResponse>,
   ]);
   const version = formatEngineVersion(versionResponse);
+  const { NodeID, ControlAvailable } = info.Swarm ?? {};
   const location = await locateEngine(docker, address, info, ssh);
   if (!location.local) recordRoundTrip(address, roundTripMs);
   return dockerEngine(docker, {
     address,
     ...location,
-    ...(info.Swarm?.NodeID
-      ? { node: { id: info.Swarm.NodeID, isManager: info.Swarm.ControlAvailable === true, docker } }
-      : {}),
+    ...(NodeID ? { node: { id: NodeID, isManager: ControlAvailable === true, docker } } : {}),
     // Podman 4.3 reports this only in its own `Rootless` field.
     rootless: info.Rootless ?? info.SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
     version: async () => version,
@@ -114,12 +113,12 @@ function toConnectError(tried: readonly FailedConnection[]): StackError {
     const code = first.error.kind === 'no-engine' ? first.error.code : 'no-engine';
     return new StackError(code, `${first.candidate.address}: ${reasonOf(first.error)}`);
   }
-  const engineAddresses = tried.map(({ candidate, error }) => {
+  const attempts = tried.map(({ candidate, error }) => {
     const source = candidate.source === 'default' ? '' : ` from ${candidate.source}`;
     return `${candidate.address}${source} (${reasonOf(error)})`;
   });
   const advice = `start ${tried.length === 1 ? 'the engine' : 'Docker or Podman'}, or select another engine with --host`;
-  const message = `cannot connect to a container engine at ${engineAddresses.join(', ')}; ${advice}`;
+  const message = `cannot connect to a container engine at ${attempts.join(', ')}; ${advice}`;
   return new StackError('no-engine', message, { cause: first?.error });
 }
 

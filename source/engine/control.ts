@@ -6,7 +6,7 @@ import { type InspectResponse, isPodmanInspect } from './details.ts';
 import { getJson, isNotFound, sendEngineRequest, sendForStream, withEngineTimeout } from './request.ts';
 import type { ContainerControl, NetworkSettings } from './types.ts';
 
-const deadlineMs = 10_000;
+const timeoutMs = 10_000;
 /** The engine waits up to 10 s for a killed process to exit (moby daemon/kill.go). */
 const killTimeoutMs = 15_000;
 /** Seconds until SIGKILL if the container sets no stop timeout (moby container.DefaultStopTimeout). */
@@ -17,22 +17,12 @@ const outputLimit = 1024 * 1024;
 /** Implements the operations that change containers, using the HTTP API common to Docker and Podman. */
 export function dockerControl(docker: Docker): ContainerControl {
   const pathOf = (id: string, rest: string) => `/containers/${encodeURIComponent(id)}${rest}`;
-  const inspect = async (id: string) =>
-    (await getJson(docker, {
-      operation: 'inspect container',
-      path: pathOf(id, '/json'),
-      timeoutMs: deadlineMs,
-    })) as InspectResponse;
-  const post = async (
-    operation: string,
-    path: string,
-    more: { query?: Query; body?: object; timeoutMs?: number } = {},
-  ) =>
-    sendEngineRequest(docker, { method: 'POST', operation, path, timeoutMs: deadlineMs, ...more }).catch(
-      (error: unknown) => {
-        throw asNotRunning(error, operation);
-      },
-    );
+  const get = <T>(operation: string, path: string) => getJson(docker, { operation, path, timeoutMs }) as Promise<T>;
+  const inspect = async (id: string) => get<InspectResponse>('inspect container', pathOf(id, '/json'));
+  const post = (operation: string, path: string, more: { query?: Query; body?: object; timeoutMs?: number } = {}) =>
+    sendEngineRequest(docker, { method: 'POST', operation, path, timeoutMs, ...more }).catch((error: unknown) => {
+      throw asNotRunning(error, operation);
+    });
 
   /** Stops or restarts a container. The timeout covers the full grace period plus the kill. */
   async function withGrace(what: 'stop' | 'restart', id: string, graceS: number | undefined): Promise<void> {
@@ -80,11 +70,7 @@ export function dockerControl(docker: Docker): ContainerControl {
       try {
         const query = { stream: true, stdout: true, stderr: true };
         const attach = { method: 'POST', operation: 'attach to helper', path: pathOf(Id, '/attach'), query } as const;
-        const output = textOf(
-          'run helper',
-          await sendForStream(docker, { ...attach, timeoutMs: deadlineMs }),
-          helperTimeoutMs,
-        );
+        const output = readOutput('run helper', await sendForStream(docker, { ...attach, timeoutMs }), helperTimeoutMs);
         const waitOptions = { query: { condition: 'next-exit' }, timeoutMs: helperTimeoutMs };
         const ended = post('wait for helper', pathOf(Id, '/wait'), waitOptions);
         ended.catch(() => {}); // awaited below, unless the start fails
@@ -105,13 +91,11 @@ export function dockerControl(docker: Docker): ContainerControl {
       const { Id = '' } = (await post(operation, pathOf(id, '/exec'), { body: create })) as { Id?: string };
       const path = `/exec/${encodeURIComponent(Id)}`;
       const start = { method: 'POST', operation, path: `${path}/start`, body: { Detach: false, Tty: false } } as const;
-      const stream = await sendForStream(docker, { ...start, timeoutMs: deadlineMs }).catch((error: unknown) => {
+      const stream = await sendForStream(docker, { ...start, timeoutMs }).catch((error: unknown) => {
         throw asNotRunning(error, operation);
       });
-      const output = await textOf(operation, stream, deadlineMs);
-      const { ExitCode } = (await getJson(docker, { operation, path: `${path}/json`, timeoutMs: deadlineMs })) as {
-        ExitCode?: number;
-      };
+      const output = await readOutput(operation, stream, timeoutMs);
+      const { ExitCode } = await get<{ ExitCode?: number }>(operation, `${path}/json`);
       return { exitCode: ExitCode ?? -1, output };
     },
   };
@@ -164,7 +148,7 @@ function asNotRunning(error: unknown, what: string): unknown {
 }
 
 /** Collects stdout and stderr in arrival order. On timeout, destroys the stream and rejects. */
-function textOf(what: string, stream: Readable, timeoutMs: number): Promise<string> {
+function readOutput(what: string, stream: Readable, timeoutMs: number): Promise<string> {
   return withEngineTimeout(what, timeoutMs, async (signal) => {
     signal.addEventListener('abort', () => stream.destroy(), { once: true });
     return readFramedOutput(stream, outputLimit);
@@ -174,7 +158,7 @@ function textOf(what: string, stream: Readable, timeoutMs: number): Promise<stri
 /** Removes a container. It is not an error if the container is already removed or being removed. */
 async function remove(docker: Docker, path: string): Promise<void> {
   const query = { force: true, v: true };
-  const call = { method: 'DELETE', operation: 'remove helper', path, query, timeoutMs: deadlineMs } as const;
+  const call = { method: 'DELETE', operation: 'remove helper', path, query, timeoutMs } as const;
   await sendEngineRequest(docker, call).catch((error: unknown) => {
     if (!isNotFound(error) && !(error instanceof StackError && error.kind === 'not-running')) throw error;
   });
@@ -183,12 +167,7 @@ async function remove(docker: Docker, path: string): Promise<void> {
 /** Removes orphaned helpers. The engine auto-removes a helper when it exits, but not one that never started. */
 async function removeOrphanedHelpers(docker: Docker, project: string): Promise<void> {
   const filters = JSON.stringify({ label: [`${helperContainerLabel}=${project}`], status: ['created'] });
-  const list = {
-    operation: 'list helpers',
-    path: '/containers/json',
-    query: { all: 1, filters },
-    timeoutMs: deadlineMs,
-  };
+  const list = { operation: 'list helpers', path: '/containers/json', query: { all: 1, filters }, timeoutMs };
   const found = (await getJson(docker, list)) as { Id?: string; Labels?: Readonly<Record<string, string>> | null }[];
   const orphaned = found.filter(({ Labels }) => Date.now() - Number(Labels?.[createdAtLabel]) > orphanedAfterMs);
   for (const { Id = '' } of orphaned) await remove(docker, `/containers/${encodeURIComponent(Id)}`);

@@ -13,12 +13,8 @@ export function demuxExecStream(
   const duplex = new Duplex({
     allowHalfOpen: true,
     read: () => connection.resume(),
-    write: (chunk, encoding, done) => {
-      connection.write(chunk, encoding, done);
-    },
-    final: (done) => {
-      connection.end(done);
-    },
+    write: (chunk, encoding, done) => void connection.write(chunk, encoding, done),
+    final: (done) => void connection.end(done),
     destroy: (error, done) => {
       connection.destroy();
       done(error);

@@ -92,7 +92,7 @@ export function toContainerDetails(raw: InspectResponse): ContainerDetails {
   };
 }
 
-type Labels = Readonly<Record<string, string>>;
+export type Labels = Readonly<Record<string, string>>;
 
 /** Returns the Compose project or Swarm stack that a container belongs to, or null. */
 export function projectOf(labels: Labels): string | null {

@@ -4,7 +4,7 @@ import { type ProblemKind, StackError } from '../base/errors.ts';
 import { recordRoundTrip } from '../base/timeout-multiplier.ts';
 import { dockerControl } from './control.ts';
 import { demuxExecStream } from './demux.ts';
-import { type InspectResponse, toContainerDetails } from './details.ts';
+import { type InspectResponse, type Labels, toContainerDetails } from './details.ts';
 import { createRepeatedHealthFilter, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
 import { openLog } from './logs.ts';
 import {
@@ -167,6 +167,7 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
   }
 
   const control = dockerControl(docker);
+  const remoteCommand = local ? null : control.command;
   const engine: Engine = {
     ...connection,
     skew: async () =>
@@ -190,16 +191,14 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
     exec,
     processes: async ({ id, pid }) => {
       // With a rootless engine, user IDs on the host differ from those in the container.
-      const known = local && !rootless && pid !== null ? await readProcessTree(pid) : null;
-      if (known !== null) return known;
+      const fromProc = local && !rootless && pid !== null ? await readProcessTree(pid) : null;
+      if (fromProc !== null) return fromProc;
       const path = `/containers/${encodeURIComponent(id)}/top`;
       const query = { ps_args: psArguments };
       return toProcesses(await getJson(docker, { operation: 'list processes', path, query, timeoutMs }));
     },
-    listeningPorts: async (container) =>
-      parseListeningPorts(await readTcpSocketTables(container, local ? null : control.command)),
-    peers: async (container) =>
-      parsePeerAddresses(await readTcpSocketTables(container, local ? null : control.command)),
+    listeningPorts: async (container) => parseListeningPorts(await readTcpSocketTables(container, remoteCommand)),
+    peers: async (container) => parsePeerAddresses(await readTcpSocketTables(container, remoteCommand)),
     readFile,
     listFolder,
     logs,
@@ -227,22 +226,12 @@ const tooLargeError = (path: string): StackError =>
 /** Formats epoch ms as the engine API expects: `1795492703.274`. */
 const toApiTimestamp = (ms: number): string => (ms / 1_000).toFixed(3);
 
-type Summary = {
-  Id?: string;
-  Names?: string[] | null;
-  Image?: string;
-  State?: string;
-  Labels?: Record<string, string>;
-};
+type Summary = { Id?: string; Names?: string[] | null; Image?: string; State?: string; Labels?: Labels };
 
 /** Builds partial details from a container's entry in the list response. */
 function fromSummary({ Id = '', Names, Image = '', State = '', Labels }: Summary): ContainerDetails {
-  return toContainerDetails({
-    Id,
-    Name: Names?.[0] ?? '',
-    State: { Status: State },
-    Config: { Image, Labels: Labels ?? {} },
-  });
+  const Config = { Image, Labels: Labels ?? {} };
+  return toContainerDetails({ Id, Name: Names?.[0] ?? '', State: { Status: State }, Config });
 }
 
 /** Parses the engine's time (`2026-11-23T18:31:04.123456789Z`) from GET /info into epoch ms. */

@@ -4,12 +4,12 @@ import { decodeText, maxFileBytes, readBytes } from './text-file.ts';
 
 /**
  * Reads an `.env` file with Compose's rules, which Node's parser lacks: `NAME: value`, `$OTHER` interpolation and `#`
- * in a password. `given` holds the environment variables, which take precedence.
+ * in a password. `env` holds the environment variables, which take precedence.
  * @throws StackError `usage` with the number of a line that Compose also rejects; never its value (a possible secret)
  */
-export async function readEnvFile(path: string, given: Variables): Promise<Record<string, string>> {
+export async function readEnvFile(path: string, env: Variables): Promise<Record<string, string>> {
   const text = new TextDecoder().decode(await readBytes(path)); // Compose also accepts invalid UTF-8
-  const entries = [...envEntries(text, given)].map((entry) => {
+  const entries = [...envEntries(text, env)].map((entry) => {
     if ('value' in entry) return [entry.name, entry.value];
     const encoding = text.includes('\0') ? ': save the file as UTF-8' : '';
     throw new StackError('usage.invalid-env-file', `${path}, line ${entry.line}: ${entry.problem}${encoding}`);
@@ -18,9 +18,9 @@ export async function readEnvFile(path: string, given: Variables): Promise<Recor
 }
 
 /** The entries whose names start with `prefix`, from a file that may belong to another program and follow other rules. */
-export async function readEnvEntries(path: string, given: Variables, prefix: string): Promise<readonly EnvEntry[]> {
+export async function readEnvEntries(path: string, env: Variables, prefix: string): Promise<readonly EnvEntry[]> {
   const text = decodeText(await readBytes(path)).replace(/\r\n?/g, '\n');
-  return text.includes(prefix) ? [...envEntries(text, given)].filter(({ name }) => name.startsWith(prefix)) : [];
+  return text.includes(prefix) ? [...envEntries(text, env)].filter(({ name }) => name.startsWith(prefix)) : [];
 }
 
 export type EnvEntry = { readonly name: string; readonly line: number } & (
@@ -29,8 +29,8 @@ export type EnvEntry = { readonly name: string; readonly line: number } & (
 );
 
 /** After an invalid entry, parsing continues on the next line. */
-function* envEntries(text: string, given: Variables): Generator<EnvEntry> {
-  const variables: Record<string, string | undefined> = Object.assign(Object.create(null), given);
+function* envEntries(text: string, env: Variables): Generator<EnvEntry> {
+  const variables: Record<string, string | undefined> = Object.assign(Object.create(null), env);
   let [at, line, expandedLength] = [0, 1, 0];
   const take = (pattern: RegExp): RegExpExecArray | null => {
     pattern.lastIndex = at;
@@ -64,7 +64,7 @@ function* envEntries(text: string, given: Variables): Generator<EnvEntry> {
       return;
     }
     const value = readValue(quote, typed, variables);
-    variables[name] = given[name] ?? value;
+    variables[name] = env[name] ?? value;
     yield { name, line: start, value };
   }
 }

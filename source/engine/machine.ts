@@ -17,7 +17,7 @@ export type EngineMachine = {
   /** The TCP port through which paws-top connects to the machine; faults must never block it. */
   readonly controlPort: number | null;
   /** Translates an endpoint on that machine into one reachable from here; null if it is reachable only through the engine. */
-  resolveEndpoint(there: Endpoint): Promise<Endpoint | null>;
+  resolveEndpoint(endpoint: Endpoint): Promise<Endpoint | null>;
 };
 
 /** Fields of the GET /info response. */
@@ -45,60 +45,47 @@ export async function locateEngine(
       const port = await ssh.connection.forward(resolveWildcard(remote.host, '127.0.0.1'), remote.port);
       return { via: 'ssh', host: '127.0.0.1', port, remote };
     };
-    return {
-      local: false,
-      machine: { name, addresses: ssh.remoteHost.addresses, controlPort: ssh.remoteHost.port, resolveEndpoint },
-    };
+    const { addresses, port: controlPort } = ssh.remoteHost;
+    return { local: false, machine: { name, addresses, controlPort, resolveEndpoint } };
   }
   const controlPort = host === null ? null : Number(new URL(address).port || 443);
   if (host !== null && !isLoopback(host)) {
     const addresses = (await lookup(host, { all: true })).map((found) => found.address);
-    return {
-      local: false,
-      machine: {
-        name,
-        addresses: [host, ...addresses],
-        controlPort,
-        resolveEndpoint: createPublishedPortResolver(host),
-      },
-    };
+    const resolveEndpoint = createPublishedPortResolver(host);
+    return { local: false, machine: { name, addresses: [host, ...addresses], controlPort, resolveEndpoint } };
   }
   const hasSameHostname = process.platform === 'linux' && info.Name === hostname();
   if (hasSameHostname && defaultSocketPattern.test(address)) return { local: true, machine: thisMachine() };
   const shares = hasSameHostname ? await detectSharedNamespace(docker) : 'nothing';
   if (shares === 'processes') return { local: true, machine: thisMachine() };
-  const reach =
+  const resolveEndpoint =
     shares === 'network' || isDesktop(address, info) ? createPublishedPortResolver('127.0.0.1') : async () => null;
-  return { local: false, machine: { name, addresses: [], controlPort, resolveEndpoint: reach } };
+  return { local: false, machine: { name, addresses: [], controlPort, resolveEndpoint } };
 }
 
 export const thisMachine = (): EngineMachine => ({
   name: hostname(),
   // Computed on each access, because a laptop can change networks while paws-top is running.
   get addresses() {
-    return Object.entries(networkInterfaces()).flatMap(([interfaceName, addresses = []]) =>
-      isContainerInterface(interfaceName)
-        ? []
-        : addresses.filter(({ internal }) => !internal).map(({ address }) => address),
-    );
+    return Object.entries(networkInterfaces())
+      .filter(([name]) => !isContainerInterface(name))
+      .flatMap(([, addresses = []]) => addresses.filter(({ internal }) => !internal).map(({ address }) => address));
   },
   controlPort: null,
-  resolveEndpoint: async (there) => ({ ...there, host: resolveWildcard(there.host, '127.0.0.1') }),
+  resolveEndpoint: async (endpoint) => ({ ...endpoint, host: resolveWildcard(endpoint.host, '127.0.0.1') }),
 });
 
 /** Reaches the published ports of a machine at `host`, except those bound to a remote machine's loopback. */
 export const createPublishedPortResolver =
   (host: string): EngineMachine['resolveEndpoint'] =>
-  async (there) =>
-    there.via !== 'published' || (isLoopback(there.host) && !isLoopback(host))
+  async (endpoint) =>
+    endpoint.via !== 'published' || (isLoopback(endpoint.host) && !isLoopback(host))
       ? null
-      : { ...there, host: resolveWildcard(there.host, host) };
+      : { ...endpoint, host: resolveWildcard(endpoint.host, host) };
 
 /** Whether an interface belongs to a container network. Its addresses do not identify the machine. */
-export const isContainerInterface = (interfaceName: string): boolean =>
-  /^(docker|br-|veth|podman|cni)/.test(interfaceName);
-export const isWildcardAddress = (address: string): boolean =>
-  address === '' || address === '0.0.0.0' || address === '::';
+export const isContainerInterface = (name: string): boolean => /^(docker|br-|veth|podman|cni)/.test(name);
+export const isWildcardAddress = (address: string): boolean => ['', '0.0.0.0', '::'].includes(address);
 const isLoopback = (host: string): boolean => host === 'localhost' || host.startsWith('127.') || host === '::1';
 const resolveWildcard = (bound: string, host: string): string => (isWildcardAddress(bound) ? host : bound);
 

@@ -34,7 +34,7 @@ export type NettoolsOptions = {
 export async function ensureNettools(options: NettoolsOptions): Promise<void> {
   const { engine, env, project, onStep, signal } = options;
   if (engine.hosts !== undefined) {
-    for (const one of await engine.hosts.all()) await ensureNettools({ ...options, engine: one });
+    for (const host of await engine.hosts.all()) await ensureNettools({ ...options, engine: host });
     return;
   }
   const { cli, run } = options.tools ?? createEngineCliRunners(engine, options);
@@ -44,15 +44,8 @@ export async function ensureNettools(options: NettoolsOptions): Promise<void> {
   const hash = await hashBuildContext(folder, target, baseImageCacheKey(configuredImage));
   if ((await imageLabelsOf(cli, [nettoolsImage])).get(nettoolsImage)?.[buildContextHashLabel] === hash) return;
   const workFolder = stateDir(env, project);
-  const base = await ensureBaseImage({
-    configuredImage,
-    cli,
-    run,
-    machine: readMachineInfo(env),
-    workFolder,
-    log: onStep,
-    signal,
-  });
+  const machine = readMachineInfo(env);
+  const base = await ensureBaseImage({ configuredImage, cli, run, machine, workFolder, log: onStep, signal });
   onStep(`building ${nettoolsImage}`);
   const builder = (await cli(['version'], { signal })).stdout.includes('Podman') ? classicBuilderEnv : {};
   const onLine = (line: string) => {

@@ -1,5 +1,5 @@
 import { readdir, readFile } from 'node:fs/promises';
-import type { Engine, Process } from './types.ts';
+import type { ContainerRef, Engine, Process } from './types.ts';
 
 /** Parses the table from GET /containers/ID/top. Its last column is the command with its arguments. */
 export function toProcesses(response: unknown): readonly Process[] {
@@ -22,9 +22,8 @@ export async function readProcessTree(pid: number | string): Promise<readonly Pr
   const [command, status, ...lists] = await Promise.all(
     ['cmdline', 'status', ...threads.map((thread) => `task/${thread}/children`)].map(read),
   );
-  const [uid, gid] = ['Uid', 'Gid'].map(
-    (name) => new RegExp(`^${name}:\\s+\\d+\\s+(\\d+)`, 'm').exec(status ?? '')?.[1],
-  );
+  const effectiveId = (name: string) => new RegExp(`^${name}:\\s+\\d+\\s+(\\d+)`, 'm').exec(status ?? '')?.[1];
+  const [uid, gid] = ['Uid', 'Gid'].map(effectiveId);
   if (command == null || uid === undefined || lists.every((list) => list === null)) return null;
   const children = lists.flatMap((list) => list?.match(/\d+/g) ?? []);
   const below = await Promise.all(children.map(readProcessTree));
@@ -54,7 +53,7 @@ export async function readProcessEnvironment(
 
 /** Reads a container's TCP socket tables: from /proc if the process is local, else by running a command in it. */
 export async function readTcpSocketTables(
-  { id, pid }: { readonly id: string; readonly pid: number | null },
+  { id, pid }: ContainerRef,
   command: Engine['control']['command'] | null,
 ): Promise<string> {
   const tables = ['net/tcp', 'net/tcp6'];

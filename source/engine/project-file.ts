@@ -63,12 +63,12 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
   for (const problem of findProblems(projectSchema, document, { notify })) warnOnce(problem);
   const file = validate(projectSchema, document, { ...(expand(rest, [], env, document) as object), stack });
 
-  const withPaths = (settings: ConfiguredSettings): ConfiguredSettings => ({
+  const resolvePaths = (settings: ConfiguredSettings): ConfiguredSettings => ({
     ...settings,
     ...(settings.sslrootcert && settings.sslrootcert !== 'system'
       ? { sslrootcert: resolve(dirname(path), settings.sslrootcert) }
       : {}),
-    ...(settings.postgres === undefined ? {} : { postgres: withPaths(settings.postgres) }),
+    ...(settings.postgres === undefined ? {} : { postgres: resolvePaths(settings.postgres) }),
   });
   const { sslmode, sslrootcert } = file;
   const hosts = (file.hosts ?? []).filter((host) => host !== ''); // from an empty variable
@@ -76,16 +76,16 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
     const system = file[name];
     if (system === undefined) return [];
     const { members, ...settings } = system;
-    return [[name, { members: withNames(members), settings: withPaths(settings) }] as const];
+    return [[name, { members: nameMembers(members), settings: resolvePaths(settings) }] as const];
   });
   const services = Object.entries(file.services ?? {}).map(
-    ([name, { system = null, ...settings }]) => [name, { system, settings: withPaths(settings) }] as const,
+    ([name, { system = null, ...settings }]) => [name, { system, settings: resolvePaths(settings) }] as const,
   );
   return {
     path,
     stack: file.stack ?? basename(path).replace(/\.ya?ml$/, ''),
     ...(hosts.length === 0 ? {} : { hosts }),
-    ssl: withPaths({ ...(sslmode && { sslmode }), ...(sslrootcert && { sslrootcert }) }),
+    ssl: resolvePaths({ ...(sslmode && { sslmode }), ...(sslrootcert && { sslrootcert }) }),
     apps: file.app ?? [],
     ...(isMapping(notify) ? { notify: (kind: string) => expand(notify[kind], ['notify', kind], env, document) } : {}),
     systems: Object.fromEntries(systems),
@@ -121,24 +121,19 @@ function withoutBlanks(value: unknown, path: YamlPath): unknown {
 function expand(value: unknown, path: YamlPath, env: Env, document: YamlDocument): unknown {
   const inside = (entry: unknown, key: PropertyKey): unknown => expand(entry, [...path, key], env, document);
   if (Array.isArray(value)) return value.map(inside);
-  if (isMapping(value)) return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, inside(one, key)]));
+  if (isMapping(value)) return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, inside(item, key)]));
   if (typeof value !== 'string') return value;
-  return value.replace(
-    /\$(?:(\$)|\{(\w+)\}|([a-z_]\w*))/gi,
-    (_, dollar?: string, braced?: string, bare?: string) =>
-      dollar ??
-      env[braced ?? bare ?? ''] ??
-      // The name of the variable is not shown: it may be the rest of a password.
-      document.fail(
-        path,
-        `${formatYamlPath(path)} uses an unset variable; write $$ for a literal $`,
-        'usage.unset-variable',
-      ),
-  );
+  return value.replace(/\$(?:(\$)|\{(\w+)\}|([a-z_]\w*))/gi, (_, dollar?: string, braced?: string, bare?: string) => {
+    const replacement = dollar ?? env[braced ?? bare ?? ''];
+    if (replacement !== undefined) return replacement;
+    // The name of the variable is not shown: it may be the rest of a password.
+    const problem = `${formatYamlPath(path)} uses an unset variable; write $$ for a literal $`;
+    return document.fail(path, problem, 'usage.unset-variable');
+  });
 }
 
 /** Members in a list are named after their host, with the port if they share the host. */
-function withNames(
+function nameMembers(
   members: readonly ConfiguredAddress[] | Readonly<Record<string, ConfiguredAddress>>,
 ): ConfiguredSystem['members'] {
   if (!Array.isArray(members)) return Object.entries(members).map(([name, address]) => ({ name, ...address }));

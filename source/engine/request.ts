@@ -18,13 +18,13 @@ type Call = {
  */
 export async function withEngineTimeout<T>(
   what: string,
-  deadlineMs: number,
+  timeoutMs: number,
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const controller = new AbortController();
   const startedAt = performance.now();
   let stop = () => {};
-  const waitMs = Math.round(deadlineMs * timeoutMultiplier());
+  const waitMs = Math.round(timeoutMs * timeoutMultiplier());
   const expired = new Promise<never>((_, reject) => {
     stop = countdown(waitMs, () => {
       reject(new StackError('timeout', `the engine did not answer within ${waitMs / 1000} s (${what})`));

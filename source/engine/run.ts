@@ -64,17 +64,14 @@ export function createRun(env: NodeJS.ProcessEnv): RunSubprocess {
   };
 }
 
-/** Exit code 127 means the program was not found; 128 + n means it was killed by signal n. */
-export type InteractiveResult = { readonly exitCode: number };
-
 /**
  * Runs a program attached to this process's terminal, with no timeout. On abort it gets SIGTERM, then SIGKILL after
- * half a second. It is also terminated when this process exits.
+ * half a second; it also ends with this process. Exit code 127 means not found; 128 + n means killed by signal n.
  */
 export type RunInteractive = (
   argv: readonly string[],
   options: { readonly env: Readonly<Record<string, string>>; readonly signal: AbortSignal },
-) => Promise<InteractiveResult>;
+) => Promise<{ readonly exitCode: number }>;
 
 /** As with `createRun`, the program gets only `env` and the per-call variables. */
 export function createRunInteractive(env: NodeJS.ProcessEnv): RunInteractive {

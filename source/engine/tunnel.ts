@@ -117,14 +117,11 @@ function connectBoth(socket: Socket, sent: Readable, stream: Duplex): void {
  */
 export function portForwardCommand(port: number, address = '127.0.0.1'): string[] {
   const viaBash = `exec 3<>/dev/tcp/${address}/${port} 4<&0 || exit 1; (cat <&4 >&3; kill $$) >/dev/null 2>&1 & exec cat <&3 4<&-`;
-  return [
-    'sh',
-    '-c',
-    [
-      `if command -v bash >/dev/null; then exec bash -c '${viaBash}'; fi`,
-      `if command -v socat >/dev/null; then exec socat - TCP:${address}:${port}; fi`,
-      `if command -v nc >/dev/null; then exec nc ${address} ${port}; fi`,
-      `exec busybox nc ${address} ${port}`,
-    ].join('\n'),
+  const script = [
+    `if command -v bash >/dev/null; then exec bash -c '${viaBash}'; fi`,
+    `if command -v socat >/dev/null; then exec socat - TCP:${address}:${port}; fi`,
+    `if command -v nc >/dev/null; then exec nc ${address} ${port}; fi`,
+    `exec busybox nc ${address} ${port}`,
   ];
+  return ['sh', '-c', script.join('\n')];
 }

@@ -130,13 +130,13 @@ export type DiscoveredStack = {
   readonly rediscoverAfterMs?: number;
 };
 
+export type ContainerRef = { readonly id: string; readonly pid: number | null };
+
 export type UsageSampler = {
   /** The minimum interval between samples, if sampling is expensive. */
   readonly intervalMs?: number;
   /** Samples these containers; rates are relative to the previous sample. Never throws: failures are Error values. */
-  sample(
-    containers: readonly { readonly id: string; readonly pid: number | null }[],
-  ): Promise<ReadonlyMap<string, ResourceUsageSample | Error>>;
+  sample(containers: readonly ContainerRef[]): Promise<ReadonlyMap<string, ResourceUsageSample | Error>>;
 };
 
 /** A container's attachment to one network, with the settings needed to restore it. */
@@ -272,11 +272,11 @@ export type Engine = {
   pastEvents(since: number, until: number): Promise<readonly EngineEvent[]>;
   /** Starts a process in the container and returns its stdio as one stream. */
   exec(id: string, argv: readonly string[], options?: ExecOptions): Promise<Duplex>;
-  processes(container: { readonly id: string; readonly pid: number | null }): Promise<readonly Process[]>;
+  processes(container: ContainerRef): Promise<readonly Process[]>;
   /** Returns the container's listening TCP ports, excluding loopback; empty if they cannot be read. */
-  listeningPorts(container: { readonly id: string; readonly pid: number | null }): Promise<readonly number[]>;
+  listeningPorts(container: ContainerRef): Promise<readonly number[]>;
   /** Returns the peer address of each TCP connection, such as `172.28.2.1:5432`; empty if they cannot be read. */
-  peers(container: { readonly id: string; readonly pid: number | null }): Promise<readonly string[]>;
+  peers(container: ContainerRef): Promise<readonly string[]>;
   /** Reads a text file of at most 1 MiB from the container. */
   readFile(id: string, path: string): Promise<string>;
   /** Lists a folder of a running or stopped container. @throws StackError `rejected` if it is missing or too large */

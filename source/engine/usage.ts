@@ -4,9 +4,8 @@ import { StackError } from '../base/errors.ts';
 import type { ResourceUsageSample } from '../base/probe-results.ts';
 import { type CgroupFiles, type CumulativeUsage, memoryExcludingCache, openCgroup } from './cgroup.ts';
 import { getJson } from './request.ts';
-import type { UsageSampler } from './types.ts';
+import type { ContainerRef, UsageSampler } from './types.ts';
 
-type SampleTarget = { readonly id: string; readonly pid: number | null };
 type Sample = CumulativeUsage & { readonly atMs: number };
 
 /** The state kept for one container between samples. */
@@ -25,7 +24,7 @@ export function usageSampler(
   const watched = new Map<string, Watched>();
   let closed = false;
 
-  function watch({ id, pid }: SampleTarget): Watched {
+  function watch({ id, pid }: ContainerRef): Watched {
     const before = watched.get(id);
     if (before !== undefined && before.pid === pid) return before;
     before?.files?.close();
@@ -34,7 +33,7 @@ export function usageSampler(
     return now;
   }
 
-  function forgetAllBut(targets: readonly SampleTarget[]): void {
+  function forgetAllBut(targets: readonly ContainerRef[]): void {
     const wanted = new Set(targets.map(({ id }) => id));
     for (const [id, { files }] of watched) {
       if (wanted.has(id)) continue;
@@ -43,7 +42,7 @@ export function usageSampler(
     }
   }
 
-  async function sampleOne(target: SampleTarget): Promise<ResourceUsageSample> {
+  async function sampleOne(target: ContainerRef): Promise<ResourceUsageSample> {
     if (target.pid === null) throw new StackError('not-running', 'the container is not running');
     const entry = watch(target);
     const { files, last } = entry;
@@ -57,8 +56,8 @@ export function usageSampler(
     intervalMs: local ? 0 : remoteSampleIntervalMs,
     sample: async (targets) => {
       forgetAllBut(targets);
-      const entryOf = async (one: SampleTarget) =>
-        [one.id, await sampleOne(one).catch((error: Error) => error)] as const;
+      const entryOf = async (target: ContainerRef) =>
+        [target.id, await sampleOne(target).catch((error: Error) => error)] as const;
       return new Map(await Promise.all(targets.map(entryOf)));
     },
     close: () => {
@@ -70,7 +69,7 @@ export function usageSampler(
 
 export const hasCgroup2 = (): boolean => existsSync('/sys/fs/cgroup/cgroup.controllers');
 
-/** Used for rootless containers on cgroup v1, which have no own cgroups: Podman 5.4 reports the whole session for each. */
+/** Used for rootless containers on cgroup v1, which share a cgroup: Podman 5.4 reports the whole session for each. */
 export const unsupportedUsageSampler: UsageSampler = {
   async sample(targets) {
     const error = new StackError('rejected.cgroup-v1', 'measuring rootless containers requires cgroup v2');

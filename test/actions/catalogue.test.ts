@@ -49,9 +49,9 @@ const snapshotsByAction: Readonly<Record<string, Snapshot>> = {
   ),
   'patroni.resume': withChanges(
     healthySnapshot(),
-    withMemberStatus('patroni', 'patroni2', ({ cluster: seen }) => ({
+    withMemberStatus('patroni', 'patroni2', ({ cluster }) => ({
       paused: true,
-      cluster: seen === null ? null : { ...seen, paused: true },
+      cluster: cluster === null ? null : { ...cluster, paused: true },
     })),
   ),
   'etcd.rejoin': withChanges(healthySnapshot(), stopped('etcd3')),
@@ -96,7 +96,7 @@ test('exactly the irreversible actions are marked as destructive', () => {
   ]);
 });
 
-/** These need a backup file or a database, and are tested in restore.test.ts and sessions.apart.ts. */
+/** These need a backup file or a database, and are tested in backup.test.ts and sessions.apart.ts. */
 const testedElsewhere = new Set(['patroni.restore', 'patroni.end-session', 'redis.end-session']);
 
 test.each(catalogue.filter(({ id }) => !testedElsewhere.has(id)).map((action) => [action.id, action] as const))(

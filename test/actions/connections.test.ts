@@ -11,7 +11,7 @@ import { containerWith, fullStack } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
-const seen = assessSnapshot(healthySnapshot());
+const report = assessSnapshot(healthySnapshot());
 const systems = await loadSystemOperations();
 
 /** Connection details of the captured full stack as with a remote engine: published ports only. */
@@ -20,18 +20,19 @@ async function discoverConnections(change: (details: ContainerDetails) => Contai
   const { access } = await discoverTopology(await fakeEngine(containers).connect(), containers, { project: 'paws' });
   // The Sentinels' password comes from their config file, which the fake engine does not have.
   const guarded = { username: null, password: 'secret-of-sentinels' };
-  const known = access.map((one) => (one.member.system === 'sentinel' ? { ...one, credentials: guarded } : one));
+  const known = access.map((item) => (item.member.system === 'sentinel' ? { ...item, credentials: guarded } : item));
   return { access: known, containers };
 }
 
 const findByTitle = (connections: readonly ConnectionString[], title: string): ConnectionString => {
-  const found = connections.find((one) => one.title.startsWith(title));
-  if (found === undefined) throw new Error(`"${title}" not found in ${connections.map((one) => one.title).join(', ')}`);
+  const found = connections.find((item) => item.title.startsWith(title));
+  if (found === undefined)
+    throw new Error(`"${title}" not found in ${connections.map((item) => item.title).join(', ')}`);
   return found;
 };
 
 test('PostgreSQL strings use the application user and all published ports, and target a writable server', async () => {
-  const all = buildConnectionStrings(systems, await discoverConnections(), seen);
+  const all = buildConnectionStrings(systems, await discoverConnections(), report);
   const hosts = '127.0.0.1:5432,127.0.0.1:5433,127.0.0.1:5434';
   expect(findByTitle(all, 'psql, libpq: writes')).toMatchObject({
     redacted: `postgresql://paws:…@${hosts}/paws?target_session_attrs=read-write&connect_timeout=3`,
@@ -44,7 +45,7 @@ test('PostgreSQL strings use the application user and all published ports, and t
   expect(findByTitle(all, 'SQLAlchemy').redacted).toBe(
     'postgresql+psycopg://paws:…@/paws?host=127.0.0.1,127.0.0.1,127.0.0.1&port=5432,5433,5434&target_session_attrs=read-write&connect_timeout=3',
   );
-  expect(findByTitle(all, `current leader, ${seen.patroni?.leader}`).redacted).toMatch(
+  expect(findByTitle(all, `current leader, ${report.patroni?.leader}`).redacted).toMatch(
     /^postgresql:\/\/paws:…@127\.0\.0\.1:543\d\/paws\?connect_timeout=3$/,
   );
 });
@@ -65,7 +66,7 @@ test('node-postgres is offered only single-host strings, including the shipped H
   const all = buildConnectionStrings(
     systems,
     { access: [...access, proxy], containers: [...containers, container] },
-    seen,
+    report,
   );
   const hosts = all.flatMap(({ clients, redacted }) =>
     clients.includes('node-postgres') ? (/@([^/]+)/.exec(redacted)?.[1] ?? []) : [],
@@ -75,7 +76,7 @@ test('node-postgres is offered only single-host strings, including the shipped H
 });
 
 test('Redis strings use the Sentinels in each client’s syntax, with addresses mapped to published ports', async () => {
-  const all = buildConnectionStrings(systems, await discoverConnections(), seen);
+  const all = buildConnectionStrings(systems, await discoverConnections(), report);
   const ioredis = findByTitle(all, 'ioredis');
   expect(ioredis.redacted).toContain(
     'sentinels: [{ host: "127.0.0.1", port: 26379 }, { host: "127.0.0.1", port: 26380 }',
@@ -96,7 +97,7 @@ test('Redis strings use the Sentinels in each client’s syntax, with addresses 
     'spring.data.redis.sentinel.password=secret-of-sentinels',
     'spring.data.redis.password=secret-of-redis-password',
   ]);
-  expect(findByTitle(all, `current Redis master, ${seen.redis?.master}`).withPassword).toMatch(
+  expect(findByTitle(all, `current Redis master, ${report.redis?.master}`).withPassword).toMatch(
     /^redis:\/\/default:secret-of-redis-password@127\.0\.0\.1:63(79|80|81)\/0$/,
   );
 });
@@ -122,7 +123,7 @@ test('a standalone Redis with its own password is left out of the Sentinel strin
 });
 
 test('etcd uses published ports, and in-network strings use service names and container ports', async () => {
-  const all = buildConnectionStrings(systems, await discoverConnections(), seen);
+  const all = buildConnectionStrings(systems, await discoverConnections(), report);
   expect(findByTitle(all, 'etcd').withPassword).toBe(
     'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379,http://127.0.0.1:2479,http://127.0.0.1:2579',
   );
@@ -148,7 +149,7 @@ test('special characters in passwords are escaped for each syntax, and displayed
     const { PAWS_APP_PASSWORD: _, ...rest } = env;
     return { ...details, env: rest };
   });
-  const all = buildConnectionStrings(systems, { access: access.map(without), containers }, seen);
+  const all = buildConnectionStrings(systems, { access: access.map(without), containers }, report);
   const encoded = encodeURIComponent(odd);
   expect(findByTitle(all, 'psql, libpq: writes').withPassword).toContain(`//post%20gres:${encoded}@`);
   expect(findByTitle(all, 'psql, libpq: writes').withPassword).toContain('/postgres?');
@@ -166,8 +167,8 @@ test('a Redis without password or Sentinels gets a plain URL, or no string witho
   const open = [containerWith({ ...containers[0], ports: [{ port: 6379, hostIp: '::1', hostPort: 7000 }] })];
   const { access } = await discoverTopology(await fakeEngine(open).connect(), open, { project: null });
   const snapshot = {
-    ...seen,
-    redis: seen.redis && { ...seen.redis, master: access[0]?.member.name ?? null, masterName: null },
+    ...report,
+    redis: report.redis && { ...report.redis, master: access[0]?.member.name ?? null, masterName: null },
   };
   expect(
     buildConnectionStrings(systems, { access, containers: open }, snapshot).map(({ withPassword }) => withPassword),
@@ -175,11 +176,11 @@ test('a Redis without password or Sentinels gets a plain URL, or no string witho
 });
 
 test('the list reflects the last refresh and the current leader', async () => {
-  let currentReport = seen;
+  let currentReport = report;
   const connections = createConnections({ discover: () => discoverConnections(), report: () => currentReport });
   expect(connections.list()).toEqual([]);
   await connections.refresh();
-  expect(findByTitle(connections.list(), 'current leader').title).toBe(`current leader, ${seen.patroni?.leader}`);
-  currentReport = { ...seen, patroni: seen.patroni && { ...seen.patroni, leader: 'patroni3' } };
+  expect(findByTitle(connections.list(), 'current leader').title).toBe(`current leader, ${report.patroni?.leader}`);
+  currentReport = { ...report, patroni: report.patroni && { ...report.patroni, leader: 'patroni3' } };
   expect(findByTitle(connections.list(), 'current leader').redacted).toContain('127.0.0.1:5434');
 });

@@ -83,8 +83,8 @@ test.each<[string, readonly string[], string | null]>([
   ['recreate', ['bind - /usr/local/etc/redis/redis.conf'], 'leave'],
   ['recreate', [`volume ${anonymousVolume} /data`], null], // Compose reuses the anonymous volume
 ])('%s with mounts %j: the default choice is %s', async (verb, mounted, expected) => {
-  const mounts = mounted.map((words) => {
-    const [type = '', name = '', destination = ''] = words.split(' ');
+  const mounts = mounted.map((mount) => {
+    const [type = '', name = '', destination = ''] = mount.split(' ');
     return { type, name: name === '-' ? null : name, destination };
   });
   const container = { name: 'paws-redis2-1', service: 'redis2', image: 'redis:7' };
@@ -100,8 +100,8 @@ test.each<[string, readonly string[], string | null]>([
 });
 
 test('restart is the first action offered for a running container', () => {
-  const seen = stateFromSnapshot(healthySnapshot());
-  expect(all.find((action) => action.unavailable(serviceTarget('redis2'), seen) === null)?.id).toBe(
+  const state = stateFromSnapshot(healthySnapshot());
+  expect(all.find((action) => action.unavailable(serviceTarget('redis2'), state) === null)?.id).toBe(
     'container.restart',
   );
 });

@@ -60,8 +60,8 @@ test('when the leader and the sync standby both stop, the remaining replica take
 });
 
 test('stopping a second etcd member warns of quorum loss and its effect on Patroni', async () => {
-  const one = await previewOf('stop', ['etcd1']);
-  expect(one.effects).toMatchSnapshot('one member');
+  const single = await previewOf('stop', ['etcd1']);
+  expect(single.effects).toMatchSnapshot('one member');
   const two = await previewOf('stop', ['etcd1', 'etcd3']);
   expect(two.effects[0]).toMatchSnapshot('two members');
   expect(choiceIds(two)).toEqual(['leave', 'anyway']);

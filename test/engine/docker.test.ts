@@ -114,7 +114,7 @@ test('events are parsed however the stream is chunked, and the end of the stream
   const received: EngineEvent[] = [];
   let opened = 0;
   const reading = (async () => {
-    for await (const one of engine.events(new AbortController().signal, () => opened++)) received.push(one);
+    for await (const next of engine.events(new AbortController().signal, () => opened++)) received.push(next);
   })();
   await expect(reading).rejects.toThrow(errorWith('closed', 'event stream'));
   expect(opened).toBe(1);

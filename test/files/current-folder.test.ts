@@ -15,12 +15,12 @@ import { details, fakeEngine } from '../helpers/fake-engine.ts';
 let root: string;
 let warnings: string[] = [];
 const here = (name = '') => join(root, 'here', name);
-const elsewhere = (name = '') => join(root, 'elsewhere', name);
+const otherFolder = (name = '') => join(root, 'elsewhere', name);
 redirectWarnings((text) => warnings.push(text));
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'paws-folder-'));
-  for (const folder of [here(), elsewhere()]) mkdirSync(folder);
+  for (const folder of [here(), otherFolder()]) mkdirSync(folder);
   vi.spyOn(process, 'cwd').mockReturnValue(here());
   warnings = [];
 });
@@ -35,7 +35,7 @@ function redis(service: string, project: string, labels: Record<string, string>)
   return { ...base, argv: ['redis-server'], labels, container: { ...base.container, project } };
 }
 const shipped = (service = 'redis1') =>
-  redis(service, 'paws', { [folderLabel]: elsewhere(), 'paws-top.system': 'redis', 'paws-top.context': 'x' });
+  redis(service, 'paws', { [folderLabel]: otherFolder(), 'paws-top.system': 'redis', 'paws-top.context': 'x' });
 /** Discovers the stack, omitting members that the shipped compose file expects but that have no container. */
 async function discoverStack(project: string, ...all: ContainerDetails[]) {
   const { topology, access } = await runStackDiscovery(await fakeEngine(all).connect(), all, { project });
@@ -45,7 +45,7 @@ async function discoverStack(project: string, ...all: ContainerDetails[]) {
 
 describe('.paws-top.yaml in the current directory', () => {
   test('applies to the shipped stack and overrides a file in the package', async () => {
-    writeFileSync(elsewhere('.paws-top.yaml'), 'app: http://old/\nservices: { redis1: none, redis2: none }');
+    writeFileSync(otherFolder('.paws-top.yaml'), 'app: http://old/\nservices: { redis1: none, redis2: none }');
     writeFileSync(here('.paws-top.yaml'), 'services: { redis1: { password: mine } }');
     const { access } = await discoverStack('paws', shipped(), shipped('redis2'));
     expect(access.map(({ member, credentials }) => [member.name, credentials.password])).toEqual([['redis1', 'mine']]);
@@ -54,7 +54,7 @@ describe('.paws-top.yaml in the current directory', () => {
   });
 
   test.each([
-    ['another stack is monitored', () => [redis('cache', 'paws', { [folderLabel]: elsewhere() })]],
+    ['another stack is monitored', () => [redis('cache', 'paws', { [folderLabel]: otherFolder() })]],
     ['it belongs to another running stack', () => [shipped(), redis('cache', 'shop', { [folderLabel]: here() })]],
   ])('is ignored with a warning when %s', async (_, containers) => {
     writeFileSync(here('.paws-top.yaml'), 'etcd: ["127.0.0.1:1"]');
@@ -121,8 +121,8 @@ describe('.env in the current directory', () => {
   });
 
   test('a directory, an oversized file and variables that double on every line do no harm', async () => {
-    mkdirSync(elsewhere('.env'));
-    expect(await readShippedSettings(elsewhere(), {})).toEqual({});
+    mkdirSync(otherFolder('.env'));
+    expect(await readShippedSettings(otherFolder(), {})).toEqual({});
     expect(await read(`A=x\n${'A=$A$A\n'.repeat(60)}PAWS_PROJECT=$A`)).toEqual({});
     truncateSync(here('.env'), 100e6);
     expect(await readShippedSettings(here(), {})).toEqual({});

@@ -17,8 +17,8 @@ function scaled(): Snapshot {
   const rename = (name: string): string => name.replace('redis', 'cache-');
   return {
     ...snapshot,
-    containers: snapshot.containers.map((one) =>
-      one.role === 'redis' ? { ...one, service: 'cache', replica: rename(one.service ?? '') } : one,
+    containers: snapshot.containers.map((row) =>
+      row.role === 'redis' ? { ...row, service: 'cache', replica: rename(row.service ?? '') } : row,
     ),
     redis: snapshot.redis?.map((member) => ({ ...member, name: member.container })) ?? null,
   };

@@ -44,9 +44,13 @@ test('logs name each replica, and select one replica or all, also from an archiv
   const archive = join(state, 'archive');
   expect((await run('logs', '--archive', archive, '--no-follow')).code).toBe(0);
   for (const from of [['--no-follow'], ['--from', archive]]) {
-    const [all, one] = await Promise.all([run('logs', 'api', ...from), run('logs', 'api-2', '--json', ...from)]);
+    const [all, single] = await Promise.all([run('logs', 'api', ...from), run('logs', 'api-2', '--json', ...from)]);
     expect(prefixes(all.stdout)).toEqual(['api-1', 'api-2', 'api-3']);
-    expect(JSON.parse(one.stdout)).toMatchObject({ service: 'api', replica: 'api-2', container: `${project}-api-2` });
+    expect(JSON.parse(single.stdout)).toMatchObject({
+      service: 'api',
+      replica: 'api-2',
+      container: `${project}-api-2`,
+    });
   }
 });
 

@@ -30,7 +30,7 @@ function profileAction(file: ComposeFile, name: string): Action {
       return report.profile === name && isComplete && states.size === services.length ? 'already active' : null;
     },
     preview: async ({ dependencies }) =>
-      previewOf(planProfileChange(await readProfilePlanInput(dependencies, name), name), stabilize),
+      toPreview(planProfileChange(await readProfilePlanInput(dependencies, name), name), stabilize),
     async run({ dependencies, log, signal }) {
       const plan = planProfileChange(await readProfilePlanInput(dependencies, name), name);
       if (plan.missing[0] !== undefined) throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing[0]);
@@ -53,7 +53,7 @@ function createStabilizer(): Stabilizer {
 type Stabilizer = (key: string, value: number) => number;
 
 /** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
-function previewOf({ steps, effects, unknown, missing, memory }: ProfilePlan, stabilize: Stabilizer): ActionPreview {
+function toPreview({ steps, effects, unknown, missing, memory }: ProfilePlan, stabilize: Stabilizer): ActionPreview {
   const { needsBytes, freesBytes, measured, availableBytes } = memory;
   const reported = (key: string, value: number) => formatBytes(stabilize(key, value));
   const left = availableBytes === null ? '' : `; this machine has ${reported('available', availableBytes)} available`;

@@ -58,7 +58,7 @@ async function movesOnceReady({ dependencies, staying, signal }: LeadershipMoveC
       return last;
     });
   if (!isUnblocked(state)) return planMoves(state);
-  const isReady = (now: StackState): boolean => isUnblocked(now) && planMoves(now).moves.every((one) => one.ready);
+  const isReady = (now: StackState): boolean => isUnblocked(now) && planMoves(now).moves.every((move) => move.ready);
   const what = 'the remaining members can take over';
   return planMoves(await dependencies.waitUntil(isReady, { timeoutMs: readyTimeoutMs, what, signal }));
 }
@@ -86,7 +86,7 @@ async function moveAll(
     return last;
   });
   const ended = await Promise.allSettled(moving);
-  const failed = ended.find((one) => one.status === 'rejected');
+  const failed = ended.find((result) => result.status === 'rejected');
   if (failed !== undefined) throw failed.reason;
   await Promise.all(rest);
 }

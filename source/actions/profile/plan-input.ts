@@ -27,7 +27,6 @@ export type ExistingContainer = {
 /** The parts of each system's live configuration that a plan depends on. */
 export type LiveSystemSettings = Readonly<Partial<Record<SystemName, UnknownRecord>>>;
 
-/** All inputs needed to plan a profile change. */
 export type ProfilePlanInput = {
   readonly systems: readonly SystemWithOperations[];
   readonly project: Pick<ComposeProject, 'name' | 'file' | 'isShipped'>;
@@ -57,11 +56,11 @@ export async function readProfilePlanInput(
   ]);
   const existing = details.map(toExistingContainer);
   const starting = servicesToStart(servicesInProfile(project.file, wanted), existing);
-  const seen = dependencies.stackState();
+  const state = dependencies.stackState();
   return {
     systems,
     project,
-    stackState: seen?.snapshot.stack === project.name ? seen : null,
+    stackState: state?.snapshot.stack === project.name ? state : null,
     containers: existing,
     settings,
     savedMemoryUsage,
@@ -104,13 +103,11 @@ export function servicesToStart(
 }
 
 /** Whether an earlier change is still taking effect, so that a plan made now could soon be outdated. Pure. */
-export const isChangeStillSettling = ({
-  systems,
-  stackState,
-  settings,
-}: Pick<ProfilePlanInput, 'systems' | 'stackState' | 'settings'>): boolean =>
-  stackState !== null &&
-  systems.some(({ system, scaleDown }) => scaleDown?.isChangePending?.(stackState, settings[system] ?? {}));
+export function isChangeStillSettling(input: Pick<ProfilePlanInput, 'systems' | 'stackState' | 'settings'>): boolean {
+  const { systems, stackState, settings } = input;
+  if (stackState === null) return false;
+  return systems.some(({ system, scaleDown }) => scaleDown?.isChangePending?.(stackState, settings[system] ?? {}));
+}
 
 async function findStartProblems(
   { env, engine, cli }: ActionDependencies,

@@ -17,35 +17,35 @@ import { type DepartingContainer, removeCommandText, sortInRemovalOrder } from '
  * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
  * then remove the other services. Planning again therefore resumes an interrupted change. Pure.
  */
-export function planProfileChange(facts: ProfilePlanInput, wanted: string): ProfilePlan {
-  const { systems, project, stackState, containers, settings } = facts;
+export function planProfileChange(input: ProfilePlanInput, wanted: string): ProfilePlan {
+  const { systems, project, stackState, containers, settings } = input;
   const services = servicesInProfile(project.file, wanted);
   const staying = new Set(services.map(({ name }) => name));
   const starting = servicesToStart(services, containers).map(({ name }) => name);
-  const { moves, blockers: missing } =
+  const { moves, blockers: moveBlockers } =
     stackState === null ? { moves: [], blockers: [] } : planLeadershipMoves(systems, stackState, staying, settings);
-  const departing = containersToRemove(facts, staying, moves);
+  const departing = containersToRemove(input, staying, moves);
   const steps: readonly ProfileStep[] = [
     ...startStep(project.name, wanted, starting),
     ...moves.flatMap(({ system, steps }) => steps(settings[system] ?? {})),
     ...departing.map(removeStep),
-    ...forgetSteps(facts, staying, departing),
+    ...forgetSteps(input, staying, departing),
   ];
   const done = steps.length === 0 && stackState?.report.verdict.level === 'ok';
   const existing = containers.map(({ service }) => service);
-  const blockers = blockersOf(facts, wanted, [
-    ...pausedBlockers(facts),
-    ...unresponsiveBlockers(facts, staying),
-    ...missing.map((message) => createBlocker('precondition.cannot-remove-members', message)),
+  const blockers = collectBlockers(input, wanted, [
+    ...pausedBlockers(input),
+    ...unresponsiveBlockers(input, staying),
+    ...moveBlockers.map((message) => createBlocker('precondition.cannot-remove-members', message)),
   ]);
   return {
     from: inferActiveProfile(project.file, existing).profile,
     to: wanted,
     steps: done ? [] : [...steps, awaitStep(wanted)],
-    memory: memoryOf(facts, starting, departing),
+    memory: estimateMemory(input, starting, departing),
     moves: moves.map(({ system, from, to }) => ({ system, from, to })),
-    effects: describeProfileEffects({ facts, wanted, starting, departing, moves }),
-    unknown: describeUnknownEffects(facts, departing),
+    effects: describeProfileEffects({ input, wanted, starting, departing, moves }),
+    unknown: describeUnknownEffects(input, departing),
     missing: blockers.map(({ message }) => message),
     missingCodes: blockers.map(({ code }) => code),
   };
@@ -58,17 +58,17 @@ function containersToRemove(
   moves: readonly PlannedSwitchover[],
 ): readonly DepartingContainer[] {
   const known = new Set(project.file.services.map(({ name }) => name));
-  const confirms = (container: string): boolean => {
+  const isSynchronous = (container: string): boolean => {
     const member = stackState === null ? null : memberOfTarget({ container }, stackState);
-    const waits = systems.find(({ system }) => system === member?.system)?.leadership?.isSyncStandby;
-    if (stackState === null || member === null || waits === undefined) return false;
+    const isSyncStandby = systems.find(({ system }) => system === member?.system)?.leadership?.isSyncStandby;
+    if (stackState === null || member === null || isSyncStandby === undefined) return false;
     const move = moves.find(({ system }) => system === member.system);
-    return move === undefined ? waits(member.name, stackState.report) : member.name !== move.from;
+    return move === undefined ? isSyncStandby(member.name, stackState.report) : member.name !== move.from;
   };
   return sortInRemovalOrder(
     containers
       .filter(({ service }) => known.has(service) && !staying.has(service))
-      .map(({ name, service, role }) => ({ name, service, role, isSynchronous: confirms(name) })),
+      .map(({ name, service, role }) => ({ name, service, role, isSynchronous: isSynchronous(name) })),
   );
 }
 
@@ -109,7 +109,7 @@ const awaitStep = (wanted: string): ProfileStep => ({
   literal: '',
 });
 
-function memoryOf(
+function estimateMemory(
   { project, stackState, savedMemoryUsage, availableBytes }: ProfilePlanInput,
   starting: readonly string[],
   departing: readonly DepartingContainer[],
@@ -126,14 +126,14 @@ function memoryOf(
 }
 
 /** Returns the blockers. If the stack must first be started with `up`, that is the only one reported. */
-function blockersOf(
-  facts: ProfilePlanInput,
+function collectBlockers(
+  input: ProfilePlanInput,
   wanted: string,
   others: readonly ProfileBlocker[],
 ): readonly ProfileBlocker[] {
-  const unique = new Map([...facts.blockers, ...others].map((blocker) => [blocker.message, blocker]));
-  if (!isDataStoreDown(facts)) return [...unique.values()];
-  const message = `a database of "${facts.project.name}" is not running; run paws-top up ${wanted} to start it safely`;
+  const unique = new Map([...input.blockers, ...others].map((blocker) => [blocker.message, blocker]));
+  if (!isDataStoreDown(input)) return [...unique.values()];
+  const message = `a database of "${input.project.name}" is not running; run paws-top up ${wanted} to start it safely`;
   return [createBlocker('precondition.stack-not-running', message)];
 }
 
@@ -161,10 +161,10 @@ function unresponsiveBlockers(
   { systems, project, stackState, containers }: ProfilePlanInput,
   staying: ReadonlySet<string>,
 ): readonly ProfileBlocker[] {
-  const leaves = containers.some(
+  const removesService = containers.some(
     ({ service }) => project.file.services.some(({ name }) => name === service) && !staying.has(service),
   );
-  if (!leaves || stackState === null) return [];
+  if (!removesService || stackState === null) return [];
   const rows = systems.flatMap(({ system }) => [...(stackState.report[system]?.members ?? [])] as RowReading[]);
   return rows.flatMap(({ name, container, reading }) => {
     const row = stackState.report.containers.find((each) => each.name === container);

@@ -11,9 +11,9 @@ export type DepartingContainer = {
   readonly isSynchronous: boolean;
 };
 
-export function sortInRemovalOrder(leavers: readonly DepartingContainer[]): readonly DepartingContainer[] {
+export function sortInRemovalOrder(containers: readonly DepartingContainer[]): readonly DepartingContainer[] {
   const rank = ({ role, isSynchronous }: DepartingContainer) => 2 * order.indexOf(role) + Number(isSynchronous);
-  return leavers.toSorted((a, b) => rank(a) - rank(b) || collator.compare(b.name, a.name));
+  return containers.toSorted((a, b) => rank(a) - rank(b) || collator.compare(b.name, a.name));
 }
 /** Clients before servers; Sentinels before Redis nodes, whose removal would trigger a failover; etcd last. */
 const order: readonly ContainerRole[] = [null, 'backend', ...systemNames.toReversed()];
@@ -24,8 +24,8 @@ export const removeCommandText = ({ name }: Pick<DepartingContainer, 'name'>): s
   `docker stop ${name}; docker rm ${name}`;
 
 /**
- * Stops and removes the containers in the given order and keeps their volumes. Missing containers are ignored. @throws
- * StackError, or the signal's reason when aborted, which may leave the current container stopped
+ * Stops and removes the containers in the given order and keeps their volumes. Missing containers are ignored.
+ * @throws StackError, or the signal's reason when aborted, which may leave the current container stopped
  */
 export async function removeServices(options: {
   readonly cli: RunSubprocess;

@@ -42,11 +42,8 @@ export async function runProfileChange(run: ProfileChangeOptions): Promise<void>
   try {
     for (const step of stepsOf('start')) {
       onStep(step);
-      await startContainers(compose.withProfiles([plan.to]), composeStartArgs(step.names), {
-        project,
-        signal,
-        onDetail,
-      });
+      const args = composeStartArgs(step.names);
+      await startContainers(compose.withProfiles([plan.to]), args, { project, signal, onDetail });
     }
     signal.throwIfAborted();
     if (stepsOf('start').length > 0) await undoLeftoverChanges(dependencies);
@@ -87,11 +84,11 @@ async function runRemoveSteps(
 ): Promise<void> {
   const containers = await dependencies.containers();
   for (const step of steps) {
-    const leavers = containers.flatMap(({ container: { name, service } }) =>
+    const departing = containers.flatMap(({ container: { name, service } }) =>
       service !== null && step.names.includes(service) ? [{ name, service }] : [],
     );
     onStep?.(step);
-    await removeServices({ cli: dependencies.cli, containers: leavers, signal });
+    await removeServices({ cli: dependencies.cli, containers: departing, signal });
   }
 }
 
@@ -102,13 +99,11 @@ async function waitForProfileHealthy(
   systems: readonly SystemWithOperations[],
 ): Promise<void> {
   const isProfileHealthy = ({ snapshot, report }: StackState): boolean => {
-    const present = new Set(
-      snapshot.containers.filter(({ state }) => state !== 'missing').map(({ service }) => service),
-    );
+    const present = snapshot.containers.filter(({ state }) => state !== 'missing').map(({ service }) => service);
     return (
       report.verdict.level === 'ok' &&
       (report.profile === null || report.profile === plan.to || plan.from === null) &&
-      [...staying].every((service) => present.has(service))
+      [...staying].every((service) => present.includes(service))
     );
   };
   const waitOptions = { what: `all services of profile "${plan.to}" are healthy`, signal };

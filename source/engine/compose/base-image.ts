@@ -33,7 +33,9 @@ export type BaseImageOptions = {
   readonly signal?: AbortSignal | undefined;
 };
 
-/** Identifies the base image for comparisons. The official and the locally built Debian image are equivalent: both give ''. */
+type RootfsOptions = Omit<BaseImageOptions, 'configuredImage' | 'cli' | 'rootfsBuild'>;
+
+/** Identifies the base image for comparisons. The official and the locally built Debian image both give ''. */
 export function baseImageCacheKey(wanted: string | undefined): string {
   return wanted === undefined || wanted === debianImage || wanted === localImage ? '' : wanted;
 }
@@ -48,9 +50,7 @@ export type RootfsBuild = {
 };
 
 /** Starts building the root filesystem. Requires mmdebstrap to be installed. */
-export function startRootfsBuild(
-  options: Omit<BaseImageOptions, 'configuredImage' | 'cli' | 'rootfsBuild'>,
-): RootfsBuild {
+export function startRootfsBuild(options: RootfsOptions): RootfsBuild {
   const ended = new AbortController();
   const signal = AbortSignal.any([ended.signal, ...(options.signal === undefined ? [] : [options.signal])]);
   const folder = newFolder(options);
@@ -73,8 +73,7 @@ export function startRootfsBuild(
  */
 export async function ensureBaseImage(options: BaseImageOptions): Promise<string> {
   const { configuredImage, cli, run, log, signal } = options;
-  if (configuredImage !== undefined && configuredImage !== '' && configuredImage !== debianImage)
-    return configuredImage;
+  if (configuredImage && configuredImage !== debianImage) return configuredImage;
   for (const name of [debianImage, localImage]) {
     if ((await cli(['image', 'inspect', '--format', '{{.Id}}', name], { signal })).exitCode === 0) return name;
   }
@@ -102,10 +101,8 @@ export async function ensureBaseImage(options: BaseImageOptions): Promise<string
 async function pull({ cli, log, signal, rootfsBuild }: BaseImageOptions, timeoutMs: number): Promise<string | null> {
   const ended = new AbortController();
   log(`pulling ${debianImage}`);
-  const pulling = cli(['pull', '--quiet', debianImage], {
-    timeoutMs,
-    signal: AbortSignal.any([ended.signal, ...(signal === undefined ? [] : [signal])]),
-  });
+  const pullSignal = AbortSignal.any([ended.signal, ...(signal === undefined ? [] : [signal])]);
+  const pulling = cli(['pull', '--quiet', debianImage], { timeoutMs, signal: pullSignal });
   const built = rootfsBuild?.archive.then(
     () => null,
     () => pulling,
@@ -127,20 +124,16 @@ async function newFolder({ run, workFolder }: Pick<BaseImageOptions, 'run' | 'wo
 }
 
 /** Builds the root filesystem with mmdebstrap and returns the path of the archive. */
-async function bootstrap(
-  options: Omit<BaseImageOptions, 'configuredImage' | 'cli' | 'rootfsBuild'>,
-  folder: string,
-): Promise<string> {
+async function bootstrap(options: RootfsOptions, folder: string): Promise<string> {
   const { run, machine, log, onDetail, signal } = options;
   const archive = join(folder, 'tree.tar');
   const mirror = machine.os.id === 'debian' ? debianMirror(machine.aptSources) : null;
   log('building a minimal Debian trixie with mmdebstrap (signatures are verified)');
-  const settings = [...dpkgSettings, ...unneeded.map((path) => `path-exclude=${path}`)].map(
-    (setting) => `--dpkgopt=${setting}`,
-  );
+  const exclusions = unneeded.map((path) => `path-exclude=${path}`);
+  const settings = [...dpkgSettings, ...exclusions].map((setting) => `--dpkgopt=${setting}`);
   const onLine = (line: string) => {
-    const at = /^I: (.+?)\.*$/.exec(line)?.[1];
-    if (at !== undefined) onDetail?.(at);
+    const step = /^I: (.+?)\.*$/.exec(line)?.[1];
+    if (step !== undefined) onDetail?.(step);
   };
   // The engine creates /dev for each container.
   const argv = ['mmdebstrap', '--variant=minbase', '--skip=output/dev', ...settings, 'trixie', archive];

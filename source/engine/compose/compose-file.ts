@@ -48,7 +48,7 @@ export function parseComposeFile(
   const raw = overrides.reduce<unknown>((base, override) => mergeConfig(base, parseYaml(override)), parseYaml(text));
   if (!isRecord(raw) || !isRecord(raw.services)) return null;
   const services = Object.entries(raw.services).map(([name, body]) =>
-    serviceOf(name, isRecord(body) ? body : {}, variables),
+    parseService(name, isRecord(body) ? body : {}, variables),
   );
   const required = [text, ...overrides].join('\n').matchAll(/\$\{(\w+):?\?/g);
   return {
@@ -65,10 +65,9 @@ export const needsComposeToResolve = (text: string): boolean =>
 
 /** Returns the profiles that the file defines, in file order. */
 export const profilesOf = ({ services }: ComposeFile): string[] => [
-  ...new Set(services.flatMap((one) => one.profiles)),
+  ...new Set(services.flatMap((service) => service.profiles)),
 ];
 
-/** Returns the services that a profile starts. */
 export const servicesInProfile = (file: ComposeFile, profile: string | null): readonly ComposeService[] =>
   servicesOfProfiles(file, profile === null ? [] : [profile]);
 
@@ -78,7 +77,7 @@ export const servicesOfProfiles = ({ services }: ComposeFile, active: readonly s
     ({ profiles }) => profiles.length === 0 || active.includes('*') || profiles.some((each) => active.includes(each)),
   );
 
-function serviceOf(name: string, body: Record<string, unknown>, variables: Variables): ComposeService {
+function parseService(name: string, body: Record<string, unknown>, variables: Variables): ComposeService {
   const text = (value: unknown) => interpolateVariables(String(value ?? ''), variables);
   const environment = Object.entries(pairs(body.environment));
   const addresses = networksOf(body).flatMap((network) => [network.ipv4_address, network.ipv6_address]);
@@ -89,10 +88,10 @@ function serviceOf(name: string, body: Record<string, unknown>, variables: Varia
     argv: [...toArgv(body.entrypoint), ...toArgv(body.command)].map(text),
     environment: Object.fromEntries(environment.map(([key, value]) => [key, text(value)])),
     labels: Object.fromEntries(Object.entries(pairs(body.labels)).map(([key, value]) => [key, text(value)])),
-    ports: list(body.ports).flatMap((port) => portOf(port, variables)),
-    memoryLimitBytes: bytesOf(text(body.mem_limit)) ?? bytesOf(text(deployLimit(body))),
+    ports: list(body.ports).flatMap((port) => parsePort(port, variables)),
+    memoryLimitBytes: parseSize(text(body.mem_limit)) ?? parseSize(text(deployLimit(body))),
     buildTarget: buildTargetOf(body.build, text),
-    volumes: list(body.volumes).flatMap((volume) => volumeOf(volume, text)),
+    volumes: list(body.volumes).flatMap((volume) => parseVolume(volume, text)),
     aliases: [body.hostname, body.container_name, ...addresses].map(text).filter((alias) => alias !== ''),
     required: Object.fromEntries(
       environment.flatMap(([key, value]) => {
@@ -104,21 +103,15 @@ function serviceOf(name: string, body: Record<string, unknown>, variables: Varia
 }
 
 /** Parses the short (`127.0.0.1:6379:6379/tcp`) or long port syntax. Skips ranges and engine-assigned ports. */
-function portOf(port: unknown, variables: Variables): PublishedPort[] {
+function parsePort(port: unknown, variables: Variables): PublishedPort[] {
   const { hostIp, published, target } = isRecord(port)
     ? { hostIp: String(port.host_ip ?? ''), published: String(port.published ?? ''), target: String(port.target ?? '') }
     : splitPort(String(port));
   const hostPort = Number(interpolateVariables(published, variables));
-  const inner = Number(interpolateVariables(target, variables).split('/')[0]);
-  if (!Number.isInteger(hostPort) || hostPort <= 0 || !Number.isInteger(inner)) return [];
-  return [
-    {
-      hostIp: interpolateVariables(hostIp, variables),
-      hostPort,
-      port: inner,
-      variable: parseSingleVariableName(published),
-    },
-  ];
+  const containerPort = Number(interpolateVariables(target, variables).split('/')[0]);
+  if (!Number.isInteger(hostPort) || hostPort <= 0 || !Number.isInteger(containerPort)) return [];
+  const variable = parseSingleVariableName(published);
+  return [{ hostIp: interpolateVariables(hostIp, variables), hostPort, port: containerPort, variable }];
 }
 
 /** Splits at the colons outside `${…}` and `[…]`. */
@@ -129,7 +122,7 @@ function splitPort(text: string): { hostIp: string; published: string; target: s
 }
 
 /** Parses the short (`data:/var/lib:ro`) or long volume syntax. */
-function volumeOf(volume: unknown, text: (value: unknown) => string): { name: string; target: string }[] {
+function parseVolume(volume: unknown, text: (value: unknown) => string): { name: string; target: string }[] {
   const long = isRecord(volume);
   if (long && volume.type !== 'volume') return [];
   const [name = '', target = ''] = long ? [text(volume.source), text(volume.target)] : text(volume).split(':');
@@ -160,7 +153,7 @@ function deployLimit(body: Record<string, unknown>): unknown {
 }
 
 /** Parses a size such as `192m`, `1.5g`, `268435456` or `64mb`. */
-function bytesOf(text: string): number | null {
+function parseSize(text: string): number | null {
   const match = /^([\d.]+)\s*([bkmg]?)b?$/i.exec(text);
   if (match === null) return null;
   return Number(match[1]) * 1024 ** Math.max(0, 'bkmg'.indexOf((match[2] || 'b').toLowerCase()));
@@ -181,12 +174,8 @@ function mergeConfig(base: unknown, over: unknown, key = ''): unknown {
 /** Normalizes a map or a list of `KEY=value` strings to a map. */
 function pairs(value: unknown): Record<string, string> {
   if (isRecord(value)) return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, String(each ?? '')]));
-  return Object.fromEntries(
-    list(value).map((each) => {
-      const [key = '', ...rest] = String(each).split('=');
-      return [key, rest.join('=')];
-    }),
-  );
+  const assignments = list(value).map((entry) => String(entry).split('='));
+  return Object.fromEntries(assignments.map(([key = '', ...rest]) => [key, rest.join('=')]));
 }
 
 const toArgv = (value: unknown): string[] =>

@@ -3,6 +3,7 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { readEnvFile } from '../env-file.ts';
 import { readText } from '../text-file.ts';
 import type { ContainerDetails } from '../types.ts';
+import type { Variables } from './compose-variables.ts';
 import { composeDir, isShippedStackContainer } from './shipped.ts';
 
 /** Generated compose files can be much larger than files written by hand. */
@@ -37,25 +38,18 @@ export function composeFilesFromLabels(labels: ContainerDetails['labels']): Comp
   return { path, overrides, folder: folder ?? dirname(path), envFiles: paths('environment_file') };
 }
 
-export const composeFilesAt = (path: string): ComposeFiles => ({
-  path,
-  overrides: [],
-  folder: dirname(path),
-  envFiles: null,
-});
+export function composeFilesAt(path: string): ComposeFiles {
+  return { path, overrides: [], folder: dirname(path), envFiles: null };
+}
 export const shippedComposeFiles = (folder: string): ComposeFiles => composeFilesAt(join(folder, 'compose.yaml'));
 
 /** Reads the compose files, and the env files that supply defaults for unset variables. @throws StackError `usage` */
 export async function readComposeFiles(
   { path, overrides, folder, envFiles }: ComposeFiles,
   env: NodeJS.ProcessEnv,
-): Promise<{
-  readonly texts: readonly string[];
-  readonly envFiles: readonly string[];
-  readonly defaults: Readonly<Record<string, string | undefined>>;
-}> {
-  const found = envFiles ?? [join(folder, '.env')].filter((at) => existsSync(at));
+): Promise<{ readonly texts: readonly string[]; readonly envFiles: readonly string[]; readonly defaults: Variables }> {
+  const found = envFiles ?? [join(folder, '.env')].filter((file) => existsSync(file));
   const texts = await Promise.all([path, ...overrides].map((each) => readText(each, maxComposeBytes)));
-  const defaults = await Promise.all(found.map((at) => readEnvFile(at, env)));
+  const defaults = await Promise.all(found.map((file) => readEnvFile(file, env)));
   return { texts, envFiles: found, defaults: Object.assign({}, ...defaults) };
 }

@@ -5,17 +5,15 @@ export type Variables = Readonly<Record<string, string | undefined>>;
  * `$$`. A missing required variable (`${X:?why}`) becomes empty; this function does not validate it.
  */
 export function interpolateVariables(text: string, variables: Variables): string {
-  return text.replace(
-    /\$(?:(\$)|(\w+)|\{(\w+)(?:(:?)([-+?])([^}]*))?\})/g,
-    (_, dollar, bare, name, colon, kind, operand) => {
-      if (dollar !== undefined) return '$';
-      const value = variables[bare ?? name];
-      const isSet = value !== undefined && !(colon === ':' && value === '');
-      if (kind === '-') return isSet ? value : operand;
-      if (kind === '+') return isSet ? operand : '';
-      return value ?? '';
-    },
-  );
+  const reference = /\$(?:(\$)|(\w+)|\{(\w+)(?:(:?)([-+?])([^}]*))?\})/g;
+  return text.replace(reference, (_, dollar, bare, name, colon, kind, operand) => {
+    if (dollar !== undefined) return '$';
+    const value = variables[bare ?? name];
+    const isSet = value !== undefined && !(colon === ':' && value === '');
+    if (kind === '-') return isSet ? value : operand;
+    if (kind === '+') return isSet ? operand : '';
+    return value ?? '';
+  });
 }
 
 /** Returns the variable's name if the text consists of exactly one variable, otherwise null. */

@@ -64,18 +64,15 @@ function normalizeName(name: string): string {
     .replace(/^[_-]+/, '');
 }
 
-type ProjectLocation = Pick<ComposeProject, 'path' | 'overrides' | 'folder' | 'envFiles'> & {
-  readonly name: string | null;
-};
+type ProjectLocation = ComposeFiles & { readonly envFiles: readonly string[]; readonly name: string | null };
 
 /** Lets Compose itself merge and interpolate the files. @throws StackError `precondition` */
 async function resolveWithCompose(run: RunSubprocess, place: ProjectLocation): Promise<ComposeFile | null> {
   const compose = await findCompose(run);
-  if (compose === null)
-    throw new StackError(
-      'precondition.no-compose',
-      `reading ${place.path} requires Compose v2, which is not installed`,
-    );
+  if (compose === null) {
+    const message = `reading ${place.path} requires Compose v2, which is not installed`;
+    throw new StackError('precondition.no-compose', message);
+  }
   // Enable all profiles, or Compose omits the services of inactive ones.
   const argv = [...compose.command, ...projectArgsOf(place), '--profile', '*', 'config', '--format', 'json'];
   const result = await run(argv, { cwd: place.folder, timeoutMs: 20_000 });
@@ -95,8 +92,8 @@ const projectArgsOf = ({ name, folder, path, overrides, envFiles }: ProjectLocat
 export type RunCompose = (args: readonly string[], options?: SubprocessOptions) => Promise<RunResult>;
 
 /**
- * Returns a Compose runner for one project, with `profiles` enabled. `command` comes from `findCompose`. Unset required
- * variables get a placeholder value, because `down` must work even when the secrets are gone.
+ * Returns a Compose runner for one project, with `profiles` enabled. `command` comes from `findCompose`. The shipped
+ * stack's unset required variables get a placeholder, because `down` must work even when the secrets are gone.
  */
 export function createComposeRunner(
   run: RunSubprocess,
@@ -110,13 +107,9 @@ export function createComposeRunner(
   const { project } = options;
   const secrets = secretsFile(options.env, project.name);
   const hasSecrets = existsSync(secrets) && project.isShipped;
-  const unsetVariables = hasSecrets
-    ? []
-    : project.file.requiredVariables.filter((name) => project.variables[name] === undefined);
-  const env = {
-    ...Object.fromEntries(project.isShipped ? unsetVariables.map((name) => [name, 'not-given']) : []),
-    ...(project.isShipped ? { PAWS_PROJECT: project.name } : {}),
-  };
+  const unset = project.file.requiredVariables.filter((name) => project.variables[name] === undefined);
+  const placeholders = hasSecrets ? {} : Object.fromEntries(unset.map((name) => [name, 'not-given']));
+  const env: Record<string, string> = project.isShipped ? { ...placeholders, PAWS_PROJECT: project.name } : {};
   const argv = [
     ...options.command,
     ...['--ansi', 'never', '--progress', 'plain'],

@@ -77,10 +77,8 @@ export async function buildImages(options: {
   const path = join(stateDir(options.env, project.name), 'build.log');
   await writePrivateFile(path, `${log.join('\n')}\n`);
   if (result.exitCode === 0) return;
-  throw new StackError(
-    'rejected.build-failed',
-    `building the images failed (full log: ${path}):\n${lastLines(result, 20)}`,
-  );
+  const message = `building the images failed (full log: ${path}):\n${lastLines(result, 20)}`;
+  throw new StackError('rejected.build-failed', message);
 }
 
 /** Prunes paws-top images that a newer build replaced. A failure only wastes disk space and is not reported. */
@@ -99,7 +97,7 @@ export async function imageLabelsOf(
   const images: Inspected[] = JSON.parse(stdout || '[]');
   // Podman prefixes loaded images with `localhost/` and images built through Compose with `docker.io/`.
   const shorten = (tag: string) => tag.replace(/^(localhost|docker\.io)\//, '');
-  return new Map(images.flatMap((one) => (one.RepoTags ?? []).map((tag) => [shorten(tag), one.Config?.Labels ?? {}])));
+  return new Map(images.flatMap((raw) => (raw.RepoTags ?? []).map((tag) => [shorten(tag), raw.Config?.Labels ?? {}])));
 }
 
 const withTag = (name: string): string => (/:[^/]+$/.test(name) ? name : `${name}:latest`);

@@ -3,9 +3,8 @@ import { readTextOrNull } from '../address.ts';
 
 /** Describes the process listening on a local TCP port, such as `redis-server (pid 812)`; null if unknown. Linux only. */
 export function findProcessListeningOn(port: number): string | null {
-  const inodes = new Set(
-    ['/proc/net/tcp', '/proc/net/tcp6'].flatMap((path) => listeningInodes(readTextOrNull(path) ?? '', port)),
-  );
+  const tables = ['/proc/net/tcp', '/proc/net/tcp6'].map((path) => readTextOrNull(path) ?? '');
+  const inodes = new Set(tables.flatMap((table) => listeningInodes(table, port)));
   if (inodes.size === 0) return null;
   const pid = listOrEmpty('/proc').find((name) => /^\d+$/.test(name) && holdsSocket(name, inodes));
   return pid === undefined ? null : `${readTextOrNull(`/proc/${pid}/comm`)?.trim() ?? '?'} (pid ${pid})`;

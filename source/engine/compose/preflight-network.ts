@@ -15,7 +15,6 @@ export function parseNetworks(json: string): EngineNetwork[] {
     Name?: string;
     name?: string;
     Id?: string;
-    id?: string;
     network_interface?: string;
     Labels?: Record<string, string> | null;
     labels?: Record<string, string> | null;

@@ -13,8 +13,8 @@ export type PreflightProblem = {
   readonly code: ErrorCode;
   readonly message: string;
   /**
-   * The engine holds the port for a container that it does not list as running, such as one that has just started. If this
-   * persists, the engine stopped during a container start and holds the port until restarted (tested on Docker 20.10).
+   * The engine holds the port for a container that it does not list as running, perhaps one that is just starting. If
+   * this persists, the engine was stopped mid-start and holds the port until it restarts (tested on Docker 20.10).
    */
   readonly isHeldByDockerProxy?: true;
 };
@@ -36,13 +36,13 @@ export type PreflightInput = {
 };
 
 /** Checks ports, subnets, memory and disk space before starting the stack. Returns the problems found. */
-export async function runPreflightChecks(facts: PreflightInput): Promise<readonly PreflightProblem[]> {
-  const disk = facts.local && facts.dataFolder !== null ? await freeBytes(facts.dataFolder) : null;
+export async function runPreflightChecks(input: PreflightInput): Promise<readonly PreflightProblem[]> {
+  const disk = input.local && input.dataFolder !== null ? await freeBytes(input.dataFolder) : null;
   return [
-    ...(await findPortConflicts(facts)),
-    ...findSubnetConflicts(facts, facts.local ? hostRoutes() : []),
-    ...checkFreeMemory(facts),
-    ...checkFreeDisk(disk, facts),
+    ...(await findPortConflicts(input)),
+    ...findSubnetConflicts(input, input.local ? hostRoutes() : []),
+    ...checkFreeMemory(input),
+    ...checkFreeDisk(disk, input),
   ];
 }
 
@@ -74,13 +74,11 @@ export async function findPortConflicts(
 
 /** Returns the name of the container that publishes a host port, or null. */
 export function findContainerPublishingPort(containers: readonly ContainerDetails[], hostPort: number): string | null {
-  const holder = containers.find(
-    ({ container, ports }) => holdsPorts.has(container.state) && ports.some((port) => port.hostPort === hostPort),
-  );
-  return holder?.container.name ?? null;
+  const active = containers.filter(({ container }) => activeStates.has(container.state));
+  return active.find(({ ports }) => ports.some((port) => port.hostPort === hostPort))?.container.name ?? null;
 }
 
-const holdsPorts: ReadonlySet<string> = new Set(['running', 'paused', 'restarting']);
+const activeStates: ReadonlySet<string> = new Set(['running', 'paused', 'restarting']);
 
 /** Tests whether a port is free by briefly listening on it, which is the most reliable check. */
 export function canListen(host: string, port: number): Promise<boolean> {
@@ -111,9 +109,7 @@ export function findSubnetConflicts(
   const others = [
     ...networks
       .filter((network) => network.project !== project.name)
-      .flatMap((network) =>
-        network.subnets.map((cidr) => ({ cidr, holder: `the container network "${network.name}"` })),
-      ),
+      .flatMap(({ name, subnets }) => subnets.map((cidr) => ({ cidr, holder: `the container network "${name}"` }))),
     ...routes
       .filter(({ device, cidr }) => !bridges.has(device) && !isPodmanBridge(device, cidr))
       .map(({ cidr, device }) => ({ cidr, holder: `this machine's route via ${device}` })),
@@ -137,18 +133,15 @@ function freePrefix(taken: readonly string[]): string {
   return free === undefined ? '10.123' : `172.${free}`;
 }
 
-/**
- * Checks that there is enough memory for the services that are not running yet. They are estimated at a quarter of
- * their memory limits, as measured (the full stack used 0.6 GB of 2.5 GB).
- */
+/** Services that are not running yet count a quarter of their limits (the full stack used 0.6 GB of 2.5 GB). */
 export function checkFreeMemory(
-  facts: Pick<PreflightInput, 'project' | 'profile' | 'services' | 'containers' | 'availableBytes'>,
+  input: Pick<PreflightInput, 'project' | 'profile' | 'services' | 'containers' | 'availableBytes'>,
 ): PreflightProblem[] {
-  const { project, services, containers, availableBytes } = facts;
+  const { project, services, containers, availableBytes } = input;
   if (availableBytes === null) return [];
   const running = new Set(
     containers
-      .filter(({ container }) => container.project === project.name && holdsPorts.has(container.state))
+      .filter(({ container }) => container.project === project.name && activeStates.has(container.state))
       .map(({ container }) => container.service),
   );
   const needed = (list: readonly ComposeService[]) =>
@@ -159,10 +152,10 @@ export function checkFreeMemory(
   if (need <= availableBytes) return [];
   const minimal = needed(servicesInProfile(project.file, 'minimal'));
   const hint =
-    facts.profile !== 'minimal' && minimal > 0 && minimal <= availableBytes
+    input.profile !== 'minimal' && minimal > 0 && minimal <= availableBytes
       ? `the minimal profile needs ${megabytes(minimal)}: run paws-top up minimal`
-      : `free some memory${facts.profile === 'minimal' ? '' : ` (the minimal profile needs ${megabytes(minimal)})`}`;
-  const what = facts.profile === null ? 'the stack' : `the profile "${facts.profile}"`;
+      : `free some memory${input.profile === 'minimal' ? '' : ` (the minimal profile needs ${megabytes(minimal)})`}`;
+  const what = input.profile === null ? 'the stack' : `the profile "${input.profile}"`;
   const message = `${what} needs about ${megabytes(need)} of memory, but only ${megabytes(availableBytes)} is available`;
   return [{ id: 'memory', code: 'precondition.low-memory', message: `${message}; ${hint}` }];
 }

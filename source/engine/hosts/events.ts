@@ -28,7 +28,7 @@ export async function* mergeHostEvents(
   function changed(host: EngineHost): void {
     if (signal.aborted) return;
     awaited.delete(host);
-    if (hosts.every((one) => one.status().problem !== null)) all.destroy(allHostsLostError(hosts));
+    if (hosts.every((other) => other.status().problem !== null)) all.destroy(allHostsLostError(hosts));
     else if (awaited.size === 0) opened();
   }
 

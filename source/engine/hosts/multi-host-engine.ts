@@ -19,19 +19,15 @@ export async function joinEngines(
   addresses: readonly string[],
   connect: (address: string) => Promise<Engine>,
 ): Promise<Engine> {
-  const hosts: readonly EngineHost[] = addresses.map((address, index) =>
-    createHost(
-      address,
-      () => connect(address),
-      (own) =>
-        [own.replace(/^([^\d.][^.]*)\..*/, '$1'), engineHostOf(address) ?? own].find((name) =>
-          hosts.every(({ cache }) => cache.name !== name),
-        ) ?? `${own}-${index + 1}`,
-    ),
-  );
+  const isUnused = (name: string): boolean => hosts.every(({ cache }) => cache.name !== name);
+  const hosts: readonly EngineHost[] = addresses.map((address, index) => {
+    const uniqueName = (own: string): string =>
+      [own.replace(/^([^\d.][^.]*)\..*/, '$1'), engineHostOf(address) ?? own].find(isUnused) ?? `${own}-${index + 1}`;
+    return createHost(address, () => connect(address), uniqueName);
+  });
   const connected = hosts.map((host) => host.engine());
   await Promise.race([
-    Promise.all(connected.map((one) => one.catch(ignoreStackError))),
+    Promise.all(connected.map((engine) => engine.catch(ignoreStackError))),
     Promise.any(connected).then(
       () => sleep(stragglerMs * timeoutMultiplier(), undefined, { ref: false }),
       () => {}, // reported below
@@ -64,7 +60,7 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): Engine {
     try {
       return await Promise.any(hosts.map(async (host) => (await inspectOn(host, id)) ?? Promise.reject(null)));
     } catch (error) {
-      const failure: unknown = (error as AggregateError).errors.find((one) => one !== null);
+      const failure: unknown = (error as AggregateError).errors.find((reason) => reason !== null);
       if (failure !== undefined) throw failure;
       return null;
     }
@@ -97,10 +93,8 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): Engine {
       at: async (address) => (await hosts.find((host) => host.address === address)?.engine()) ?? null,
     },
     clientEnvironment: async () => {
-      throw new StackError(
-        'precondition.multiple-hosts',
-        'this operation requires a single host; pass only one --host',
-      );
+      const message = 'this operation requires a single host; pass only one --host';
+      throw new StackError('precondition.multiple-hosts', message);
     },
     version: async () => [...new Set(await onAll((engine) => engine.version()))].join(', '),
     skew: async () => ({ ms: 0, halfTripMs: 0 }),
@@ -113,7 +107,7 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): Engine {
       });
       // Deduplicate: the same engine may be configured under two addresses.
       return hosts.flatMap((host) =>
-        [...host.cache.containers].flatMap(([id, one]) => (hostOf(id) === host ? one : [])),
+        [...host.cache.containers].flatMap(([id, details]) => (hostOf(id) === host ? details : [])),
       );
     },
     inspect,

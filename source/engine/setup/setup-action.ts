@@ -12,7 +12,7 @@ export type SetupActionOptions = {
   readonly signal?: AbortSignal | undefined;
 };
 
-/** On failure, throws an error of this `kind` with the last output lines, unless the action is only preparatory. */
+/** On failure, throws an error of this `kind` with the last output lines, unless the action has `mayFail`. */
 export async function runSetupAction(
   { run, log, onDetail, signal }: SetupActionOptions,
   action: SetupAction,
@@ -26,8 +26,8 @@ export async function runSetupAction(
   }
   const progress = createAptProgressParser();
   const onLine = (line: string) => {
-    const at = progress(line);
-    if (at !== null) onDetail?.(at);
+    const step = progress(line);
+    if (step !== null) onDetail?.(step);
   };
   const result = await run(action.run, { signal, env: { ...action.env }, onLine });
   if (result.exitCode === 0) return;

@@ -16,12 +16,9 @@ function sentence(machine: MachineInfo, missing: MissingComponents): string {
 
 function commands(machine: MachineInfo, missing: MissingComponents): readonly string[] {
   if (machine.platform === 'darwin') {
-    return missing.engine
-      ? [
-          'brew install --cask docker && open -a Docker',
-          'or: brew install podman docker-compose && podman machine init && podman machine start',
-        ]
-      : ['brew install docker-compose'];
+    if (!missing.engine) return ['brew install docker-compose'];
+    const podman = 'brew install podman docker-compose && podman machine init && podman machine start';
+    return ['brew install --cask docker && open -a Docker', `or: ${podman}`];
   }
   if (machine.platform === 'win32')
     return ['wsl --install', 'then run paws-top inside WSL', 'or: winget install Docker.DockerDesktop'];
@@ -43,12 +40,9 @@ function otherSystems({ os, wsl }: MachineInfo, missing: MissingComponents): rea
   const family = [os.id, ...os.like];
   const start = 'sudo systemctl enable --now docker && sudo usermod -aG docker "$USER"';
   if (family.some((name) => name === 'fedora' || name === 'rhel')) {
-    return missing.engine
-      ? [
-          'sudo dnf install podman docker-compose && systemctl --user enable --now podman.socket',
-          `or: sudo dnf install moby-engine docker-compose && ${start}`,
-        ]
-      : ['sudo dnf install docker-compose'];
+    if (!missing.engine) return ['sudo dnf install docker-compose'];
+    const podman = 'sudo dnf install podman docker-compose && systemctl --user enable --now podman.socket';
+    return [podman, `or: sudo dnf install moby-engine docker-compose && ${start}`];
   }
   if (family.includes('arch')) return [`sudo pacman -S docker docker-compose${missing.engine ? ` && ${start}` : ''}`];
   if (family.includes('alpine'))

@@ -5,8 +5,7 @@ type SourceFile = { readonly path: string; readonly text: string };
  * Returns `known` if a trixie source already exists, and null if there is no Debian 12 source.
  */
 export function deriveTrixieAptSource(files: readonly SourceFile[]): 'known' | SourceFile | null {
-  const entries = files.flatMap(entriesOf);
-  const mains = entries.filter((entry) => entry.components.includes('main') && entry.types.includes('deb'));
+  const mains = files.flatMap(entriesOf).filter(isMainArchive);
   if (mains.some((entry) => entry.suites.includes('trixie'))) return 'known';
   const model = mains.find((entry) => entry.suites.includes('bookworm'));
   if (model === undefined) return null;
@@ -18,13 +17,11 @@ export function deriveTrixieAptSource(files: readonly SourceFile[]): 'known' | S
 
 /** Returns the mirror of this Debian machine's main archive; null if it cannot be determined. */
 export function debianMirror(files: readonly SourceFile[]): string | null {
-  const main = files
-    .flatMap(entriesOf)
-    .find(
-      ({ types, components, suites }) => types.includes('deb') && components.includes('main') && suites.some(isRelease),
-    );
+  const main = files.flatMap(entriesOf).find((entry) => isMainArchive(entry) && entry.suites.some(isRelease));
   return main?.uris.find((uri) => /^https?:/.test(uri)) ?? null;
 }
+
+const isMainArchive = ({ types, components }: Entry): boolean => types.includes('deb') && components.includes('main');
 
 /** Whether a suite is a plain release, not its `-security` or `-updates` suite, which lack most packages. */
 const isRelease = (suite: string): boolean => /^[a-z]+$/.test(suite);

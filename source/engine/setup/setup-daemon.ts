@@ -12,7 +12,6 @@ export type DaemonOptions = {
   readonly env: NodeJS.ProcessEnv;
   readonly systemd: boolean;
   readonly log: (line: string) => void;
-  /** Checks whether the engine responds. */
   readonly isResponding: () => Promise<boolean>;
   readonly signal?: AbortSignal | undefined;
   /** The filesystem root; tests pass their own. */
@@ -100,10 +99,10 @@ function spawnDaemon(env: NodeJS.ProcessEnv, logFile: string): StartingDaemon & 
 }
 
 /** Mounts the cgroups that dockerd needs; a machine without an init system may not have them mounted. */
-async function mountCgroups(run: RunSubprocess, say: (line: string) => void, root: string): Promise<void> {
+async function mountCgroups(run: RunSubprocess, log: (line: string) => void, root: string): Promise<void> {
   const folder = join(root, 'sys/fs/cgroup');
   if (!existsSync(join(root, 'proc/cgroups')) || (existsSync(folder) && readdirSync(folder).length > 0)) return;
-  say(`mounting cgroups on ${folder}`);
+  log(`mounting cgroups on ${folder}`);
   if (!existsSync(folder)) mkdirSync(folder, { recursive: true });
   await run(['mount', '-t', 'cgroup2', 'cgroup2', folder]); // a failure shows up in dockerd's log
 }

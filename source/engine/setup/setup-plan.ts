@@ -13,7 +13,6 @@ export type SetupAction = { readonly write: string; readonly text: string } | Se
 
 export type SetupStep = { readonly title: string; readonly actions: readonly SetupAction[] };
 
-/** Which components are missing: a running engine, Compose v2. */
 export type MissingComponents = { readonly engine: boolean; readonly compose: boolean };
 
 /**

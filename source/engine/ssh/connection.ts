@@ -30,13 +30,8 @@ export function getSshConnection(address: string, env: NodeJS.ProcessEnv): SshCo
 }
 
 /** Returns the environment and pipes that pass the ssh logins to a detached child, which cannot prompt for a passphrase. */
-export function shareSshLogins(): {
-  readonly env: Readonly<Record<string, string>>;
-  readonly keepAlivePipes: readonly Writable[];
-} {
-  const up = [...masters].filter(
-    ([, master]) => isSshMasterRunning(master) && master.keepAlivePipe?.destroyed === false,
-  );
+export function shareSshLogins(): Readonly<{ env: Record<string, string>; keepAlivePipes: readonly Writable[] }> {
+  const up = [...masters].filter(([, ssh]) => isSshMasterRunning(ssh) && ssh.keepAlivePipe?.destroyed === false);
   const folders = Object.fromEntries(up.map(([address, { folder }]) => [address, folder]));
   return {
     env: up.length === 0 ? {} : { [inheritedLoginsVariable]: JSON.stringify(folders) },
@@ -71,10 +66,8 @@ function createSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnec
     const remoteSocket = parseSshAddress(address).socket ?? remoteHost.socket;
     if (remoteSocket === null && remoteHost.deniedSocket !== null) {
       master.keepAlivePipe?.destroy(); // log out, since a new group membership applies only to the next login
-      throw new StackError(
-        'not-permitted.socket',
-        `permission denied on ${remoteHost.deniedSocket} for the remote user`,
-      );
+      const message = `permission denied on ${remoteHost.deniedSocket} for the remote user`;
+      throw new StackError('not-permitted.socket', message);
     }
     const socket = join(master.folder, `${process.pid}.sock`);
     if (!(await addForwards(master, env, [`${socket}:${remoteSocket ?? '/var/run/docker.sock'}`])))
@@ -141,7 +134,7 @@ const isLoginRejected = (error: unknown): boolean =>
 const connectionLostError = () => new StackError('no-engine.ssh-lost', 'cannot forward ports: ssh lost the connection');
 
 const addForwards = async (master: SshMaster, env: NodeJS.ProcessEnv, specs: readonly string[]): Promise<boolean> =>
-  (await runViaMaster(master, env, ['-O', 'forward', ...specs.flatMap((one) => ['-L', one]), 'there'])).succeeded;
+  (await runViaMaster(master, env, ['-O', 'forward', ...specs.flatMap((spec) => ['-L', spec]), 'there'])).succeeded;
 
 /** Runs ssh over the existing login only. `ProxyCommand=false` stops ssh from opening a new one if the master is gone. */
 function runViaMaster(master: SshMaster, env: NodeJS.ProcessEnv, argv: readonly string[], input = '') {

@@ -56,7 +56,7 @@ export async function startSshMaster(address: string, env: NodeJS.ProcessEnv, ca
   const isTmpdirUsable = tmpdir().length <= maxTmpdirLength && !/[:%]/.test(tmpdir());
   const folder = mkdtempSync(join(isTmpdirUsable ? tmpdir() : '/tmp', 'paws-ssh-'));
   const { login, host } = parseSshAddress(address);
-  const options = [...settings, ...(canPrompt ? [] : ['BatchMode=yes'])].flatMap((one) => ['-o', one]);
+  const options = [...settings, ...(canPrompt ? [] : ['BatchMode=yes'])].flatMap((option) => ['-o', option]);
   const argv = ['-NT', '-S', join(folder, 'control'), ...options, ...login, '--', host];
   // A jump host's ssh ignores BatchMode, so detach from the terminal to keep its prompts off the screen.
   const child = spawn('/bin/sh', ['-c', wrapperScript, 'paws-top', folder, ...argv], {
@@ -95,11 +95,8 @@ function describeLoginFailure(stderrText: string, command: string): [code: Error
     return ['no-engine.ssh-host-key-changed', `the host key has changed; run "${command}" for details`];
   if (stderrText.includes('Host key verification failed'))
     return ['no-engine.ssh-host-key-unknown', `unknown host key; run "${command}" once to verify and accept it`];
-  if (stderrText.includes('Permission denied'))
-    return [
-      'no-engine.ssh-login-denied',
-      `permission denied for "${command}"; if your key has a passphrase, run "ssh-add"`,
-    ];
+  const denied = `permission denied for "${command}"; if your key has a passphrase, run "ssh-add"`;
+  if (stderrText.includes('Permission denied')) return ['no-engine.ssh-login-denied', denied];
   const message = sanitizeLine(stderrText.trim().split('\n').at(-1) ?? '') || `"${command}" could not connect`;
   return [message.includes('host key') ? 'no-engine.ssh-host-key-rejected' : 'no-engine.ssh-failed', message];
 }

@@ -32,9 +32,7 @@ ip -o address show scope global || for one in $(hostname -I); do echo "0: any in
 /** Parses the output of the script, ignoring anything that login scripts print. */
 export function parseRemoteHostInfo(output: string): RemoteHostInfo {
   const first = (key: string): string | null => new RegExp(`^${key} (.+)$`, 'm').exec(output)?.[1] ?? null;
-  const addresses = [...output.matchAll(/^\d+: (\S+)\s+inet6? ([^/\s]+)/gm)].flatMap(
-    ([, interfaceName = '', address = '']) =>
-      isContainerInterface(interfaceName) || isIP(address) === 0 ? [] : address,
-  );
+  const lines = [...output.matchAll(/^\d+: (\S+)\s+inet6? ([^/\s]+)/gm)];
+  const addresses = lines.flatMap(([, name = '', ip = '']) => (isContainerInterface(name) || isIP(ip) === 0 ? [] : ip));
   return { socket: first('socket'), deniedSocket: first('closed'), addresses, port: Number(first('port')) || null };
 }

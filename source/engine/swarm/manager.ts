@@ -1,10 +1,10 @@
 import type Docker from 'dockerode';
 import { StackError } from '../../base/errors.ts';
+import type { Labels } from '../details.ts';
 import { getJson, getStream, isNotFound } from '../request.ts';
 import type { Engine, LogRange, LogStream } from '../types.ts';
 
 // The fields used from GET /tasks, /services, /nodes and /images/NAME/json, as returned by Docker 20.10.
-type Labels = Readonly<Record<string, string>>;
 type FileTarget = { readonly File?: { readonly Name: string } };
 export type SwarmTask = {
   readonly ID: string;

@@ -25,10 +25,8 @@ export async function startForwarder(
   options: ExecOptions = {},
 ): Promise<Duplex> {
   const { promise, resolve } = Promise.withResolvers<unknown>();
-  const stream = await engine.exec(id, ['sh', '-c', 'echo >&2; exec "$@" 2>/dev/null', '-', ...argv], {
-    ...options,
-    onStderr: resolve,
-  });
+  const command = ['sh', '-c', 'echo >&2; exec "$@" 2>/dev/null', '-', ...argv];
+  const stream = await engine.exec(id, command, { ...options, onStderr: resolve });
   stream.once('readable', resolve).once('error', resolve);
   const timer = setTimeout(resolve, 10_000).unref();
   await promise;
@@ -74,12 +72,11 @@ export function createRemoteTaskAccess(view: SwarmView, engine: Engine, manager:
       });
     },
     async readFile(slot, path) {
-      const config = slot.task?.Spec.ContainerSpec?.Configs?.find(
-        ({ File }) => posix.resolve('/', File?.Name ?? '') === path,
-      );
+      const configs = slot.task?.Spec.ContainerSpec?.Configs;
+      const config = configs?.find(({ File }) => posix.resolve('/', File?.Name ?? '') === path);
       if (config !== undefined) return manager.config(config.ConfigID);
-      // The manager never reveals secrets, so read it from a neighbour that mounts the same one.
-      const secret = secretsOf(slot).find((one) => one.path === path);
+      // The manager never reveals a secret, so read it from a neighbour that mounts the same one.
+      const secret = secretsOf(slot).find((mounted) => mounted.path === path);
       for (const other of running()) {
         const same = secretsOf(other).find(({ id }) => id === secret?.id);
         if (same === undefined) continue;

@@ -24,14 +24,14 @@ export type SwarmSlot = {
 
 type SlotTask = {
   readonly details: ContainerDetails;
-  readonly placed: ResolvedSwarmTask | undefined;
+  readonly resolved: ResolvedSwarmTask | undefined;
   readonly isOnConnectedNode: boolean;
 };
 
 export const isSwarmTask = ({ labels }: ContainerDetails): boolean => labels[taskLabel] !== undefined;
 export const slotName = (task: string): string => task.replace(/\.\w+$/, '');
 
-/** Merges the connected engines' task containers with the manager's state. `managerProblem` is why that is stale. */
+/** Merges the connected engines' task containers with the manager's state, which is stale if `managerProblem` is set. */
 export function buildSwarmSlots(
   containers: readonly ContainerDetails[],
   state: SwarmState,
@@ -44,52 +44,52 @@ export function buildSwarmSlots(
     const service = services.get(task.ServiceID);
     const image = task.Spec.ContainerSpec?.Image;
     if (service === undefined || image === undefined || task.DesiredState === 'remove') continue;
-    const placed = { task, service, node: nodes.get(task.NodeID ?? ''), image: state.images[image] ?? {} };
-    tasks.set(taskName(placed), { details: taskDetailsOf(placed), placed, isOnConnectedNode: false });
+    const resolved = { task, service, node: nodes.get(task.NodeID ?? ''), image: state.images[image] ?? {} };
+    tasks.set(taskName(resolved), { details: taskDetailsOf(resolved), resolved, isOnConnectedNode: false });
   }
   for (const details of containers) {
     const name = details.labels[taskLabel] ?? '';
-    tasks.set(name, { details, placed: tasks.get(name)?.placed, isOnConnectedNode: true });
+    tasks.set(name, { details, resolved: tasks.get(name)?.resolved, isOnConnectedNode: true });
   }
   const slots = Map.groupBy(tasks.values(), ({ details }) => slotName(details.labels[taskLabel] ?? ''));
   const newestFirst = (a: SlotTask, b: SlotTask) => createdAtOf(b) - createdAtOf(a);
-  return [...slots].map(([name, all]) => slotOf(name, all.toSorted(newestFirst), managerProblem));
+  return [...slots].map(([name, all]) => buildSlot(name, all.toSorted(newestFirst), managerProblem));
 }
 
-const createdAtOf = ({ placed, details: { container } }: SlotTask): number =>
-  placed === undefined ? (container.startedAt ?? container.finishedAt ?? 0) : Date.parse(placed.task.CreatedAt);
+const createdAtOf = ({ resolved, details: { container } }: SlotTask): number =>
+  resolved === undefined ? (container.startedAt ?? container.finishedAt ?? 0) : Date.parse(resolved.task.CreatedAt);
 
-function slotOf(name: string, newestFirst: readonly SlotTask[], managerProblem: string | null): SwarmSlot {
+function buildSlot(name: string, newestFirst: readonly SlotTask[], managerProblem: string | null): SwarmSlot {
   // Swarm creates a replacement immediately but starts it later; until then, show how the previous task ended.
   const shown = (newestFirst.find(({ details }) => details.container.state !== 'created') ??
     newestFirst[0]) as SlotTask;
-  const { details, placed, isOnConnectedNode } = shown;
+  const { details, resolved, isOnConnectedNode } = shown;
   const { container, labels } = details;
   const serviceName = labels[serviceLabel] ?? name;
   const prefix = `${container.project}_`;
-  const host = container.host ?? (placed?.node && nodeName(placed.node));
+  const host = container.host ?? (resolved?.node && nodeName(resolved.node));
   const waiting = newestFirst.filter(
-    (one) => one.details.container.state === 'created' && createdAtOf(one) >= createdAtOf(shown),
+    (task) => task.details.container.state === 'created' && createdAtOf(task) >= createdAtOf(shown),
   );
   const notice: ContainerNotice | null =
     managerProblem === null
-      ? schedulingNotice(waiting, placed?.node)
+      ? schedulingNotice(waiting, resolved?.node)
       : { level: 'unknown', text: `cannot list the tasks on other Swarm nodes: ${managerProblem}` };
   return {
-    task: placed?.task,
+    task: resolved?.task,
     isOnConnectedNode,
     isScheduled:
       managerProblem !== null ||
-      newestFirst.some((one) => /^(ready|running)$/.test(one.placed?.task.DesiredState ?? '')),
+      newestFirst.some((task) => /^(ready|running)$/.test(task.resolved?.task.DesiredState ?? '')),
     details: {
       ...details,
       networks:
-        placed === undefined ? details.networks : withNames(details.networks, networksOf(placed), container.state),
+        resolved === undefined ? details.networks : addAliases(details.networks, networksOf(resolved), container.state),
       container: {
         ...container,
         name,
         service: serviceName.startsWith(prefix) ? serviceName.slice(prefix.length) : serviceName,
-        image: (container.image.startsWith('sha256:') && placed?.image.RepoTags?.[0]) || container.image,
+        image: (container.image.startsWith('sha256:') && resolved?.image.RepoTags?.[0]) || container.image,
         ...(host === undefined ? {} : { host }),
         ...(notice === null ? {} : { notice }),
       },
@@ -100,7 +100,7 @@ function slotOf(name: string, newestFirst: readonly SlotTask[], managerProblem: 
 type Networks = ContainerDetails['networks'];
 
 /** Adds the manager's aliases. Drops the address of an exited task, since it may have been reassigned. */
-const withNames = (own: Networks, managerNetworks: Networks, state: string): Networks =>
+const addAliases = (own: Networks, managerNetworks: Networks, state: string): Networks =>
   own.map((network) => ({
     ...network,
     address: state === 'exited' ? null : network.address,
@@ -109,7 +109,7 @@ const withNames = (own: Networks, managerNetworks: Networks, state: string): Net
 
 /** Explains why no task can start. `last` is the node that the previous task ran on. */
 function schedulingNotice(waiting: readonly SlotTask[], last: SwarmNode | undefined): ContainerNotice | null {
-  const why = waiting.map(({ placed }) => placed?.task.Status.Err).find(Boolean);
+  const why = waiting.map(({ resolved }) => resolved?.task.Status.Err).find(Boolean);
   if (why === undefined) return null;
   const gone = last?.Spec.Availability === 'drain' ? 'drained' : last?.Status.State === 'down' ? 'down' : null;
   const text =

@@ -37,7 +37,7 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
       refusal: (id, action) => refusal(view.slot(id), action),
       async endpoint({ container: { id, name, state }, ports }, port) {
         const slot = remoteSlot(id);
-        const { hostIp: host, hostPort } = ports.find((one) => one.port === port) ?? {};
+        const { hostIp: host, hostPort } = ports.find((binding) => binding.port === port) ?? {};
         if (slot !== undefined && host != null && hostPort != null) {
           const published = await nodes()[0]?.machine.resolveEndpoint({ via: 'published', host, port: hostPort });
           if (published != null) return published;

@@ -30,8 +30,8 @@ function stateOf({ Status: { State, ContainerStatus } }: SwarmTask): string {
 }
 
 /** Builds container details from the manager's data, for a task on a node whose engine is not connected. */
-export function taskDetailsOf(placed: ResolvedSwarmTask): ContainerDetails {
-  const { task, service, node, image } = placed;
+export function taskDetailsOf(resolved: ResolvedSwarmTask): ContainerDetails {
+  const { task, service, node, image } = resolved;
   const { Status, Spec } = task;
   const [spec, imageConfig] = [Spec.ContainerSpec ?? {}, image.Config ?? {}];
   const id = Status.ContainerStatus?.ContainerID || task.ID;
@@ -41,12 +41,11 @@ export function taskDetailsOf(placed: ResolvedSwarmTask): ContainerDetails {
     `${TargetPort}/${Protocol}`,
     [{ HostIp, HostPort: `${PublishedPort}` }],
   ]);
+  const args = spec.Args ?? (spec.Command ? [] : imageConfig.Cmd) ?? [];
+  const labels = { ...imageConfig.Labels, ...spec.Labels };
   const details = toContainerDetails({
     Id: id,
-    Args: [
-      ...(spec.Command ?? imageConfig.Entrypoint ?? []),
-      ...(spec.Args ?? (spec.Command ? [] : imageConfig.Cmd) ?? []),
-    ],
+    Args: [...(spec.Command ?? imageConfig.Entrypoint ?? []), ...args],
     State: {
       Status: stateOf(task),
       ExitCode: Status.ContainerStatus?.ExitCode ?? 0,
@@ -55,45 +54,40 @@ export function taskDetailsOf(placed: ResolvedSwarmTask): ContainerDetails {
     },
     Config: {
       Image: spec.Image ?? '',
-      Hostname: expandTemplates(spec.Hostname ?? id.slice(0, 12), placed),
-      Env: [...(imageConfig.Env ?? []), ...(spec.Env ?? []).map((line) => expandTemplates(line, placed))],
-      Labels: {
-        ...imageConfig.Labels,
-        ...spec.Labels,
-        [taskLabel]: taskName(placed),
-        [serviceLabel]: service.Spec.Name,
-      },
+      Hostname: expandTemplates(spec.Hostname ?? id.slice(0, 12), resolved),
+      Env: [...(imageConfig.Env ?? []), ...(spec.Env ?? []).map((line) => expandTemplates(line, resolved))],
+      Labels: { ...labels, [taskLabel]: taskName(resolved), [serviceLabel]: service.Spec.Name },
       ExposedPorts: imageConfig.ExposedPorts ?? null,
     },
     HostConfig: { Memory: Spec.Resources?.Limits?.MemoryBytes ?? 0, PortBindings: Object.fromEntries(published) },
   });
-  return { ...details, networks: networksOf(placed) };
+  return { ...details, networks: networksOf(resolved) };
 }
 
 /** Returns the task's networks. The aliases include all its Swarm DNS names and the service's virtual IP. */
-export function networksOf(placed: ResolvedSwarmTask): ContainerDetails['networks'] {
-  const { task, service } = placed;
+export function networksOf(resolved: ResolvedSwarmTask): ContainerDetails['networks'] {
+  const { task, service } = resolved;
   const bare = (cidr: string | undefined): string | null => cidr?.replace(/\/\d+$/, '') ?? null;
   return (task.NetworksAttachments ?? [])
     .filter(({ Network }) => !Network.Spec.Ingress)
     .map(({ Network: { ID, Spec }, Addresses }) => {
       const names = [service.Spec.Name, ...(task.Spec.Networks?.find(({ Target }) => Target === ID)?.Aliases ?? [])];
       const virtual = bare(service.Endpoint?.VirtualIPs?.find(({ NetworkID }) => NetworkID === ID)?.Addr);
-      const aliases = [taskName(placed), ...names.flatMap((name) => [name, `tasks.${name}`]), virtual ?? []].flat();
+      const aliases = [taskName(resolved), ...names.flatMap((name) => [name, `tasks.${name}`]), virtual ?? []].flat();
       return { name: Spec.Name, address: bare(Addresses?.[0]), aliases };
     });
 }
 
 /** Expands Swarm templates, which the manager stores unexpanded and the node normally fills in. */
-function expandTemplates(text: string, placed: ResolvedSwarmTask): string {
-  const { task, service, node } = placed;
+function expandTemplates(text: string, resolved: ResolvedSwarmTask): string {
+  const { task, service, node } = resolved;
   const values: Readonly<Record<string, string | number | undefined>> = {
     'Service.ID': service.ID,
     'Service.Name': service.Spec.Name,
     'Node.ID': node?.ID,
     'Node.Hostname': node?.Description.Hostname,
     'Task.ID': task.ID,
-    'Task.Name': taskName(placed),
+    'Task.Name': taskName(resolved),
     'Task.Slot': task.Slot ?? task.NodeID,
   };
   return text.replace(/\{\{\s*\.(\w+\.\w+)\s*\}\}/g, (whole, key: string) => `${values[key] ?? whole}`);

@@ -9,8 +9,8 @@ import { stateFromSnapshot } from '../fake-dependencies.ts';
 const file = parseComposeFile(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'), {});
 const actions = file === null ? [] : profileActions(file);
 const stack = { name: 'paws', system: null, member: null, container: null };
-const reasonFor = (id: string, seen: ReturnType<typeof stateFromSnapshot>) =>
-  actions.find((action) => action.id === id)?.unavailable(stack, seen);
+const reasonFor = (id: string, state: ReturnType<typeof stateFromSnapshot>) =>
+  actions.find((action) => action.id === id)?.unavailable(stack, state);
 
 test('each profile in the file has an action, which is marked as disruptive', () => {
   expect(actions.map(({ id }) => id)).toEqual(['profile.minimal', 'profile.backend', 'profile.full', 'profile.proxy']);
@@ -30,7 +30,7 @@ test('no profile is offered when nothing is running', () => {
   const { containers, ...rest } = healthySnapshot();
   const allPaused = stateFromSnapshot({
     ...rest,
-    containers: containers.map((one) => ({ ...one, state: 'paused' as const })),
+    containers: containers.map((container) => ({ ...container, state: 'paused' as const })),
   });
   expect(reasonFor('profile.minimal', allPaused)).toContain('not running');
 });

@@ -81,9 +81,9 @@ test('without synchronous mode the last leader is needed, found by leader key or
 });
 
 const view = (host: string, epoch: number) => {
-  const seen = parseSavedSentinelState(`sentinel monitor paws ${host} 6379 2\nsentinel config-epoch paws ${epoch}\n`);
-  if (seen === null) throw new Error('the Sentinel state has no master');
-  return seen;
+  const state = parseSavedSentinelState(`sentinel monitor paws ${host} 6379 2\nsentinel config-epoch paws ${epoch}\n`);
+  if (state === null) throw new Error('the Sentinel state has no master');
+  return state;
 };
 const redisServicesOutsideProfile = ['redis2', 'redis3', 'sentinel1', 'sentinel2', 'sentinel3'];
 
@@ -142,7 +142,7 @@ test('the Sentinels’ saved state is read from their volumes, read-only and wit
     { master: '172.28.3.3', epoch: 2 },
   ]);
   const [, , reading = []] = ran;
-  expect(reading.filter((word) => word.startsWith('paws_'))).toEqual([
+  expect(reading.filter((argument) => argument.startsWith('paws_'))).toEqual([
     'paws_sentinel1:/sentinels/paws_sentinel1:ro',
     'paws_sentinel2:/sentinels/paws_sentinel2:ro',
   ]);

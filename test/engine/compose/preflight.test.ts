@@ -50,8 +50,8 @@ async function listening(): Promise<{ port: number; close: () => Promise<void> }
 }
 
 function onPort(port: number): Partial<PreflightInput> {
-  const one = project(`services: { redis1: { ports: ['127.0.0.1:\${PAWS_REDIS1_PORT:-${port}}:6379'] } }`);
-  return { project: one, services: one.file.services, profile: null };
+  const redis = project(`services: { redis1: { ports: ['127.0.0.1:\${PAWS_REDIS1_PORT:-${port}}:6379'] } }`);
+  return { project: redis, services: redis.file.services, profile: null };
 }
 
 test('a port conflict names the process that holds the port and the variable that changes it', async () => {

@@ -111,7 +111,7 @@ test("a drill that cuts off the host of Patroni's leader is measured and healed"
   expect(patroni?.outageMs).toBeGreaterThan(10_000);
   expect(await site.servers[host].sh('iptables-nft-save; iptables-legacy-save')).not.toContain('PAWS-TOP');
   process.stdout.write(
-    systems.map((one) => `host-cut, ${one.system}: outage ${one.outageMs} ms, ${one.writes.lost} lost\n`).join(''),
+    systems.map((row) => `host-cut, ${row.system}: outage ${row.outageMs} ms, ${row.writes.lost} lost\n`).join(''),
   );
 });
 

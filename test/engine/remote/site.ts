@@ -13,7 +13,7 @@ import { cli, openTerminal, type PtyTerminal, type TerminalOptions } from '../..
 
 const images = ['etcd', 'patroni', 'redis', 'backend', 'nettools'].map((name) => `paws-top/${name}:latest`);
 
-/** A controllable network link from the workstation (`workstation`) to a server's sshd. */
+/** A controllable network link from the workstation to a server's sshd. */
 export type NetworkLink = {
   roundTripMs: number;
   /** `silent` delivers nothing, like a pulled cable; `reset` closes all connections. */

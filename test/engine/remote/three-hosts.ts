@@ -8,7 +8,7 @@ export async function deploy(servers: readonly Server[]): Promise<void> {
       scope: 'shop',
       name: `pg-${name}`,
       restapi: { listen: '0.0.0.0:8008', connect_address: `${address}:8008` },
-      etcd3: { hosts: servers.map((one) => `${one.address}:2379`) },
+      etcd3: { hosts: servers.map((server) => `${server.address}:2379`) },
       bootstrap: {
         dcs: { ttl: 20, loop_wait: 2, retry_timeout: 7, synchronous_mode: true },
         initdb: ['data-checksums', 'no-sync'],
@@ -39,7 +39,7 @@ services:
     command: >
       etcd --name ${name} --data-dir /tmp/etcd --listen-client-urls http://0.0.0.0:2379 --listen-peer-urls http://0.0.0.0:2380
       --advertise-client-urls http://${address}:2379 --initial-advertise-peer-urls http://${address}:2380
-      --initial-cluster ${servers.map((one) => `${one.name}=http://${one.address}:2380`)}
+      --initial-cluster ${servers.map((peer) => `${peer.name}=http://${peer.address}:2380`)}
   db:
     image: paws-top/patroni
     init: true

@@ -37,7 +37,7 @@ async function connected(tasks: readonly SwarmTask[], own: readonly SwarmTask[] 
     '/services': answers.services,
     '/nodes': [node],
     '/containers/json': inspected.map(({ Id }) => ({ Id })),
-    ...Object.fromEntries(inspected.map((one) => [`/containers/${one.Id}/json`, one])),
+    ...Object.fromEntries(inspected.map((response) => [`/containers/${response.Id}/json`, response])),
     [`/containers/${idOf(successor)}/stop`]: {},
   };
   const { address, server } = await startFakeHttpEngine(routes);
