@@ -8,13 +8,11 @@ import { measuredSystemOf, membersOf } from './measured-systems.ts';
 import { findRequestFault } from './request-faults.ts';
 import { resolveRoleSelector, systemOfMemberName } from './targets.ts';
 
-/** Returns the drills that apply to this stack: it has every system that they inject faults into or measure. */
+/** Returns the drills for which the stack has every targeted or measured system. */
 export function applicableDrills(state: StackState): readonly Drill[] {
   const has = (system: string | null) => system === null || membersOf(state.snapshot, system).length > 0;
-  return [
-    ...drillCatalogue.filter((drill) => !isCrossHostMemberPartition(drill, state)),
-    ...hostPartitionDrills(state),
-  ].filter((drill) =>
+  const builtIn = drillCatalogue.filter((drill) => !isCrossHostMemberPartition(drill, state));
+  return [...builtIn, ...hostPartitionDrills(state)].filter((drill) =>
     drill.breaks.every(({ fault, target }) => {
       const system = typeof target === 'string' ? resolveRoleSelector(target).system : null;
       const requestSystem = findRequestFault(fault.kind)?.system ?? null;
@@ -27,10 +25,10 @@ export function applicableDrills(state: StackState): readonly Drill[] {
 export function findDrill(drillName: string, state: StackState): Drill {
   const [id, name] = drillName.split(':', 2);
   const drills = applicableDrills(state);
-  const exactMatch = drills.find((one) => one.id === drillName);
+  const exactMatch = drills.find((known) => known.id === drillName);
   if (exactMatch !== undefined) return exactMatch;
-  const drill = drills.find((one) => one.id === id) ?? drillCatalogue.find((one) => one.id === id);
-  const ids = drills.map((one) => one.id).join(', ');
+  const drill = drills.find((known) => known.id === id) ?? drillCatalogue.find((known) => known.id === id);
+  const ids = drills.map((known) => known.id).join(', ');
   if (drill === undefined) throw new StackError('usage.unknown-drill', `unknown drill "${drillName}" (valid: ${ids})`);
   return name === undefined ? drill : targetAtMember(drill, name, state);
 }
@@ -38,14 +36,14 @@ export function findDrill(drillName: string, state: StackState): Drill {
 function targetAtMember(drill: Drill, name: string, state: StackState): Drill {
   const [only] = drill.breaks;
   if (only === undefined || drill.breaks.length > 1 || !isNetworkDegradation(only.fault)) {
-    const targetable = drillCatalogue.filter((one) => one.breaks.every(({ fault }) => isNetworkDegradation(fault)));
-    const ids = targetable.map((one) => one.id).join(', ');
+    const targetable = drillCatalogue.filter(({ breaks }) => breaks.every(({ fault }) => isNetworkDegradation(fault)));
+    const ids = targetable.map((known) => known.id).join(', ');
     throw new StackError('usage.fixed-target', `"${drill.id}" does not accept a member name; these drills do: ${ids}`);
   }
   const system = systemOfMemberName(name, state);
   const measuredSystem = system === null ? null : measuredSystemOf(system);
   if (measuredSystem === null) {
-    const names = Object.keys(systems).flatMap((one) => membersOf(state.snapshot, one).map((member) => member.name));
+    const names = Object.keys(systems).flatMap((key) => membersOf(state.snapshot, key).map((member) => member.name));
     throw new StackError('usage.unknown-member', `unknown member "${name}" (valid: ${names.join(', ')})`);
   }
   const [{ outage = 'expected' } = {}] = Object.values(drill.expects);

@@ -47,8 +47,8 @@ export function createDrillController(options: {
       throw error;
     }
   };
-  const refreshFacts = async ({ runner, abandonedEntries: leftBehind }: DrillControllerDependencies): Promise<void> => {
-    abandonedEntries = await leftBehind();
+  const refreshFacts = async ({ runner, abandonedEntries: listAbandoned }: DrillControllerDependencies) => {
+    abandonedEntries = await listAbandoned();
     // Skip this during a drill: its own faults are in the journal, and no other drill could start anyway.
     if (running !== null) return;
     await runner.refresh(false);

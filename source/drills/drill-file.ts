@@ -67,7 +67,7 @@ export function parseDrillFile(text: string, path: string, stack?: DrillFileCont
   const name = file.name ?? basename(path, extname(path));
   const apps = file.app ?? [];
   const context = { stack: stack && { ...stack, hasApps: stack.hasApps || apps.length > 0 }, fail: document.fail };
-  const steps = file.steps.map((entry, index) => stepOf(entry, name, index + 1, childContext(context, 'steps', index)));
+  const steps = file.steps.map((entry, index) => toStep(entry, name, index + 1, childContext(context, 'steps', index)));
   if (!steps.some(({ kind }) => kind === 'drill')) document.fail([], 'at least one step must be a drill or a break');
   return { name, steps, apps };
 }
@@ -77,7 +77,7 @@ const childContext = ({ stack, fail }: ParseContext, ...parent: YamlPath): Parse
   fail: (path, problem, code) => fail([...parent, ...path], problem, code),
 });
 
-function stepOf(entry: DrillFileStep, chain: string, number: number, context: ParseContext): DrillSequenceStep {
+function toStep(entry: DrillFileStep, sequence: string, number: number, context: ParseContext): DrillSequenceStep {
   const { stack, fail } = context;
   if ('wait' in entry) return { kind: 'wait', ms: entry.wait };
   if ('until' in entry) {
@@ -88,12 +88,12 @@ function stepOf(entry: DrillFileStep, chain: string, number: number, context: Pa
     return { kind: 'until', condition: entry.until, withinMs: entry.within ?? defaultWithinMs };
   }
   const limits = entry.expect ?? {};
-  const drill = 'drill' in entry ? idOf(entry.drill, context) : customDrill(entry, chain, number, context);
-  if (stack !== undefined) checkLimits(drill, limits, stack, context);
+  const drill = 'drill' in entry ? parseDrillId(entry.drill, context) : customDrill(entry, sequence, number, context);
+  checkLimits(drill, limits, context);
   return { kind: 'drill', drill, limits };
 }
 
-function idOf(typed: string, { fail }: ParseContext): string {
+function parseDrillId(typed: string, { fail }: ParseContext): string {
   const [name = '', ...member] = typed.split(':');
   const known = drillCatalogue.map(({ id }) => id);
   if (!known.includes(name.toLowerCase()))
@@ -102,12 +102,8 @@ function idOf(typed: string, { fail }: ParseContext): string {
 }
 
 /** Rejects limits on anything the step does not measure, since they would always fail, and only after the fault. */
-function checkLimits(
-  step: string | Drill,
-  limits: LimitsBySystem,
-  stack: DrillFileContext,
-  { fail }: ParseContext,
-): void {
+function checkLimits(step: string | Drill, limits: LimitsBySystem, { stack, fail }: ParseContext): void {
+  if (stack === undefined) return;
   const { stackState, hasApps } = stack;
   let drill: Drill;
   try {
@@ -117,7 +113,7 @@ function checkLimits(
     throw error;
   }
   const measured = Object.keys(adaptDrillToStack(drill, stackState, emptyDrillFacts).expects);
-  for (const system of measuredSystems().filter((each) => each in limits && !measured.includes(each))) {
+  for (const system of measuredSystems().filter((name) => name in limits && !measured.includes(name))) {
     const reason =
       membersOf(stackState.snapshot, system).length === 0
         ? `the stack has no ${system}`
@@ -131,11 +127,11 @@ function checkLimits(
 }
 
 /** Builds the drill for a step that defines its own fault or list of faults. */
-function customDrill(entry: BreakEntry, chain: string, number: number, context: ParseContext): Drill {
+function customDrill(entry: BreakEntry, sequence: string, number: number, context: ParseContext): Drill {
   const breaks =
     'target' in entry
-      ? [breakOf({ ...entry, fault: entry.break }, context)]
-      : entry.break.map((fault, index) => breakOf(fault, childContext(context, 'break', index)));
+      ? [toInjection({ ...entry, fault: entry.break }, context)]
+      : entry.break.map((fault, index) => toInjection(fault, childContext(context, 'break', index)));
   const limits = entry.expect ?? {};
   const byRole = breaks.flatMap(({ target }) =>
     typeof target === 'string' ? [measuredSystemOf(resolveRoleSelector(target).system)] : [],
@@ -154,12 +150,12 @@ function customDrill(entry: BreakEntry, chain: string, number: number, context: 
   const beyondTolerance = entry['beyond-tolerance'] ?? false;
   const hold = entry.hold ?? (breaks.some(({ fault }) => findRequestFault(fault.kind) === null) ? 'recovered' : 'none');
   return {
-    id: `${slug(chain)}-${number}`,
+    id: `${slug(sequence)}-${number}`,
     label: `step ${number}`,
-    does: `Step ${number} of "${chain}": ${breaks.map(describeBreak).join(', ')}.`,
+    does: `Step ${number} of "${sequence}": ${breaks.map(describeBreak).join(', ')}.`,
     breaks,
     expects: Object.fromEntries(
-      measured.map((system) => [system, expectationOf(system, limits[system] ?? {}, beyondTolerance)]),
+      measured.map((system) => [system, toExpectation(system, limits[system] ?? {}, beyondTolerance)]),
     ),
     hold: typeof hold === 'number' ? { ms: hold } : hold,
     beyondTolerance,
@@ -176,18 +172,18 @@ const optionsByFault: Readonly<Partial<Record<Fault['kind'], readonly (keyof Dri
   rate: ['kbit'],
 };
 
-function breakOf(entry: DrillFileFault, context: ParseContext): FaultInjection {
+function toInjection(entry: DrillFileFault, context: ParseContext): FaultInjection {
   const allowed = optionsByFault[entry.fault] ?? [];
   const hint = allowed.length === 0 ? '' : ` (valid: ${allowed.join(', ')})`;
   for (const key of Object.values(optionsByFault).flatMap((keys) => keys ?? [])) {
     if (entry[key] === undefined || allowed.includes(key)) continue;
     context.fail([key], `"${key}" is not an option of the ${entry.fault} fault${hint}`, 'usage.unknown-key');
   }
-  const target = targetOf(entry.target, context);
-  return { fault: faultOf(entry, context), target, ...(entry.after ? { afterMs: entry.after } : {}) };
+  const target = parseTarget(entry.target, context);
+  return { fault: toFault(entry, context), target, ...(entry.after ? { afterMs: entry.after } : {}) };
 }
 
-function faultOf(entry: DrillFileFault, { fail }: ParseContext): Fault {
+function toFault(entry: DrillFileFault, { fail }: ParseContext): Fault {
   const required = (key: 'delay' | 'percent' | 'kbit'): number =>
     entry[key] ?? fail([], `"${key}" is missing`, 'usage.missing-key');
   const { fault: kind } = entry;
@@ -206,34 +202,28 @@ function faultOf(entry: DrillFileFault, { fail }: ParseContext): Fault {
 }
 
 /** Parses a role, else a member name. Member names can contain dots too, such as `10.0.0.1` or Swarm's `shop_db.1`. */
-function targetOf(target: string, { stack, fail }: ParseContext): TargetSelector {
+function parseTarget(target: string, { stack, fail }: ParseContext): TargetSelector {
   const role = roleSelectors().find((selector) => selector === target.toLowerCase());
   if (role !== undefined) return role;
   if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(target))) {
     fail(['target'], `unknown role ${quote(target)}${didYouMeanSuffix(target, roleSelectors())}`, 'usage.unknown-role');
   }
   if (stack !== undefined && systemOfMemberName(target, stack.stackState) === null) {
-    const members = systemNames.flatMap((system) =>
-      membersOf(stack.stackState.snapshot, system).map(({ name }) => name),
-    );
-    const hint = didYouMeanSuffix(target, [...members, ...roleSelectors()]);
+    const members = systemNames.flatMap((system) => membersOf(stack.stackState.snapshot, system));
+    const hint = didYouMeanSuffix(target, [...members.map(({ name }) => name), ...roleSelectors()]);
     fail(['target'], `unknown member ${quote(target)}${hint}`, 'usage.unknown-member');
   }
   return { member: target };
 }
 
 /** Uses the recovery target from the file, else the system's default. Any member may be the leader afterwards. */
-function expectationOf(
-  system: MeasuredSystem,
-  { writableMs, lost }: DrillLimits,
-  beyondTolerance: boolean,
-): DrillExpectation {
+function toExpectation(system: MeasuredSystem, limits: DrillLimits, beyondTolerance: boolean): DrillExpectation {
   const defaults = buildExpectation(system, {
     change: 'either',
-    loss: lost === 0 ? 'none' : 'as-configured',
+    loss: limits.lost === 0 ? 'none' : 'as-configured',
     outage: beyondTolerance ? 'until-healed' : 'expected',
   });
-  return { ...defaults, targetMs: writableMs ?? defaults.targetMs };
+  return { ...defaults, targetMs: limits.writableMs ?? defaults.targetMs };
 }
 
 const slug = (name: string): string =>

@@ -50,8 +50,6 @@ export async function readPreInjectionFacts(
   { predictions }: DrillPlan,
   access: readonly MemberAccess[],
 ): Promise<Partial<DrillFacts>> {
-  const queries = Object.keys(predictions).map((system) =>
-    drillSupportBySystem.get(system)?.preInjectionFacts?.(access),
-  );
+  const queries = Object.keys(predictions).map((name) => drillSupportBySystem.get(name)?.preInjectionFacts?.(access));
   return Object.assign({}, ...(await Promise.all(queries)));
 }

@@ -3,8 +3,6 @@ import type { MemberAccess } from '../engine/types.ts';
 import type { FailoverSignal, MeasuredSystem } from '../systems/kit/drills/types.ts';
 import { systemByName } from '../systems/systems.ts';
 
-type WatchesHandle = { close(): void };
-
 export type FailoverWatchOptions = {
   readonly access: readonly MemberAccess[];
   readonly systems: readonly MeasuredSystem[];
@@ -17,21 +15,17 @@ export type FailoverWatchOptions = {
  * within about 2 s, once each watch is open or has failed once. A failed watch emits a note and is retried. No signal
  * is emitted after `close`. Never rejects.
  */
-export async function openFailoverWatches({
-  access,
-  systems: watched,
-  onSignal,
-}: FailoverWatchOptions): Promise<WatchesHandle> {
+export async function openFailoverWatches({ access, systems, onSignal }: FailoverWatchOptions) {
   let closed = false;
   const emit = ({ event: _, ...signal }: PushNotification) => {
     if (!closed) onSignal(signal);
   };
-  const openers = watched.flatMap((system) => systemByName(system)?.subscribeToFailover ?? []);
+  const openers = systems.flatMap((system) => systemByName(system)?.subscribeToFailover ?? []);
   const opened = await Promise.all(openers.map((open) => open(access, emit)));
   return {
     close() {
       closed = true;
-      for (const watching of opened) watching.close();
+      for (const watch of opened) watch.close();
     },
   };
 }

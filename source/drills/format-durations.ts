@@ -11,12 +11,12 @@ export function formatDrillDuration(ms: number | null): string {
 }
 
 /** Formats a configured time limit: `60 s`, `2.5 s`, `500 ms`. */
-export const formatTimeLimit = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : `${short(ms)} s`);
+export const formatTimeLimit = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : `${seconds(ms)} s`);
 
 /** Formats a predicted range: `18–24 s`, `0.2–2.5 s`, `150–400 ms`, or `no downtime`. */
 export function formatPredictedRange({ minMs, maxMs }: Pick<DowntimePrediction, 'minMs' | 'maxMs'>): string {
   if (maxMs === 0) return 'no downtime';
-  return maxMs < 1000 ? `${Math.round(minMs)}–${Math.round(maxMs)} ms` : `${short(minMs)}–${short(maxMs)} s`;
+  return maxMs < 1000 ? `${Math.round(minMs)}–${Math.round(maxMs)} ms` : `${seconds(minMs)}–${seconds(maxMs)} s`;
 }
 
 /** Formats data loss as the value after a label: `0 writes`, `1 write`, `unknown`. */
@@ -27,7 +27,7 @@ export const formatLostWrites = (lost: number | null): string =>
 export const describeLostWrites = (lost: number | null): string =>
   lost === null ? 'data loss unknown' : lost === 0 ? 'no data loss' : `${formatLostWrites(lost)} lost`;
 
-const short = (ms: number): string => (ms / 1000).toFixed(1).replace(/\.0$/, '');
+const seconds = (ms: number): string => (ms / 1000).toFixed(1).replace(/\.0$/, '');
 
 /** Returns the median, or null for an empty list. */
 export function median(values: readonly number[]): number | null {

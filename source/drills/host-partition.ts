@@ -9,7 +9,7 @@ import { leaderOf } from './recovery.ts';
 /** In a multi-host stack, returns a partition drill for each host with members. Any leader on that host must fail over. */
 export function hostPartitionDrills({ snapshot, report }: StackState): readonly Drill[] {
   return (snapshot.engine.hosts ?? []).flatMap(({ name: host }) => {
-    const hostContainers = new Set(snapshot.containers.flatMap((one) => (one.host === host ? one.name : [])));
+    const hostContainers = new Set(snapshot.containers.flatMap((row) => (row.host === host ? row.name : [])));
     const membersOnHost = (system: string): readonly string[] =>
       membersOf(snapshot, system).flatMap(({ name, container }) => (hostContainers.has(container) ? name : []));
     const members = Object.keys(systems).flatMap(membersOnHost);

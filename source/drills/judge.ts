@@ -42,10 +42,11 @@ const toleratedGapMs = 1_000;
 /** Writes stalled for this many ms at the end count as a second outage, of unknown length. */
 const stalledAtEndMs = 5_000;
 
+const healedExternallyText = 'Another process undid the fault during the measurement';
+const ledgerFullText = 'the drill reached its limit of test writes; use a lower --rate';
 export const notHealedReason: DrillReason = { code: 'drill.not-healed', text: 'The stack is not fully healed' };
 export const stoppedReason: DrillReason = { code: 'drill.stopped', text: 'The drill was stopped before it finished' };
 
-/** Returns a list with one reason if the condition holds, else an empty list. */
 export const reasonIf = (condition: boolean, code: string, text: string): readonly DrillReason[] =>
   condition ? [{ code, text }] : [];
 export const reasonTexts = (reasons: readonly DrillReason[]): string[] => reasons.map(({ text }) => text);
@@ -55,23 +56,19 @@ export const joinSentences = (texts: readonly string[]): string =>
 
 /** Computes the verdict. A failure outranks missing measurements. A time outside the prediction is not a failure. */
 export function judgeDrill(evidence: DrillEvidence): DrillJudgement {
-  const bySystem = evidence.systems.map((measurement) => failuresOf(measurement, evidence));
+  const bySystem = evidence.systems.map((measurement) => findFailures(measurement, evidence));
   const failures = [...bySystem.flat(), ...(evidence.healed ? [] : [notHealedReason])];
   const reasons = [
     ...failures,
     ...(evidence.stopped ? [stoppedReason] : []),
-    ...reasonIf(
-      evidence.wasHealedExternally,
-      'drill.healed-externally',
-      'Another process undid the fault during the measurement',
-    ),
-    ...evidence.systems.flatMap((measurement) => inconclusiveReasonsOf(measurement, evidence)),
+    ...reasonIf(evidence.wasHealedExternally, 'drill.healed-externally', healedExternallyText),
+    ...evidence.systems.flatMap((measurement) => inconclusiveReasons(measurement, evidence)),
     ...reasonIf(evidence.systems.length === 0, 'drill.nothing-measured', 'No system was measured'),
   ];
-  const texts = reasons.length > 0 ? reasonTexts(reasons) : evidence.systems.map((one) => describePass(one, evidence));
+  const describePasses = () => evidence.systems.map((measurement) => describePass(measurement, evidence));
   return {
     verdict: failures.length > 0 ? 'failed' : reasons.length > 0 ? 'inconclusive' : 'passed',
-    why: joinSentences(texts),
+    why: joinSentences(reasons.length > 0 ? reasonTexts(reasons) : describePasses()),
     codes: reasonCodes(reasons),
     systems: evidence.systems.map((measurement, index) => ({
       system: measurement.system,
@@ -89,18 +86,9 @@ const hasBaselineWrites = ({ survivedMs, writes }: SystemMeasurement): boolean =
 const isTimingValid = (measurement: SystemMeasurement, { stopped, wasHealedExternally }: DrillEvidence): boolean =>
   !stopped && !wasHealedExternally && !measurement.isLedgerFull && hasBaselineWrites(measurement);
 
-function inconclusiveReasonsOf(measurement: SystemMeasurement, { stopped, healingMs }: DrillEvidence): DrillReason[] {
-  const {
-    system,
-    expects,
-    writes,
-    phases,
-    leaderBefore,
-    leaderAfter,
-    isLedgerFull,
-    stopsByMs,
-    stalledMs = 0,
-  } = measurement;
+function inconclusiveReasons(measurement: SystemMeasurement, { stopped, healingMs }: DrillEvidence): DrillReason[] {
+  const { system, expects, writes, phases, leaderBefore, leaderAfter } = measurement;
+  const { isLedgerFull, stopsByMs, stalledMs = 0 } = measurement;
   if (!hasBaselineWrites(measurement))
     return [{ code: 'drill.no-baseline', text: `${system}: no test write from before the fault was found` }];
   const isHealedEarly = !stopped && expects.outage === 'until-healed' && (healingMs === null || healingMs <= stopsByMs);
@@ -110,27 +98,21 @@ function inconclusiveReasonsOf(measurement: SystemMeasurement, { stopped, healin
   return [
     ...reasonIf(isStalled, 'drill.writes-stalled', `writes stopped again ${stalled} before the drill ended`),
     ...reasonIf(writes.lost === null, 'drill.loss-unknown', 'data loss is unknown: the test writes were not read back'),
-    ...reasonIf(
-      isLedgerFull,
-      'drill.too-many-writes',
-      'the drill reached its limit of test writes; use a lower --rate',
-    ),
+    ...reasonIf(isLedgerFull, 'drill.too-many-writes', ledgerFullText),
     ...reasonIf(isHealedEarly, 'drill.healed-early', 'the fault was undone before writes were expected to stop'),
     ...reasonIf(isLeaderUnknown, 'drill.leader-unknown', `the leader ${when} the fault is unknown`),
   ].map(({ code, text }) => ({ code, text: `${system}: ${text}` }));
 }
 
 /** Returns the expectations that a system definitely violated. */
-function failuresOf(measurement: SystemMeasurement, evidence: DrillEvidence): DrillReason[] {
+function findFailures(measurement: SystemMeasurement, evidence: DrillEvidence): DrillReason[] {
   const { system, expects, writes, outageMs, leaderBefore, leaderAfter } = measurement;
   const { healingMs } = evidence;
   const failures: DrillReason[] = [];
   const fail = (code: string, text: string) => failures.push({ code, text: `${system}: ${text}` });
-  if (writes.unexpected)
-    fail(
-      'drill.unexpected-writes',
-      `found ${plural(writes.unexpected, 'test write')} that had failed or never been sent`,
-    );
+  const { unexpected } = writes;
+  if (unexpected)
+    fail('drill.unexpected-writes', `found ${plural(unexpected, 'test write')} that had failed or never been sent`);
   if (expects.loss === 'none' && writes.lost) fail('drill.data-loss', describeDataLoss(measurement));
   if (!isTimingValid(measurement, evidence)) return failures;
 

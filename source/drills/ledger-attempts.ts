@@ -8,7 +8,7 @@ export type AttemptLog = {
   readonly attempts: readonly WriteAttempt[];
   counts(): WriteCounts;
   /** Records a new attempt that is about to be sent. Returns null if the log is full. */
-  begin(member: string, viaOld: boolean): MutableAttempt | null;
+  begin(member: string, isToOldPrimary: boolean): MutableAttempt | null;
   isFull(): boolean;
   /** Records an attempt's outcome. Later calls for the same attempt are ignored. */
   end(attempt: MutableAttempt, result: { readonly outcome: AttemptOutcome; readonly why?: string }): void;

@@ -49,14 +49,14 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
   let isOldPrimary = false;
   let hung = { consecutive: 0, at: 0 };
 
-  const drop = (one = current) => {
-    one?.close();
-    if (one === current) current = null;
+  const drop = (connection = current) => {
+    connection?.close();
+    if (connection === current) current = null;
   };
   /** After `unblockAfterMs`, lets the next turn start without waiting for this one. */
-  const scheduleUnblock = (one: LedgerConnection, free: () => void) =>
+  const scheduleUnblock = (connection: LedgerConnection, free: () => void) =>
     setTimeout(() => {
-      if (current === one) current = null;
+      if (current === connection) current = null;
       free();
     }, unblockAfterMs);
   const begin = (work: Promise<void>) => {
@@ -216,7 +216,7 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
     },
     close() {
       stopping.abort();
-      for (const one of [current, spare?.connection, noTimeoutConnection]) one?.close();
+      for (const connection of [current, spare?.connection, noTimeoutConnection]) connection?.close();
     },
   };
 }

@@ -4,10 +4,8 @@ import { createAttemptLog } from './ledger-attempts.ts';
 import { openLedgerWriter } from './ledger-writer.ts';
 
 /** Creates a ledger that writes to the store's members at the given rate. The schedule does not drift, and skips missed ticks. */
-export function createLedger(
-  store: LedgerStore,
-  { access, run, perSecond, timeoutMs, maxAttempts }: LedgerOptions,
-): Ledger {
+export function createLedger(store: LedgerStore, options: LedgerOptions): Ledger {
+  const { access, run, perSecond, timeoutMs, maxAttempts } = options;
   const attemptLog = createAttemptLog(run, maxAttempts);
   const writers = access.map(({ member }) => openLedgerWriter({ store, member: member.name, timeoutMs, attemptLog }));
   let timer: NodeJS.Timeout | null = null;
@@ -53,7 +51,7 @@ export function createLedger(
     start() {
       if (timer === null) beginTicking();
     },
-    forceWrites: (member) => writers.find((one) => one.member === member)?.forceWrites(),
+    forceWrites: (member) => writers.find((writer) => writer.member === member)?.forceWrites(),
     attempts: () => attemptLog.attempts,
     counts: attemptLog.counts,
     onEnd: attemptLog.onEnd,

@@ -40,8 +40,8 @@ export async function openLedgerThroughProxy(
 }
 
 const inDatabase = (access: readonly MemberAccess[], database: string | undefined): readonly MemberAccess[] =>
-  access.map((one) =>
-    database === undefined || one.postgres === null ? one : { ...one, postgres: { ...one.postgres, database } },
+  access.map((item) =>
+    database === undefined || item.postgres === null ? item : { ...item, postgres: { ...item.postgres, database } },
   );
 
 /** Removes a run's test data without a ledger, such as after a crash of paws-top. Idempotent. @throws StackError */
@@ -66,9 +66,7 @@ async function openStore(system: MeasuredSystem, run: string, access: readonly M
 
 /** Returns the system's reachable members. The others receive no writes. */
 const reachableMembersOf = (system: MeasuredSystem, access: readonly MemberAccess[]): readonly MemberAccess[] =>
-  access.filter(
-    (connection) => connection.member.system === system && (connection.postgres ?? connection).endpoint !== null,
-  );
+  access.filter((item) => item.member.system === system && (item.postgres ?? item).endpoint !== null);
 
 /** Returns the proxy's ledger, or the reason why the proxy cannot be measured. The drill runs in either case. */
 export async function openProxyLedger(

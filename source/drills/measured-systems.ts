@@ -56,14 +56,14 @@ export const measuredSystems = (): readonly MeasuredSystem[] =>
 export function measuredSystemOf(system: string): MeasuredSystem | null {
   if (systemByName(system)?.writes !== undefined) return backendSystemOf(system);
   const dependent = Object.entries<System>(systems).find(
-    ([, one]) => one.dependsOn?.some((name) => name === system) && one.writes?.ledger,
+    ([, { dependsOn, writes }]) => dependsOn?.some((name) => name === system) && writes?.ledger,
   );
   return dependent?.[0] ?? null;
 }
 
 /** Returns the systems that must be healthy for a failover: this one, its dependencies, and the one measured for it. */
 export function systemsNeededForFailover(system: string): readonly string[] {
-  return [system, ...(systemByName(system)?.dependsOn ?? []), measuredSystemOf(system)].filter((one) => one !== null);
+  return [system, ...(systemByName(system)?.dependsOn ?? []), measuredSystemOf(system)].filter((name) => name !== null);
 }
 
 /** Returns a system's members in the snapshot. Empty if the stack does not have the system. */

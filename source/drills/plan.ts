@@ -36,18 +36,18 @@ export function planDrill(drill: Drill, state: StackState, facts: DrillFacts): D
     tolerance: Object.fromEntries(tolerance),
     missing: reasonTexts(blockers),
     missingCodes: reasonCodes(blockers),
-    confirm: facts.remote === null ? confirmationNameOf(adapted, breaks) : hostsOf(breaks, state) || facts.remote,
+    confirm: facts.remote === null ? confirmationName(adapted, breaks) : targetHosts(breaks, state) || facts.remote,
   };
 }
 
 /** In a multi-host stack, returns the names of the hosts where a fault is injected. */
-function hostsOf(breaks: DrillPlan['breaks'], { snapshot }: StackState): string {
+function targetHosts(breaks: DrillPlan['breaks'], { snapshot }: StackState): string {
   const targeted = new Set(breaks.flatMap(({ targets }) => targets.map(({ container }) => container)));
   return [...new Set(snapshot.containers.flatMap(({ name, host }) => (targeted.has(name) ? (host ?? []) : [])))].join();
 }
 
 /** Returns the single target's name, or the drill's id if there are several targets or none. */
-function confirmationNameOf(drill: Drill, breaks: DrillPlan['breaks']): string {
+function confirmationName(drill: Drill, breaks: DrillPlan['breaks']): string {
   const names = [...new Set(breaks.flatMap(({ targets }) => targets.map((target) => target.name)))];
   return names.length === 1 && names[0] !== undefined ? names[0] : drill.id;
 }
@@ -56,11 +56,13 @@ function confirmationNameOf(drill: Drill, breaks: DrillPlan['breaks']): string {
 export function describePlanChanges(planned: DrillPlan, now: DrillPlan): readonly DrillReason[] {
   if (now.missing.length > 0)
     return now.missing.map((text, index) => ({ code: now.missingCodes?.[index] ?? 'precondition', text }));
-  const [before, after] = [planned.breaks.flatMap((one) => one.targets), now.breaks.flatMap((one) => one.targets)];
+  const targetsOf = ({ breaks }: DrillPlan) => breaks.flatMap(({ targets }) => targets);
+  const [before, after] = [targetsOf(planned), targetsOf(now)];
   const [oldNames, names] = [before, after].map((targets) => targets.map(({ name }) => name).join(', '));
   const change =
     oldNames === names ? `the container of ${names} was replaced` : `the target changed from ${oldNames} to ${names}`;
-  const isSame = oldNames === names && after.every((one) => before.some((old) => old.containerId === one.containerId));
+  const isSame =
+    oldNames === names && after.every((next) => before.some((old) => old.containerId === next.containerId));
   return reasonIf(!isSame, 'precondition.stack-changed', `${change} after the drill was planned; run the drill again`);
 }
 

@@ -29,7 +29,7 @@ export function findUnmetPreconditions(
   state: StackState,
   facts: DrillFacts,
 ): readonly DrillReason[] {
-  const involved = systemsOf(drill, breaks, state);
+  const involved = involvedSystems(drill, breaks, state);
   const ambiguity = ambiguousClusterMessage(state.report, involved);
   const obstacles = involved.flatMap((system) => drillSupportBySystem.get(system)?.blockers?.(state) ?? []);
   const blockers = [
@@ -54,7 +54,7 @@ const noEngineText = 'the container engine did not answer; wait until it is reco
 const multiHostText = 'cannot partition a single member of a multi-host stack; use host-cut:HOST to partition its host';
 
 /** Returns the systems involved: those that get a fault, are measured, or are needed for their failover. */
-function systemsOf(drill: Drill, breaks: DrillPlan['breaks'], { snapshot }: StackState): readonly string[] {
+function involvedSystems(drill: Drill, breaks: DrillPlan['breaks'], { snapshot }: StackState): readonly string[] {
   const targeted = breaks.flatMap(({ targets }) => targets.map((target) => target.system));
   const all = new Set([...targeted, ...Object.keys(drill.expects)].flatMap(systemsNeededForFailover));
   return Object.keys(systems).filter((system) => all.has(system) && membersOf(snapshot, system).length > 0);
@@ -75,7 +75,8 @@ function journalBlockers({ journal: entries }: DrillFacts): readonly DrillReason
 /** Blocks the drill if a system's verdict is not ok. One member missing the latest poll is enough for that. */
 function verdictBlockers(system: string, { report }: StackState): readonly DrillReason[] {
   const level = systemReportOf(report, system)?.verdict ?? 'ok';
-  const reasons = report.verdict.reasons.filter((one) => [system, 'engine'].includes(one.system)).slice(0, maxReasons);
+  const relevant = report.verdict.reasons.filter((reason) => [system, 'engine'].includes(reason.system));
+  const reasons = relevant.slice(0, maxReasons);
   const detail = reasons.length === 0 ? '' : ` (${reasons.map(({ text }) => text).join('; ')})`;
   const text = `${systemTitle(system)} is ${level === 'unknown' ? 'in an unknown state' : level}${detail}`;
   return reasonIf(level !== 'ok', 'precondition.unhealthy', `${text}; wait until it is healthy`);
@@ -93,11 +94,9 @@ function candidateBlockers(drill: Drill, state: StackState): readonly DrillReaso
 }
 
 function noTargetBlocker(target: TargetSelector): DrillReason {
-  if (typeof target !== 'string') return { code: 'precondition.no-target', text: `unknown member "${target.member}"` };
-  return {
-    code: 'precondition.no-target',
-    text: resolveRoleSelector(target).role?.missingMessage ?? `unknown role "${target}"`,
-  };
+  const code = 'precondition.no-target';
+  if (typeof target !== 'string') return { code, text: `unknown member "${target.member}"` };
+  return { code, text: resolveRoleSelector(target).role?.missingMessage ?? `unknown role "${target}"` };
 }
 
 function containerBlockers(target: DrillTarget, { kind }: Fault, { snapshot }: StackState): readonly DrillReason[] {
@@ -106,7 +105,7 @@ function containerBlockers(target: DrillTarget, { kind }: Fault, { snapshot }: S
     const text = `${target.name} is known only by its address; this fault requires access to its container engine`;
     return reasonIf(request === undefined || request.timestampClock === 'engine', 'precondition.engine-required', text);
   }
-  const container = snapshot.containers.find((one) => one.name === target.container);
+  const container = snapshot.containers.find(({ name }) => name === target.container);
   const state = container === undefined || container.id === '' ? 'missing' : container.state;
   const text = `the container of ${target.name} is not running (${state}); start it`;
   return reasonIf(state !== 'running', 'precondition.container-not-running', text);
@@ -131,11 +130,8 @@ function netemBlockers(drill: Drill, { netem }: DrillFacts): readonly DrillReaso
   if (netem === true || !drill.breaks.some(({ fault }) => fault.kind === 'delay')) return [];
   const unchecked = 'still checking whether the kernel can delay packets; try again in a moment';
   const absent = 'the kernel cannot delay packets; load the sch_netem module, or use network-loss or network-rate';
-  return [
-    netem === null
-      ? { code: 'precondition.not-ready', text: unchecked }
-      : { code: 'precondition.no-netem', text: absent },
-  ];
+  if (netem === null) return [{ code: 'precondition.not-ready', text: unchecked }];
+  return [{ code: 'precondition.no-netem', text: absent }];
 }
 
 /** Returns how many members a system can lose at once, or null if the system defines no tolerance. */

@@ -38,7 +38,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
     schedulePublish();
   }
 
-  const firstOf = (system: MeasuredSystem, kind: FailoverSignal['kind']): number | null =>
+  const firstSignalMs = (system: MeasuredSystem, kind: FailoverSignal['kind']): number | null =>
     sinceInjection(
       signals.find((signal) => signal.system === system && signal.kind === kind && isAfterInjection(signal.at))?.at,
     );
@@ -49,8 +49,8 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
   /** `writableAt` is the time at which the ledger shows that writes resumed. */
   function phasesOf(system: MeasuredSystem, writableAt: number | null): RecoveryPhases {
     return {
-      detectedMs: firstOf(backendSystemOf(system), 'detected'),
-      electedMs: firstOf(backendSystemOf(system), 'elected'),
+      detectedMs: firstSignalMs(backendSystemOf(system), 'detected'),
+      electedMs: firstSignalMs(backendSystemOf(system), 'elected'),
       writableMs: sinceInjection(writableAt),
       redundantMs: sinceInjection(redundantAt[system]),
     };
@@ -75,8 +75,8 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
   function progress(): DrillProgress {
     const now = performance.now();
     const liveWindow = { from: Math.max(begunAt, now - liveLaneMs), to: now, sliceMs: liveSliceMs };
-    const bySystem = <T>(of: (ledger: Ledger) => T) =>
-      Object.fromEntries(ledgers.map((ledger) => [ledger.system, of(ledger)])) as Record<MeasuredSystem, T>;
+    const bySystem = <T>(read: (ledger: Ledger) => T) =>
+      Object.fromEntries(ledgers.map((ledger) => [ledger.system, read(ledger)])) as Record<MeasuredSystem, T>;
     return {
       plan,
       stage,

@@ -34,10 +34,10 @@ export function leaderOf(report: Report, system: MeasuredSystem): string | null 
 /** Whether the verdict is ok for the system, its backend, and the systems that monitor it: all members are back and agree. */
 const isRedundant = ({ report }: StackState, system: MeasuredSystem): boolean =>
   systemReportOf(report, system) !== null &&
-  Object.keys(systems).every((one) => {
-    const isMonitor = measuredSystemOf(one) === system && proxyWriteSupportOf(one) === null;
-    const isInvolved = one === system || one === backendSystemOf(system) || isMonitor;
-    return !isInvolved || (systemReportOf(report, one)?.verdict ?? 'ok') === 'ok';
+  Object.keys(systems).every((name) => {
+    const isMonitor = measuredSystemOf(name) === system && proxyWriteSupportOf(name) === null;
+    const isInvolved = name === system || name === backendSystemOf(system) || isMonitor;
+    return !isInvolved || (systemReportOf(report, name)?.verdict ?? 'ok') === 'ok';
   });
 
 /** Whether the system accepts writes, even if it is degraded. */
@@ -49,7 +49,7 @@ export function isWritable({ report }: StackState, system: MeasuredSystem): bool
 
 type RecoveryContext = {
   readonly plan: DrillPlan;
-  readonly watch: DrillMonitor;
+  readonly monitor: DrillMonitor;
   readonly ledgers: readonly Ledger[];
   readonly recorder: DrillRecorder;
   readonly before: StackState;
@@ -58,9 +58,10 @@ type RecoveryContext = {
 };
 
 const pollIntervalMs = 100;
-/** Writes must succeed for this long before a fault is injected, and for `steadyMs` afterwards to count as resumed. */
+/** How long writes must succeed before a fault is injected. */
 const leadInMs = 2_000;
 const leadInTimeoutMs = 20_000;
+/** How long writes must succeed after the fault to count as resumed. */
 const steadyMs = 1_000;
 const stallTimeoutMs = 10_000;
 /** The time allowed for full recovery after healing. */
@@ -68,7 +69,7 @@ const recoveryTimeoutMs = 120_000;
 
 /** Resolves once every ledger's writes are steadily acknowledged. @throws StackError on timeout */
 export async function waitForSteadyWrites(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
-  const isFlowing = (ledger: Ledger): boolean => spanOf(acksOf(ledger)) >= leadInMs;
+  const isFlowing = (ledger: Ledger): boolean => ackSpanMs(acksOf(ledger)) >= leadInMs;
   if (await pollUntil(() => ledgers.every(isFlowing), leadInTimeoutMs, signal)) return;
   const silent = ledgers.filter((ledger) => !isFlowing(ledger));
   const why = silent.map((ledger) => {
@@ -100,40 +101,37 @@ export async function waitForRecentWrites(ledgers: readonly Ledger[], signal: Ab
 }
 
 /** Tracks since when each system has been redundant (monotonic ms; null while it is not), until `stop` is called. */
-export function followRedundancy(watch: DrillMonitor, systems: readonly MeasuredSystem[]) {
+export function followRedundancy(monitor: DrillMonitor, systems: readonly MeasuredSystem[]) {
   const since: Record<MeasuredSystem, number | null> = {};
   const ended = new AbortController();
   const noTimeoutMs = 2 ** 31 - 1;
   for (const system of systems) {
     const follow = async (): Promise<void> => {
       for (;;) {
-        await watch.until((state) => isRedundant(state, system), noTimeoutMs, ended.signal);
+        await monitor.until((state) => isRedundant(state, system), noTimeoutMs, ended.signal);
         since[system] = performance.now();
-        await watch.until((state) => !isRedundant(state, system), noTimeoutMs, ended.signal);
+        await monitor.until((state) => !isRedundant(state, system), noTimeoutMs, ended.signal);
         since[system] = null;
       }
     };
     follow().catch(() => {}); // rejects when stopped
   }
-  return {
-    since: (system: MeasuredSystem): number | null => since[system] ?? null,
-    stop: () => ended.abort(),
-  };
+  return { since: (system: MeasuredSystem): number | null => since[system] ?? null, stop: () => ended.abort() };
 }
 
 /** Waits until every system is redundant again, and records when. Returns false after two minutes or if the drill is stopped. */
 export async function waitForRedundancy(
-  { plan, watch, ledgers, recorder, signal, injectedAt, before }: RecoveryContext,
+  { plan, monitor, ledgers, recorder, signal, injectedAt, before }: RecoveryContext,
   redundancy: ReturnType<typeof followRedundancy>,
 ): Promise<boolean> {
-  await watch.refresh();
-  const healedAt = watch.latest()?.snapshot.at ?? 0;
+  await monitor.refresh();
+  const healedAt = monitor.latest()?.snapshot.at ?? 0;
   const deadline = performance.now() + recoveryTimeoutMs;
   try {
     const systems = await Promise.all(
       ledgers.map(async ({ system }) => {
         const isMet = (state: StackState) => state.snapshot.at >= healedAt && isRedundant(state, system);
-        const recovered = await watch.until(isMet, recoveryTimeoutMs, signal);
+        const recovered = await monitor.until(isMet, recoveryTimeoutMs, signal);
         const since = redundancy.since(system) ?? 0;
         // A system may recover before the others are healed. One that never lost redundancy counts from the healing.
         if (recovered !== null) recorder.redundant(system, since > injectedAt ? since : performance.now());
@@ -146,7 +144,7 @@ export async function waitForRedundancy(
     const isFullyRecovered = ({ report }: StackState) =>
       (report.verdict.level === 'ok' || !wasHealthy) &&
       [...names].every((name) => report.containers.some((row) => row.name === name && row.state === 'running'));
-    const all = await watch.until(isFullyRecovered, Math.max(0, deadline - performance.now()), signal);
+    const all = await monitor.until(isFullyRecovered, Math.max(0, deadline - performance.now()), signal);
     return systems.every(Boolean) && all !== null;
   } catch (error) {
     if (signal.aborted) return false;
@@ -182,13 +180,13 @@ function hasResumedWrites(ledger: Ledger, { injectedAt, before, plan }: Recovery
   const moved = plan.drill.expects[ledger.system]?.change === 'new-leader' && !ledger.isMultiWriter;
   const old = moved ? leaderOf(before.report, ledger.system) : null;
   const acks = acksOf(ledger).filter(({ sentAt, member }) => sentAt >= lastAt && member !== old);
-  return spanOf(acks) >= steadyMs;
+  return ackSpanMs(acks) >= steadyMs;
 }
 
 const acksOf = (ledger: Ledger) => ledger.attempts().filter(({ outcome }) => outcome === 'acked');
 
 /** Returns the time from the first acknowledgement to the last, or -1 if there is none. */
-function spanOf(acks: readonly WriteAttempt[]): number {
+function ackSpanMs(acks: readonly WriteAttempt[]): number {
   const [first, last] = [acks[0], acks.at(-1)];
   return first === undefined || last === undefined ? -1 : (last.endedAt ?? 0) - (first.endedAt ?? 0);
 }

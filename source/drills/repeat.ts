@@ -49,27 +49,20 @@ export type RepeatedDrillResult = {
 /** A problem between drills: an `until` that timed out, or Ctrl+C before the last step. It counts like a run's verdict. */
 export type StepProblem = Pick<DrillReport, 'verdict' | 'why'>;
 
-export const combineRuns = (
-  drill: string,
-  runs: readonly DrillReport[],
-  problems: readonly StepProblem[] = [],
-): RepeatedDrillResult => ({
-  schema: 1,
-  drill,
-  runs,
-  summary: { ...summarizeRuns(runs), verdict: worstVerdict([...runs, ...problems]) },
-});
+export function combineRuns(drill: string, runs: readonly DrillReport[], problems: readonly StepProblem[] = []) {
+  const summary = { ...summarizeRuns(runs), verdict: worstVerdict([...runs, ...problems]) };
+  return { schema: 1, drill, runs, summary } satisfies RepeatedDrillResult;
+}
 
 /** Computes the minimum, median and maximum of each system's metrics, over the runs that measured them. */
 export function summarizeRuns(runs: readonly DrillReport[]): RunsSummary {
   const countRuns = (verdict: DrillVerdict) => runs.filter((report) => report.verdict === verdict).length;
-  const verdicts = Object.fromEntries(
-    worstFirst.map((verdict) => [verdict, countRuns(verdict)]),
-  ) as RunsSummary['verdicts'];
+  const counts = worstFirst.map((verdict) => [verdict, countRuns(verdict)]);
+  const verdicts = Object.fromEntries(counts) as RunsSummary['verdicts'];
   const systems = measuredSystems().flatMap((system) => {
     const results = runs.flatMap((report) => report.systems.filter((result) => result.system === system));
     if (results.length === 0) return [];
-    const spreads = Object.entries(drillMetrics).map(([metric, of]) => [metric, spread(results.map(of))] as const);
+    const spreads = Object.entries(drillMetrics).map(([name, read]) => [name, spread(results.map(read))] as const);
     return [{ system, ...(Object.fromEntries(spreads) as Record<DrillMetric, MetricSpread | null>) }];
   });
   return { runs: runs.length, verdict: worstVerdict(runs), verdicts, systems };
@@ -84,7 +77,6 @@ export const worstVerdict = (reports: readonly Pick<DrillReport, 'verdict'>[]): 
 function spread(values: readonly (number | null)[]): MetricSpread | null {
   const measured = values.filter((value) => value !== null);
   const middle = median(measured);
-  return middle === null
-    ? null
-    : { min: Math.min(...measured), median: middle, max: Math.max(...measured), of: measured.length };
+  if (middle === null) return null;
+  return { min: Math.min(...measured), median: middle, max: Math.max(...measured), of: measured.length };
 }

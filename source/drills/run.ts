@@ -82,7 +82,7 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
   const opened: OpenResources = { ledgers: [], unmeasured: [], close: [] };
   const identity = { plan: options.plan, stack: options.context.project, recorder };
   const report = await performDrill(options, recorder, opened).catch((error: unknown) =>
-    buildNotRunReport(identity, [abortReasonOf(error, options.signal)]),
+    buildNotRunReport(identity, [toAbortReason(error, options.signal)]),
   );
   const hostLoad = opened.load?.stop();
   for (const close of opened.close.reverse()) {
@@ -93,23 +93,19 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
     }
   }
   // All outputs, live and stored, get this same report; nothing may change the verdict after this point.
-  const judged = applyDrillLimits(
-    { ...report, why: [report.why, ...opened.unmeasured].join(' ') },
-    options.plan.drill.limits,
-  );
+  const why = [report.why, ...opened.unmeasured].join(' ');
+  const judged = applyDrillLimits({ ...report, why }, options.plan.drill.limits);
   const final = { ...judged, ...(hostLoad === undefined ? {} : { hostLoad }), timeline: recorder.timeline() };
   recorder.end(final);
   return final;
 }
 
-function abortReasonOf(error: unknown, signal: AbortSignal): DrillReason {
+function toAbortReason(error: unknown, signal: AbortSignal): DrillReason {
   if (signal.aborted) return stoppedReason;
   const problem = toProblem(error);
   const { message, cause } = problem;
-  return {
-    code: errorCodeOf(problem),
-    text: cause === null || message.includes(cause) ? message : `${message} (${cause})`,
-  };
+  const text = cause === null || message.includes(cause) ? message : `${message} (${cause})`;
+  return { code: errorCodeOf(problem), text };
 }
 
 type OpenResources = {
@@ -138,13 +134,13 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
   const run = `${plan.drill.id.replaceAll(/[^a-z0-9]/gi, '')}${recorder.startedAt.toString(36)}`.slice(-40);
   const access = await context.survey();
   const ledgers = await openLedgers(plan, { access, run, perSecond, engine: context.engine }, recorder, opened);
-  const watch = await context.openMonitor();
-  opened.close.push(() => watch.stop());
+  const monitor = await context.openMonitor();
+  opened.close.push(() => monitor.stop());
   const systems = ledgers.map(({ system }) => system);
   const watches = await openFailoverWatches({ access, systems, onSignal: recorder.signal });
   opened.close.push(() => watches.close());
   const safety = await startSafetyNet({ ...options, run, recorder });
-  const cleaning = await journalLedgerCleanup(ledgers, run, safety, watchdogDelayMs(plan));
+  const cleanupEntry = await journalLedgerCleanup(ledgers, run, safety, watchdogDelayMs(plan));
   try {
     const durability = await Promise.all(ledgers.map((ledger) => ledger.durability()));
     for (const ledger of ledgers) await ledger.open();
@@ -161,22 +157,22 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     );
     if (unhealthy.length > 0) return buildNotRunReport(identity, unhealthy);
 
-    await watch.refresh();
+    await monitor.refresh();
     // One late response can look like a state change, so wait briefly for the state to match the plan.
     const matchesPlan = (state: StackState) => describePlanChanges(plan, replan(state, {})).length === 0;
-    const before = (await watch.until(matchesPlan, slowResponseMs, signal)) ?? watch.latest();
+    const before = (await monitor.until(matchesPlan, slowResponseMs, signal)) ?? monitor.latest();
     if (before === null) return notRun('precondition.not-polled', 'the stack has not been polled yet; try again');
     const finalPlan = replan(before, await readPreInjectionFacts(plan, access));
     const changes = describePlanChanges(plan, finalPlan);
     if (changes.length > 0) return buildNotRunReport(identity, changes);
-    const redundancy = followRedundancy(watch, systems);
+    const redundancy = followRedundancy(monitor, systems);
     opened.close.push(redundancy.stop);
 
     recorder.enter('breaking', 'the fault to take effect');
     const shared = { ...options, plan: finalPlan, ledgers, recorder };
     const injection = await injectFaults({ ...shared, access, safety, stackState: before });
     recorder.enter('recovering', 'writes to resume');
-    const recovery = { ...shared, watch, before, injectedAt: injection.injectedAt };
+    const recovery = { ...shared, monitor, before, injectedAt: injection.injectedAt };
     await holdFault(recovery);
 
     recorder.enter('healing', 'the stack to be healthy again');
@@ -192,12 +188,12 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
       await waitForAppRecovery(probes, signal);
     }
     recorder.enter('reading', 'the test writes to be read back');
-    const after = watch.latest();
+    const after = monitor.latest();
     const writtenUntil = performance.now();
     await Promise.all(ledgers.map((ledger) => ledger.stop()));
     // Until all members have recovered, a demoted member may still act as primary, so the read would be unreliable.
     const skipRead = signal.aborted && !isRedundant;
-    const reads = await Promise.all(ledgers.map((one) => (skipRead ? null : readBackWrites(one, after, recorder))));
+    const reads = skipRead ? [] : await Promise.all(ledgers.map((ledger) => readBackWrites(ledger, after, recorder)));
     const observations = ledgers.map((ledger, index) => ({
       ledger,
       read: reads[index] ?? null,
@@ -215,9 +211,9 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
   } catch (error) {
     // Undo any remaining faults: a measurement error must not leave the stack broken.
     const undone = await healFaults(safety, recorder);
-    return buildAbortedReport(identity, abortReasonOf(error, signal), undone !== 'failed');
+    return buildAbortedReport(identity, toAbortReason(error, signal), undone !== 'failed');
   } finally {
-    await cleanLedgers(ledgers, cleaning, safety, recorder);
+    await cleanLedgers(ledgers, cleanupEntry, safety, recorder);
   }
 }
 
@@ -240,11 +236,7 @@ async function openLedgers(
   opened: OpenResources,
 ): Promise<readonly Ledger[]> {
   const systems = measuredSystems().filter((system) => plan.drill.expects[system] !== undefined);
-  const options = {
-    ...ledgerOptions,
-    timeoutMs: Math.round(attemptTimeoutMs * latencyMultiplier()),
-    maxAttempts: maxAttempts,
-  };
+  const options = { ...ledgerOptions, timeoutMs: Math.round(attemptTimeoutMs * latencyMultiplier()), maxAttempts };
   for (const system of systems) {
     const isProxy = backendSystemOf(system) !== system;
     const ledger = await (isProxy ? openProxyLedger(system, options) : openLedger(system, options));

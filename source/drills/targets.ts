@@ -24,15 +24,14 @@ export function resolveDrillTargets(selector: TargetSelector, state: StackState)
   }
   const system = systemOfMemberName(selector.member, state);
   if (system === null) return [];
-  const names = membersOf(state.snapshot, system).flatMap((one) =>
-    hasName(one, selector.member, state) ? [one.name] : [],
-  );
+  const members = membersOf(state.snapshot, system).filter((member) => hasName(member, selector.member, state));
+  const names = members.map(({ name }) => name);
   return toTargets(system, names, state);
 }
 
 /** Returns the system that a member belongs to; null if the member is unknown. */
-export const systemOfMemberName = (member: string, state: StackState): string | null =>
-  Object.keys(systems).find((system) => membersOf(state.snapshot, system).some((one) => hasName(one, member, state))) ??
+export const systemOfMemberName = (name: string, state: StackState): string | null =>
+  Object.keys(systems).find((key) => membersOf(state.snapshot, key).some((member) => hasName(member, name, state))) ??
   null;
 
 /** A member of a scaled service also matches its replica name, such as `cache-2`. */
@@ -42,9 +41,9 @@ const hasName = (member: Pick<Member, 'name' | 'container'>, wanted: string, { s
 
 function toTargets(system: string, names: readonly string[], { snapshot }: StackState): readonly DrillTarget[] {
   return names.flatMap((name) => {
-    const member = membersOf(snapshot, system).find((one) => one.name === name);
+    const member = membersOf(snapshot, system).find((candidate) => candidate.name === name);
     if (member === undefined) return [];
-    const container = snapshot.containers.find((one) => one.name === member.container);
+    const container = snapshot.containers.find((candidate) => candidate.name === member.container);
     return [{ name, system: system as SystemName, container: member.container, containerId: container?.id ?? '' }];
   });
 }

@@ -76,18 +76,18 @@ async function throwAway(name: string, { system, port, server, client, hello }: 
   containerIds.add(container.id);
   await container.start();
 
-  const ask = async (...query: string[]): Promise<string> => {
+  const runQuery = async (...query: string[]): Promise<string> => {
     const { exitCode, output } = await run(container.id, [...client, ...query]);
     if (exitCode !== 0) throw new Error(output);
     return output.trim();
   };
-  await eventually(() => ask(...hello), 60_000);
+  await eventually(() => runQuery(...hello), 60_000);
   const memberAccess = accessTo(published, system);
   const { NetworkSettings } = await container.inspect();
   return {
     access: { ...memberAccess, member: { ...memberAccess.member, name } },
     address: NetworkSettings.Networks.bridge?.IPAddress ?? '',
-    query: ask,
+    query: runQuery,
     async kill() {
       containerIds.delete(container.id);
       await container.kill();

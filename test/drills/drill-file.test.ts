@@ -81,8 +81,8 @@ describe('a valid drill file', () => {
   });
 
   test('has custom drills that can be planned like built-in ones', () => {
-    const own = chain.steps.flatMap((one) =>
-      one.kind === 'drill' && typeof one.drill !== 'string' ? [one.drill] : [],
+    const own = chain.steps.flatMap((step) =>
+      step.kind === 'drill' && typeof step.drill !== 'string' ? [step.drill] : [],
     );
     expect(own.map((drill) => planDrill(drill, stackStateWith(), facts).missing)).toEqual([[], [], []]);
     expect(own.map((drill) => Object.keys(planDrill(drill, stackStateWith(), facts).predictions))).toEqual([

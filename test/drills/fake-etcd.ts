@@ -49,9 +49,9 @@ export async function startEtcd({ at = '/service/paws/', store = createEtcdStore
     if (path === '/v3/kv/range') return { body: { header: header(), ...range(body as RangeRequest, store) } };
     if (path === '/v3/lease/timetolive') return { body: { ID: '77', TTL: '13', grantedTTL: '20' } };
     if (path !== '/v3/watch') return { status: 404, body: 'page not found' };
-    const { create_request: asked } = body as { create_request: Range & { start_revision: string } };
-    watches.push(asked.start_revision);
-    const covers = (key: string) => isIn(asked, at + key);
+    const { create_request: requested } = body as { create_request: Range & { start_revision: string } };
+    watches.push(requested.start_revision);
+    const covers = (key: string) => isIn(requested, at + key);
     response.writeHead(200);
     const { revision = 0, events = [], compacted } = (covers('leader') && scripts.shift()) || {};
     advanceTo(revision);
@@ -129,8 +129,8 @@ export const createEtcdStore = (at = '/service/paws/', { revision = 100, others 
   ]),
 });
 
-function range({ limit = '0', min_mod_revision: min = '0', ...asked }: RangeRequest, { keys }: Store): object {
-  const found = [...keys].filter(([name, { revision }]) => isIn(asked, name) && revision >= Number(min));
+function range({ limit = '0', min_mod_revision: min = '0', ...requested }: RangeRequest, { keys }: Store): object {
+  const found = [...keys].filter(([name, { revision }]) => isIn(requested, name) && revision >= Number(min));
   const maxKeys = Number(limit) || found.length;
   const kvs = found.slice(0, maxKeys).map(([name, { value, revision }]) => ({
     key: base64(name),

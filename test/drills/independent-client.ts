@@ -20,7 +20,10 @@ export async function startIndependentClient(proxy?: ProxyAddress): Promise<Inde
     ['patroni1', 'patroni2', 'patroni3'].map(async (service) => (await containerOf(service)).inspect()),
   );
   const [first] = members;
-  const [network, addresses] = [networkOf(first), members.map((one) => Object.values(one.NetworkSettings.Networks)[0])];
+  const [network, addresses] = [
+    networkOf(first),
+    members.map((member) => Object.values(member.NetworkSettings.Networks)[0]),
+  ];
   const variables = new Map(
     (first?.Config.Env ?? []).map((text) => text.split(/=(.*)/s).slice(0, 2) as [string, string]),
   );
@@ -30,7 +33,7 @@ export async function startIndependentClient(proxy?: ProxyAddress): Promise<Inde
     name,
     Image: 'paws-top/patroni:latest',
     Entrypoint: ['bash', '-c', script, 'outsider.sh'],
-    Cmd: proxy === undefined ? addresses.map((one) => one?.IPAddress ?? '') : [proxy.host],
+    Cmd: proxy === undefined ? addresses.map((address) => address?.IPAddress ?? '') : [proxy.host],
     Env: [
       `PGPORT=${proxy?.port ?? 5432}`,
       `PGUSER=${variables.get('PATRONI_SUPERUSER_USERNAME')}`,

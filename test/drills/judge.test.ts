@@ -17,12 +17,12 @@ const good: SystemMeasurement = {
   isIntermittent: false,
   isLedgerFull: false,
 };
-const evidence = (one: Partial<SystemMeasurement> = {}, run: Partial<DrillEvidence> = {}): DrillEvidence => ({
+const evidence = (measurement: Partial<SystemMeasurement> = {}, run: Partial<DrillEvidence> = {}): DrillEvidence => ({
   stopped: false,
   wasHealedExternally: false,
   healed: true,
   healingMs: 21_700,
-  systems: [{ ...good, ...one }],
+  systems: [{ ...good, ...measurement }],
   ...run,
 });
 const expects = (change: Partial<SystemMeasurement['expects']>) => ({ expects: { ...good.expects, ...change } });

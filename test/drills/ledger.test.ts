@@ -10,15 +10,15 @@ afterEach(() => vi.useRealTimers());
 
 function ledgerOf(
   members: Readonly<Record<string, FakeMember>>,
-  { spread = false, most = 1000, ...passes }: { spread?: boolean; most?: number; isProxy?: true } = {},
+  { spread = false, maxAttempts = 1000, ...overrides }: { spread?: boolean; maxAttempts?: number; isProxy?: true } = {},
 ): Ledger {
   const names = Object.keys(members);
   const access = names.map((name) => {
     const connection = accessTo(1);
     return { ...connection, member: { ...connection.member, name } };
   });
-  const options = { access, run: 'r1', perSecond: 20, timeoutMs: 300, maxAttempts: most };
-  return createLedger({ ...fakeStore(members, spread), ...passes }, options);
+  const options = { access, run: 'r1', perSecond: 20, timeoutMs: 300, maxAttempts };
+  return createLedger({ ...fakeStore(members, spread), ...overrides }, options);
 }
 
 const advance = (ms: number) => vi.advanceTimersByTimeAsync(ms);
@@ -118,7 +118,7 @@ test('a write that times out is indeterminate, and its connection is not reused'
 test('a response after the timeout is ignored', async () => {
   let answer: (value: typeof acked) => void = () => undefined;
   const a = fakeMember(true, () => new Promise((resolve) => (answer = resolve)));
-  const ledger = ledgerOf({ a }, { most: 1 });
+  const ledger = ledgerOf({ a }, { maxAttempts: 1 });
   ledger.start();
   await advance(400);
   answer(acked);
@@ -265,7 +265,7 @@ test('stopping waits one timeout for all pending writes, then marks them indeter
 
 test('the ledger stops when it reaches its attempt limit', async () => {
   const a = fakeMember(true);
-  const ledger = ledgerOf({ a }, { most: 7 });
+  const ledger = ledgerOf({ a }, { maxAttempts: 7 });
   ledger.start();
   await advance(2000);
   expect(ledger.attempts()).toHaveLength(7);

@@ -279,7 +279,10 @@ test('a confirmed plan is out of date if its target or the target’s container 
   const plan = planOf('patroni-leader-kill');
   const withTarget = (change: Partial<DrillTarget>): DrillPlan => ({
     ...plan,
-    breaks: plan.breaks.map((one) => ({ ...one, targets: one.targets.map((target) => ({ ...target, ...change })) })),
+    breaks: plan.breaks.map((injection) => ({
+      ...injection,
+      targets: injection.targets.map((target) => ({ ...target, ...change })),
+    })),
   });
   const code = 'precondition.stack-changed';
   expect(describePlanChanges(plan, plan)).toEqual([]);

@@ -17,7 +17,7 @@ export const facts: DrillFacts = { etcdElectionMs: 1000, netem: true, remote: nu
 
 /** Finds a drill in the catalogue by id. */
 export function drillById(id: string): Drill {
-  const drill = drillCatalogue.find((one) => one.id === id);
+  const drill = drillCatalogue.find((known) => known.id === id);
   if (drill === undefined) throw new Error(`unknown drill ${id}`);
   return drill;
 }

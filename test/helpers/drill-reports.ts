@@ -21,7 +21,7 @@ function lane(fromMs: number, toMs: number, stretches: readonly Stretch[] = []):
   const slices = Array.from({ length: Math.round((toMs - fromMs) / sliceMs) }, (_, index) => fromMs + index * sliceMs);
   const ends = (outcome: WriteOutcome) =>
     slices.map((at) => {
-      const stretch = stretches.find((one) => at >= one.fromMs && at < one.toMs);
+      const stretch = stretches.find((candidate) => at >= candidate.fromMs && at < candidate.toMs);
       return (stretch?.outcome ?? 'acked') === outcome ? (stretch?.perSlice ?? 2) : 0;
     });
   return { sliceMs, fromMs, acked: ends('acked'), failed: ends('failed'), indeterminate: ends('indeterminate') };

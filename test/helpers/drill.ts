@@ -123,7 +123,7 @@ function parseReport(text: string): DrillReport | null {
 }
 
 export function resultOf(report: DrillReport, system: MeasuredSystem): SystemDrillResult {
-  const result = report.systems.find((one) => one.system === system);
+  const result = report.systems.find((candidate) => candidate.system === system);
   if (result === undefined) throw new Error(`${report.drill} has no result for ${system}: ${report.why}`);
   return result;
 }

@@ -48,23 +48,13 @@ export async function drillCommand(options: CommandDependencies): Promise<number
   try {
     await untilAborted(signal, () => monitor.refresh());
     const project = flags.project ?? monitor.latest()?.snapshot.stack ?? '';
-    const ownWatch = async () => ({ ...monitor, stop: async () => {} });
+    const shareMonitor = async () => ({ ...monitor, stop: async () => {} });
     const { host = null, cluster = null } = flags;
-    context = await openDrillContext({
-      host,
-      env,
-      project,
-      cluster,
-      stackState: monitor.latest,
-      openDrillMonitor: ownWatch,
-      program,
-    });
+    const monitoring = { stackState: monitor.latest, openDrillMonitor: shareMonitor };
+    context = await openDrillContext({ host, env, project, cluster, program, ...monitoring });
     const { configuredApps: projectApps, runner } = context;
-    const terminal = {
-      stdout,
-      stderr: process.stderr,
-      confirm: createTerminalPrompt(process.stdin, process.stderr, signal),
-    };
+    const { stdin, stderr } = process;
+    const terminal = { stdout, stderr, confirm: createTerminalPrompt(stdin, stderr, signal) };
     outcome = await runDrills({ flags, args, file, projectApps, runner, monitor, signal, ...terminal });
   } catch (error) {
     if (signal.aborted) return 130; // no fault has been injected yet

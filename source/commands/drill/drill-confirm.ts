@@ -14,10 +14,10 @@ export type TerminalPrompt = ((question: string) => Promise<string>) | null;
 export async function confirmDrill(
   { flags, confirm, signal }: { readonly flags: Flags; readonly confirm: TerminalPrompt; readonly signal: AbortSignal },
   remote: string | null,
-  what: DrillPlan | { readonly name: string; readonly plan: DrillPlan },
+  run: DrillPlan | { readonly name: string; readonly plan: DrillPlan },
 ): Promise<void> {
   const [expected, text] =
-    'name' in what ? [remote ?? what.name, what.name] : [what.confirm, `${what.drill.id}: ${what.drill.does}`];
+    'name' in run ? [remote ?? run.name, run.name] : [run.confirm, `${run.drill.id}: ${run.drill.does}`];
   if (remote !== null ? flags.yesRemote : flags.yes || flags.yesRemote) return;
   if (confirm === null) {
     const [subject, flag] = remote === null ? ['the drill', '--yes'] : [`a drill on ${remote}`, '--yes-remote'];

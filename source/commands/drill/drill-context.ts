@@ -39,12 +39,10 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
     const own = all.filter(({ container }) => container.project === project);
     return (await loadProjectConfig(own, all))?.apps ?? [];
   };
-  const findMembers = async () =>
-    filterConnectionsByCluster(
-      cluster,
-      (await runStackDiscovery(engine, await engine.list(), { project })).access,
-      stackState(),
-    );
+  const findMembers = async () => {
+    const { access } = await runStackDiscovery(engine, await engine.list(), { project });
+    return filterConnectionsByCluster(cluster, access, stackState());
+  };
   const runner = createDrillRunner({
     context: { engine, openMonitor: openDrillMonitor, apps: configuredApps, project, host, env, survey: findMembers },
     watchdogArgv: [...program, 'heal', '--dead-man'],
@@ -52,11 +50,11 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
   });
   return {
     runner,
-    configuredApps: configuredApps,
+    configuredApps,
     async apps() {
-      const own = await configuredApps();
-      const now = stackState();
-      return own.length > 0 || now === null ? own : findApps(now, engine);
+      const configured = await configuredApps();
+      const state = stackState();
+      return configured.length > 0 || state === null ? configured : findApps(state, engine);
     },
     close: () => engine.close(),
   };

@@ -4,7 +4,6 @@ import { healJournals, isAbandonedEntry } from '../../drills/journal/heal.ts';
 import { openJournal } from '../../drills/journal/journal.ts';
 import { createHealDependencies } from '../stack/heal-dependencies.ts';
 
-/** Builds the dependencies for running drills from the terminal UI. */
 export function createScreenDrillDependencies(
   options: Pick<DrillControllerDependencies, 'runner' | 'apps'> & Parameters<typeof openJournal>[0],
 ): DrillControllerDependencies {
@@ -17,20 +16,14 @@ export function createScreenDrillDependencies(
     async heal() {
       const messages: string[] = [];
       const print = (message: string) => messages.push(message);
-      await healJournals({
-        ...createHealDependencies(env),
-        env,
-        journals: [journal],
-        selection: 'all',
-        now: Date.now,
-        print,
-      });
+      const dependencies = createHealDependencies(env);
+      await healJournals({ ...dependencies, env, journals: [journal], selection: 'all', now: Date.now, print });
       return messages;
     },
     async abandonedEntries() {
       const { entries } = await journal.list();
-      const left = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, Date.now())));
-      return entries.filter((_, index) => left[index]);
+      const isAbandoned = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, Date.now())));
+      return entries.filter((_, index) => isAbandoned[index]);
     },
   };
 }

@@ -12,7 +12,7 @@ import { formatDrillReport, formatDrillVerdictLine } from './drill-text.ts';
 export type DrillRunResults = {
   readonly name: string;
   readonly runs: readonly DrillReport[];
-  /** Failures of the chain itself, such as an unmet `until` condition, as opposed to failures of its drills. */
+  /** Failures of the sequence itself, such as an unmet `until` condition, as opposed to failures of its drills. */
   readonly stepFailures: readonly DrillReason[];
   /** For a dry run: whether every drill could be run. */
   readonly runnable: boolean;
@@ -30,9 +30,9 @@ export async function printDrillResults(
   flags: Flags,
   output: TextOptions & { readonly write: (text: string) => Promise<void> },
 ): Promise<number> {
-  const { name, runs, stepFailures: broken, runnable, stopped, unfinished } = outcome;
+  const { name, runs, stepFailures, runnable, stopped, unfinished } = outcome;
   if (flags.dryRun) return runnable ? 0 : drillExitCodes['not-run'];
-  const problems = broken.map(({ text }): StepProblem => ({ verdict: 'failed', why: text }));
+  const problems = stepFailures.map(({ text }): StepProblem => ({ verdict: 'failed', why: text }));
   if (unfinished && runs.length > 0) problems.push({ verdict: 'inconclusive', why: 'stopped before the last step' });
   // Write the files first, because the reader of stdout may be slow or gone.
   const writeError = await writeReportFiles(runs, problems, flags).then(
@@ -40,14 +40,15 @@ export async function printDrillResults(
     (error: unknown) => error,
   );
   const [only] = runs;
-  const stepFailures = broken.length === 0 ? {} : { broken: reasonTexts(broken), brokenCodes: reasonCodes(broken) };
-  const all = { ...combineRuns(name, runs, problems), ...stepFailures };
+  const failureFields = { broken: reasonTexts(stepFailures), brokenCodes: reasonCodes(stepFailures) };
+  const all = { ...combineRuns(name, runs, problems), ...(stepFailures.length === 0 ? {} : failureFields) };
   const { verdict } = all.summary;
-  const isSingle = runs.length === 1 && broken.length === 0 && only?.verdict === verdict;
+  const isSingle = runs.length === 1 && stepFailures.length === 0 && only?.verdict === verdict;
   if (flags.json) await output.write(`${JSON.stringify(isSingle ? only : all, null, 2)}\n`);
   else {
     for (const report of runs) await output.write(`${formatDrillReport(report, output)}\n\n`);
-    if (runs.length > 1) await output.write(`${sameDrill(runs) ? formatRepeatedRuns(all, output) : tallyText(runs)}\n`);
+    const isRepeat = runs.every(({ drill }) => drill === only?.drill);
+    if (runs.length > 1) await output.write(`${isRepeat ? formatRepeatedRuns(all, output) : listVerdicts(runs)}\n`);
     if (problems.length > 0) await output.write(`${formatDrillVerdictLine(verdict, [name], output)}\n`);
     for (const { why } of problems) await output.write(`${why}\n`);
   }
@@ -66,13 +67,11 @@ async function writeReportFiles(runs: readonly DrillReport[], problems: readonly
   }
 }
 
-const sameDrill = (runs: readonly DrillReport[]): boolean => runs.every(({ drill }) => drill === runs[0]?.drill);
-
 /** Lists only the verdicts, since different drills have no comparable metrics. */
-function tallyText(runs: readonly DrillReport[]): string {
+function listVerdicts(runs: readonly DrillReport[]): string {
   const width = Math.max(...runs.map(({ drill }) => drill.length));
   const rows = runs.map(
-    ({ drill, verdict }, index) => `${`${index + 1}`.padStart(3)}  ${drill.padEnd(width)}  ${verdict}\n`,
+    (run, index) => `${String(index + 1).padStart(3)}  ${run.drill.padEnd(width)}  ${run.verdict}\n`,
   );
   const passed = runs.filter(({ verdict }) => verdict === 'passed').length;
   return `${rows.join('')}${passed} of ${runs.length} passed`;

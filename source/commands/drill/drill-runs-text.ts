@@ -12,11 +12,15 @@ import { formatDrillVerdictLine, labelledLines } from './drill-text.ts';
 /** Formats the runs of `drill --repeat N`: their verdicts, and the minimum, median and maximum per system. */
 export function formatRepeatedRuns({ drill, runs, summary }: RepeatedDrillResult, options: TextOptions): string {
   const opts = { ...options, width: Math.max(40, options.width) };
-  const ended = Object.entries(summary.verdicts).flatMap(([verdict, times]) =>
+  const verdictCounts = Object.entries(summary.verdicts).flatMap(([verdict, times]) =>
     times === 0 ? [] : [`${times} ${verdict.replace('-', ' ')}`],
   );
   const head = [
-    formatDrillVerdictLine(summary.verdict, [drill, format.plural(summary.runs, 'run'), ended.join(', ')], opts),
+    formatDrillVerdictLine(
+      summary.verdict,
+      [drill, format.plural(summary.runs, 'run'), verdictCounts.join(', ')],
+      opts,
+    ),
     ...runs.flatMap(({ verdict, why }, index) =>
       verdict === 'passed' ? [] : labelledLines(`run ${index + 1}`, why, opts),
     ),
@@ -28,8 +32,8 @@ export function formatRepeatedRuns({ drill, runs, summary }: RepeatedDrillResult
       drillMetricLabels.flatMap(([metric, name]) => {
         const spread = system[metric];
         if (spread === null || (metric === 'twoPrimariesMs' && spread.max === 0)) return [];
-        const write = metric === 'lost' ? format.formatCount : formatDrillDuration;
-        const values = [spread.min, spread.median, spread.max].map((value) => rightCell(write(value)));
+        const formatValue = metric === 'lost' ? format.formatCount : formatDrillDuration;
+        const values = [spread.min, spread.median, spread.max].map((value) => rightCell(formatValue(value)));
         return [[cell(name), ...values, rightCell(`${spread.of} of ${summary.runs}`), cell('')]];
       }),
       opts,
@@ -40,7 +44,7 @@ export function formatRepeatedRuns({ drill, runs, summary }: RepeatedDrillResult
     const outages = results.flatMap(({ outageMs }) => outageMs ?? []);
     const [min, max, middle] = [Math.min(...outages), Math.max(...outages), median(outages)].map(formatDrillDuration);
     const downtime = outages.length > 0 ? `, downtime ${min} to ${max}, median ${middle}` : '';
-    const recovered = `${results.filter((one) => !isAppFailing(one)).length} of ${format.plural(results.length, 'run')}`;
+    const recovered = `${results.filter((run) => !isAppFailing(run)).length} of ${format.plural(results.length, 'run')}`;
     return labelledLines('app', `${app}: recovered in ${recovered}${downtime}`, opts);
   });
   return joinBlocks([head, ...apps, ...systems], opts);
@@ -76,17 +80,15 @@ export function formatDrillHistory(
     if (systems.length === 0) return [[when, ended, cell(target), ...metricCells(null), note]];
     return [
       ...systems.map((result) => [when, ended, cell(result.system), ...metricCells(result), note]),
-      ...apps.map((one) => {
-        const metrics = [formatAppRecovery(one), formatDrillDuration(one.outageMs), format.missingValue];
-        return [when, ended, cell('app'), ...metrics.map((text) => rightCell(text)), cell(one.app)];
+      ...apps.map((result) => {
+        const metrics = [formatAppRecovery(result), formatDrillDuration(result.outageMs), format.missingValue];
+        return [when, ended, cell('app'), ...metrics.map((text) => rightCell(text)), cell(result.app)];
       }),
     ];
   });
   const metricTitles = ['WRITABLE', 'DOWNTIME', 'LOST'].map((title) => rightCell(title));
-  return joinBlocks(
-    [head, formatTable(['STARTED (UTC)', 'VERDICT', 'SYSTEM', ...metricTitles, 'REASON'], lines, opts)],
-    opts,
-  );
+  const table = formatTable(['STARTED (UTC)', 'VERDICT', 'SYSTEM', ...metricTitles, 'REASON'], lines, opts);
+  return joinBlocks([head, table], opts);
 }
 
 const metricCells = (result: DrillReport['systems'][number] | null) => [

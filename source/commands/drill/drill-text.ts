@@ -10,6 +10,7 @@ import {
 import { measuredSystems } from '../../drills/measured-systems.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
 import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
+import type { WriteCounts } from '../../systems/kit/drills/ledger-types.ts';
 import type { DrillPlan, DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/types.ts';
 import {
   cell,
@@ -74,37 +75,34 @@ function headLines(report: DrillReport, opts: TextOptions): string[] {
 }
 
 function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): string[] {
-  const titles = ['REQUESTS', 'FAILED', 'SLOWEST', 'DOWNTIME', 'RECOVERED', 'APP DELAY'].map((one) => rightCell(one));
-  const rows = apps.map((one) => [
-    cell(format.clip(one.app, Math.max(19, opts.width - 61))),
-    rightCell(format.formatCount(one.requests)),
-    rightCell(format.formatCount(one.failed)),
-    rightCell(formatDrillDuration(one.slowestMs)),
-    rightCell(formatDrillDuration(one.outageMs)),
-    rightCell(formatAppRecovery(one), isAppFailing(one) ? (one.excused === undefined ? 'red' : 'yellow') : undefined),
-    rightCell(formatDrillDuration(one.ownMs)),
+  const titles = ['REQUESTS', 'FAILED', 'SLOWEST', 'DOWNTIME', 'RECOVERED', 'APP DELAY'].map((text) => rightCell(text));
+  const rows = apps.map((app) => [
+    cell(format.clip(app.app, Math.max(19, opts.width - 61))),
+    rightCell(format.formatCount(app.requests)),
+    rightCell(format.formatCount(app.failed)),
+    rightCell(formatDrillDuration(app.slowestMs)),
+    rightCell(formatDrillDuration(app.outageMs)),
+    rightCell(formatAppRecovery(app), isAppFailing(app) ? (app.excused === undefined ? 'red' : 'yellow') : undefined),
+    rightCell(formatDrillDuration(app.ownMs)),
     cell(''),
   ]);
   return formatTable(['APPLICATION', ...titles, ''], rows, opts);
 }
 
-function systemLines(result: SystemDrillResult, first: boolean, opts: TextOptions): string[] {
+function systemLines(result: SystemDrillResult, hasLegend: boolean, opts: TextOptions): string[] {
   const { system, phases, predicted, writes, leaderBefore, leaderAfter, failures, lane } = result;
   const leaders =
     leaderBefore === leaderAfter ? `leader ${leaderBefore ?? '?'}` : `${leaderBefore ?? '?'} → ${leaderAfter ?? '?'}`;
   const writable =
     phases.writableMs === null ? 'writes did not resume' : `writable after ${formatDrillDuration(phases.writableMs)}`;
+  const legend = hasLegend ? [...indented(phaseLegend, opts), ...indented(writeTimelineLegend, opts)] : [];
   return [
     formatHeading(system, null, [writable, describeLostWrites(writes.lost), leaders], opts),
-    ...failures.flatMap((text) =>
-      labelledLines('failed', text, opts).map((line) => colourize(line, 'red', opts.color)),
-    ),
+    ...failures
+      .flatMap((text) => labelledLines('failed', text, opts))
+      .map((line) => colourize(line, 'red', opts.color)),
     ...(lane.acked.length === 0 ? [] : writeTimelineLines(result, opts)),
-    ...(first
-      ? [...indented(phaseLegend, opts), ...indented(writeTimelineLegend, opts)].map((line) =>
-          colourize(line, 'dim', opts.color),
-        )
-      : []),
+    ...legend.map((line) => colourize(line, 'dim', opts.color)),
     ...metricLines(result, opts),
     ...writeLines(result, opts),
     ...lostLines(result, opts),
@@ -138,20 +136,15 @@ function metricLines(result: SystemDrillResult, opts: TextOptions): string[] {
 }
 
 function writeLines({ writes }: SystemDrillResult, opts: TextOptions): string[] {
-  const row = (
-    name: string,
-    { attempted, acked, failed, indeterminate }: SystemDrillResult['writes']['viaOldPrimary'],
-  ) => [
+  const row = (name: string, { attempted, acked, failed, indeterminate }: WriteCounts) => [
     cell(name),
     ...[attempted, acked, failed, indeterminate].map((value) => rightCell(format.formatCount(value))),
     cell(''),
   ];
   const old = writes.viaOldPrimary;
-  return formatTable(
-    ['WRITES', rightCell('ATTEMPTED'), rightCell('ACKED'), rightCell('FAILED'), rightCell('INDETERMINATE'), ''],
-    [row('all', writes), ...(old.attempted > 0 ? [row('old primary', old)] : [])],
-    opts,
-  );
+  const titles = ['ATTEMPTED', 'ACKED', 'FAILED', 'INDETERMINATE'].map((title) => rightCell(title));
+  const rows = [row('all', writes), ...(old.attempted > 0 ? [row('old primary', old)] : [])];
+  return formatTable(['WRITES', ...titles, ''], rows, opts);
 }
 
 function lostLines({ writes, lostWrites }: SystemDrillResult, opts: TextOptions): string[] {
@@ -176,10 +169,8 @@ function lostLines({ writes, lostWrites }: SystemDrillResult, opts: TextOptions)
 const formatOffset = (ms: number): string => `${ms < 0 ? '−' : '+'}${(Math.abs(ms) / 1000).toFixed(3)}`;
 
 function eventLines({ timeline }: DrillReport, opts: TextOptions): string[] {
-  const widest = Math.min(
-    12,
-    Math.max(...timeline.map(({ source }) => format.displayWidth(format.sanitizeLine(source)))),
-  );
+  const sourceWidths = timeline.map(({ source }) => format.displayWidth(format.sanitizeLine(source)));
+  const widest = Math.min(12, Math.max(...sourceWidths));
   const left = 2 + 9 + 2 + widest + 2;
   return [
     formatHeading('timeline', null, ['seconds since the fault'], opts),

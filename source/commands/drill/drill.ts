@@ -55,8 +55,8 @@ export function formatDrillList(json: boolean): string {
 export async function runDrills(options: DrillCommandOptions): Promise<DrillRunResults> {
   const { flags, runner, monitor, stdout, stderr, signal } = options;
   const state = await waitForFirstState(monitor, signal);
-  const { name, steps, stopOnFailure, apps: fileApps = [] } = await programOf(options, state);
-  const apps = [...fileApps, ...appsOf(flags)];
+  const { name, steps, stopOnFailure, apps: fileApps = [] } = await selectSteps(options, state);
+  const apps = [...fileApps, ...parseAppFlags(flags)];
   const listedApps = apps.length > 0 || !flags.dryRun ? apps : ((await options.projectApps?.()) ?? []);
   const probed = listedApps.map(redactedAppName);
   const runs: DrillReport[] = [];
@@ -105,7 +105,7 @@ export async function runDrills(options: DrillCommandOptions): Promise<DrillRunR
   return { name, runs, stepFailures, runnable, stopped: signal.aborted, unfinished: signal.aborted && !isComplete };
 }
 
-function appsOf({ app, appCommand, appHeader, ...flags }: Flags): readonly App[] {
+function parseAppFlags({ app, appCommand, appHeader, ...flags }: Flags): readonly App[] {
   const fail = (problem: string): never => {
     throw new StackError('usage.invalid-value', `--app: ${problem}`);
   };
@@ -120,42 +120,47 @@ function appsOf({ app, appCommand, appHeader, ...flags }: Flags): readonly App[]
   return parseApps([...app.map((url) => ({ url, ...request })), ...commands], fail);
 }
 
-type Program = {
+type SelectedSteps = {
   readonly name: string;
   readonly steps: readonly DrillSequenceStep[];
-  /** Stop at the first failure, because each step of a chain depends on the previous one. */
+  /** Stop at the first failure, because each step of a drill file depends on the previous one. */
   readonly stopOnFailure: boolean;
   /** The applications in the drill file, checked in addition to those from the flags. */
   readonly apps?: readonly App[];
 };
 
-async function programOf({ flags, args, file, projectApps }: DrillCommandOptions, state: StackState): Promise<Program> {
+async function selectSteps(
+  { flags, args, file, projectApps }: DrillCommandOptions,
+  state: StackState,
+): Promise<SelectedSteps> {
   const [id] = args;
-  const times = (drills: readonly (string | Drill)[]): readonly DrillSequenceStep[] =>
+  const repeat = (drills: readonly (string | Drill)[]): readonly DrillSequenceStep[] =>
     Array.from({ length: flags.repeat }, () =>
       drills.map((drill): DrillSequenceStep => ({ kind: 'drill', drill, limits: {} })),
     ).flat();
   if (file !== undefined) {
     if (id !== undefined)
       throw new StackError('usage.conflicting-flags', `cannot use both the drill name "${id}" and --file`);
-    const hasApps = appsOf(flags).length > 0 || ((await projectApps?.()) ?? []).length > 0;
-    const chain = file({ stackState: state, hasApps });
-    return { ...chain, steps: Array.from({ length: flags.repeat }, () => chain.steps).flat(), stopOnFailure: true };
+    const hasApps = parseAppFlags(flags).length > 0 || ((await projectApps?.()) ?? []).length > 0;
+    const sequence = file({ stackState: state, hasApps });
+    const steps = Array.from({ length: flags.repeat }, () => sequence.steps).flat();
+    return { ...sequence, steps, stopOnFailure: true };
   }
   if (id === undefined) {
-    const ids = [...drillCatalogue.map((one) => one.id), 'random'].join(', ');
+    const ids = [...drillCatalogue.map((drill) => drill.id), 'random'].join(', ');
     throw new StackError('usage.missing-argument', `missing drill name (valid: ${ids})`);
   }
   if (id === 'random') {
     const drills = pickRandomDrills({ seed: flags.seed, steps: flags.steps, drills: applicableDrills(state) });
-    return { name: `random --seed ${flags.seed}`, steps: times(drills), stopOnFailure: false };
+    return { name: `random --seed ${flags.seed}`, steps: repeat(drills), stopOnFailure: false };
   }
-  return { name: id, steps: times([findDrill(id, state)]), stopOnFailure: false };
+  return { name: id, steps: repeat([findDrill(id, state)]), stopOnFailure: false };
 }
 
-async function waitForFirstState(watch: DrillMonitor, signal: AbortSignal): Promise<StackState> {
-  const isInvalid = ({ snapshot }: StackState): boolean => snapshot.engine.problem?.kind === 'usage';
-  const state = await watch.until((now) => hasMonitoredTargets(now.snapshot) || isInvalid(now), readyTimeoutMs, signal);
+async function waitForFirstState(monitor: DrillMonitor, signal: AbortSignal): Promise<StackState> {
+  const isDecided = ({ snapshot }: StackState) =>
+    hasMonitoredTargets(snapshot) || snapshot.engine.problem?.kind === 'usage';
+  const state = await monitor.until(isDecided, readyTimeoutMs, signal);
   if (state === null)
     throw new StackError('no-engine.no-stack', 'cannot run a drill: no container of a supported system was found');
   requireValidFiles(state.snapshot);
@@ -172,7 +177,7 @@ async function planWhenReady(
   const found = typeof drill === 'string' ? findDrill(drill, state) : drill;
   const wanted = Object.keys(limits).length === 0 ? found : { ...found, limits };
   const delays = wanted.breaks.some(({ fault }) => fault.kind === 'delay');
-  const fulfilled = (now: StackState) => runner.plan(wanted, now).missing.length === 0;
+  const isReady = (now: StackState) => runner.plan(wanted, now).missing.length === 0;
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     const isRefreshed = await runner
@@ -184,7 +189,7 @@ async function planWhenReady(
       });
     const left = deadline - performance.now();
     const waitMs = Math.max(0, Math.min(left, recheckIntervalMs));
-    const readyState = await monitor.until((now) => isRefreshed && fulfilled(now), waitMs, signal).catch(() => null);
+    const readyState = await monitor.until((now) => isRefreshed && isReady(now), waitMs, signal).catch(() => null);
     if (readyState !== null || left <= 0 || signal.aborted)
       return runner.plan(wanted, readyState ?? monitor.latest() ?? state);
   }
@@ -194,9 +199,9 @@ const recheckIntervalMs = 1_000;
 
 type Until = Extract<DrillSequenceStep, { kind: 'until' }>;
 
-async function waitForCondition(watch: DrillMonitor, { condition, withinMs }: Until, signal: AbortSignal) {
-  await watch.refresh();
-  return (await watch.until((now) => isConditionMet(condition, now), withinMs, signal).catch(() => null)) !== null;
+async function waitForCondition(monitor: DrillMonitor, { condition, withinMs }: Until, signal: AbortSignal) {
+  await monitor.refresh();
+  return (await monitor.until((now) => isConditionMet(condition, now), withinMs, signal).catch(() => null)) !== null;
 }
 
 const isConditionMet = (condition: WaitCondition, state: StackState): boolean =>

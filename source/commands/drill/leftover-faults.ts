@@ -11,13 +11,8 @@ export async function healLeftoverFaults(
   log: (line: string) => void,
 ): Promise<readonly JournalEntry[]> {
   const heal = headless && flags.heal && !flags.readOnly;
-  const left = await healAtStart({
-    env,
-    project: flags.project ?? null,
-    ...createHealDependencies(env),
-    heal,
-    print: log,
-  });
+  const project = flags.project ?? null;
+  const left = await healAtStart({ env, project, ...createHealDependencies(env), heal, print: log });
   if (headless && left.length > 0) {
     const faults = left.map((entry) => `${entry.what} in "${entry.project}"`).join(', ');
     log(`an earlier run left changes that are not undone: ${faults}; run \`paws-top heal\``);

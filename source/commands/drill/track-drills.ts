@@ -4,7 +4,7 @@ import { followDrills } from '../../drills/journal/follow-drills.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { systemOfMember } from '../../systems/by-system.ts';
 
-/** Adds the drills and actions of any process to a monitor's timeline. Returns a lookup of which one caused a change. */
+/** Adds any process's drills and actions to the timeline. Returns a function that names the cause of an event. */
 export function trackDrillsOnTimeline(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly monitor: Monitor;

@@ -1,19 +1,13 @@
 import { formatPredictedRange } from '../../drills/format-durations.ts';
-import type { SystemDrillResult } from '../../systems/kit/drills/types.ts';
+import type { SystemDrillResult, WriteCounts } from '../../systems/kit/drills/types.ts';
 import { colourize, type TextOptions } from '../../text/plain-table.ts';
 
-const signs = { acked: '█', failed: '×', indeterminate: '?', mixed: '▓', nothing: ' ' } as const;
-type Sign = keyof typeof signs;
-const colours = {
-  acked: 'green',
-  failed: 'red',
-  indeterminate: 'yellow',
-  mixed: 'yellow',
-  nothing: undefined,
-} as const;
+const symbols = { acked: '█', failed: '×', indeterminate: '?', mixed: '▓', empty: ' ' } as const;
+type CellKind = keyof typeof symbols;
+const colours = { acked: 'green', failed: 'red', indeterminate: 'yellow', mixed: 'yellow', empty: undefined } as const;
 
-/** Legend for the symbols in the write timeline. */
-export const writeTimelineLegend = `${signs.acked} acknowledged  ${signs.failed} failed  ${signs.indeterminate} indeterminate  ${signs.mixed} mixed`;
+export const phaseLegend = '▲ injected  D detected  E elected  W writable  R redundant';
+export const writeTimelineLegend = `${symbols.acked} acknowledged  ${symbols.failed} failed  ${symbols.indeterminate} indeterminate  ${symbols.mixed} mixed`;
 
 /** Draws a system's writes as a one-line timeline, with phase markers above, and the prediction and time axis below. */
 export function writeTimelineLines(
@@ -40,8 +34,8 @@ export function writeTimelineLines(
       sum.indeterminate += lane.indeterminate[index] ?? 0;
     }
   });
-  const band = runLengths(sums.map(signOf)).map(({ sign, length }) =>
-    colourize(signs[sign].repeat(length), colours[sign], color),
+  const band = runLengthEncode(sums.map(classifyCell)).map(({ kind, length }) =>
+    colourize(symbols[kind].repeat(length), colours[kind], color),
   );
 
   const markers = blank(columns);
@@ -81,23 +75,19 @@ export function writeTimelineLines(
   }
 }
 
-/** Legend for the phase markers above the write timeline. */
-export const phaseLegend = '▲ injected  D detected  E elected  W writable  R redundant';
-
-function signOf({ acked, failed, indeterminate }: { acked: number; failed: number; indeterminate: number }): Sign {
+function classifyCell({ acked, failed, indeterminate }: Omit<WriteCounts, 'attempted'>): CellKind {
   const kinds = [acked, failed, indeterminate].filter((count) => count > 0).length;
-  if (kinds === 0) return 'nothing';
+  if (kinds === 0) return 'empty';
   if (kinds > 1) return 'mixed';
   return acked > 0 ? 'acked' : failed > 0 ? 'failed' : 'indeterminate';
 }
 
-/** Run-length encodes the symbols. */
-function runLengths(all: readonly Sign[]): { sign: Sign; length: number }[] {
-  const found: { sign: Sign; length: number }[] = [];
-  for (const sign of all) {
+function runLengthEncode(all: readonly CellKind[]): { kind: CellKind; length: number }[] {
+  const found: { kind: CellKind; length: number }[] = [];
+  for (const kind of all) {
     const last = found.at(-1);
-    if (last?.sign === sign) last.length += 1;
-    else found.push({ sign, length: 1 });
+    if (last?.kind === kind) last.length += 1;
+    else found.push({ kind, length: 1 });
   }
   return found;
 }
@@ -106,12 +96,12 @@ const blank = (columns: number): string[] => Array.from({ length: columns }, () 
 const line = (cells: readonly string[]): string => `  ${cells.join('')}`.trimEnd();
 
 function put(cells: string[], from: number, text: string): void {
-  for (const [index, sign] of [...text].entries()) cells[from + index] = sign;
+  for (const [index, symbol] of [...text].entries()) cells[from + index] = symbol;
 }
 
 /** Puts a marker in the first free cell from `column` rightwards, or in the last free cell if there is none. */
-function putWhereFree(cells: string[], column: number, sign: string): void {
+function putWhereFree(cells: string[], column: number, symbol: string): void {
   const right = cells.findIndex((cell, index) => index >= column && cell === ' ');
   const at = right === -1 ? cells.lastIndexOf(' ') : right;
-  if (at !== -1) cells[at] = sign;
+  if (at !== -1) cells[at] = symbol;
 }

@@ -20,7 +20,7 @@ export async function findApps({ snapshot }: StackState, engine: Engine): Promis
   );
   const isMember = (address: string): boolean =>
     systemNames.some((name) => findMemberByAddress<ProbedMember<unknown>>(snapshot[name] ?? [], address) !== null);
-  const each = (await engine.list()).map(async (details): Promise<readonly App[]> => {
+  const perContainer = (await engine.list()).map(async (details): Promise<readonly App[]> => {
     const { container, pid, ports } = details;
     if (!clients.has(container.id) || pid === null) return [];
     const endpoints = await Promise.all(ports.map(({ port }) => publishedEndpoint(engine, details, port)));
@@ -28,14 +28,14 @@ export async function findApps({ snapshot }: StackState, engine: Engine): Promis
     if (published.length === 0) return [];
     if (!(await engine.peers({ id: container.id, pid })).some(isMember)) return [];
     const found = await Promise.all(
-      published.map(({ host, port }) => findHealthUrl(`http://${withBrackets(host)}:${port}`)),
+      published.map(({ host, port }) => findHealthUrl(`http://${bracketIpv6(host)}:${port}`)),
     );
     return found.flatMap((app) => app ?? []);
   });
-  return (await Promise.all(each)).flat();
+  return (await Promise.all(perContainer)).flat();
 }
 
-const withBrackets = (host: string): string => (host.includes(':') ? `[${host}]` : host);
+const bracketIpv6 = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
 async function findHealthUrl(origin: string): Promise<App | null> {
   for (const path of healthPaths) {

@@ -14,7 +14,7 @@ export const appFailures = (app: AppDrillResult): readonly string[] => [
   ...(app.brokenLimits ?? []).map((text) => `${text}.`),
 ];
 
-/** Adds application results. One that is still failing fails the drill, or makes it inconclusive if it is excused. */
+/** Adds application results. A still failing application fails the drill, or makes it inconclusive if excused. */
 export function withAppResults(report: DrillReport, apps: readonly AppDrillResult[]): DrillReport {
   if (apps.length === 0) return report;
   const failing = apps.filter(isAppFailing);
@@ -47,7 +47,7 @@ export function describeAppResult(result: AppDrillResult): string {
   return `${app} recovered after ${formatDrillDuration(backMs)}${ownMs === null ? '' : `, ${delay} its databases`}.`;
 }
 
-/** Formats the "back after" table cell. */
+/** Formats an application's recovery time for a table cell. */
 export const formatAppRecovery = ({ backMs, excused }: AppDrillResult): string =>
   backMs !== null ? formatDrillDuration(backMs) : excused === undefined ? 'never' : missingValue;
 

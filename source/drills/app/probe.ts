@@ -16,14 +16,14 @@ export type AppCheckSample = { readonly at: number; readonly endedAt: number; re
 
 /** Health-checks an application repeatedly until stopped. Times are monotonic ms. */
 export function probeApp(app: App, check: CheckApp = checkApp) {
-  const answers: AppCheckSample[] = [];
+  const samples: AppCheckSample[] = [];
   const stopping = new AbortController();
   const { signal } = stopping;
   const isCommand = 'command' in app;
   const checkOnce = async (): Promise<void> => {
     const at = performance.now();
     const failure = await check(app, isCommand ? commandTimeoutMs : requestTimeoutMs);
-    if (!signal.aborted) answers.push({ at, endedAt: performance.now(), failure });
+    if (!signal.aborted) samples.push({ at, endedAt: performance.now(), failure });
   };
   const checkLoop = async (): Promise<void> => {
     while (!signal.aborted) {
@@ -36,9 +36,9 @@ export function probeApp(app: App, check: CheckApp = checkApp) {
   return {
     name: redactedAppName(app),
     isDiscovered: 'isDiscovered' in app,
-    samples: (): readonly AppCheckSample[] => answers,
+    samples: (): readonly AppCheckSample[] => samples,
     /** Returns the failure reason of the latest check, or null if it succeeded. */
-    error: (): string | null => (answers.length === 0 ? 'no answer yet' : (latest(answers).failure?.text ?? null)),
+    error: (): string | null => (samples.length === 0 ? 'no answer yet' : (latest(samples).failure?.text ?? null)),
     stop: () => stopping.abort(),
   };
 }
@@ -55,7 +55,7 @@ export async function waitForAppRecovery(probes: readonly AppProbe[], signal: Ab
   }
 }
 
-const latest = (samples: readonly AppCheckSample[]) => samples.reduce((last, one) => (one.at >= last.at ? one : last));
+const latest = (samples: readonly AppCheckSample[]) => samples.reduce((a, b) => (b.at >= a.at ? b : a));
 
 /** Monotonic ms. */
 export type TimeInterval = { readonly start: number; readonly end: number };
@@ -84,17 +84,17 @@ export function measureApp({ name, samples }: Pick<AppProbe, 'name' | 'samples'>
   });
   const tail = { start: good.at(-1)?.endedAt ?? injectedAt, end: all.at(-1)?.endedAt ?? injectedAt };
   const isFailing = good.length === 0 || lengthOf(tail) >= outageThresholdMs;
-  const durations = good.map((one) => one.endedAt - one.at);
+  const durations = good.map(({ at, endedAt }) => endedAt - at);
   // A slow command's own duration always separates two responses, so it does not count as an outage.
   const medianMs = median(durations) ?? 0;
   const last = gaps.findLast((gap) => lengthOf(gap) > outageThresholdMs + medianMs);
   const hasMetrics = !isFailing || last !== undefined;
   const outagesDuring = (gap: TimeInterval) =>
     databaseOutages.filter(({ start, end }) => start < gap.end && end > gap.start);
-  const ownMs = (gap: TimeInterval, since: number): number =>
+  const appDelayMs = (gap: TimeInterval, since: number): number =>
     Math.max(0, gap.end - Math.max(since, ...outagesDuring(gap).map(({ end }) => end)));
-  const withDatabase = outagesDuring(tail).length > 0 && uncoveredMs(tail, outagesDuring(tail)) < recoveryGraceMs;
-  const excused = isStopped ? 'stopped' : withDatabase ? 'database' : null;
+  const isDatabaseToBlame = outagesDuring(tail).length > 0 && uncoveredMs(tail, outagesDuring(tail)) < recoveryGraceMs;
+  const excused = isStopped ? 'stopped' : isDatabaseToBlame ? 'database' : null;
   return {
     app: name,
     requests: all.length,
@@ -102,7 +102,7 @@ export function measureApp({ name, samples }: Pick<AppProbe, 'name' | 'samples'>
     slowestMs: durations.length === 0 ? null : Math.round(longest(durations)),
     outageMs: hasMetrics && gaps.length > 0 ? Math.round(longest(gaps.map(lengthOf))) : null,
     backMs: hasMetrics ? Math.round((last?.end ?? injectedAt) - injectedAt) : null,
-    ownMs: last === undefined || writableAt === null ? null : Math.round(ownMs(last, writableAt)),
+    ownMs: last === undefined || writableAt === null ? null : Math.round(appDelayMs(last, writableAt)),
     why: lastFailure?.text ?? null,
     ...(lastFailure ? { code: lastFailure.code } : {}),
     ...(isFailing ? { failingSinceMs: Math.max(0, Math.round(tail.start - injectedAt)) } : {}),

@@ -16,7 +16,7 @@ const runtimeByProgram: readonly (readonly [RegExp, ClientRuntime])[] = [
 ];
 
 /** Infers the runtime from a process name like `node (pid 812)`. A container's name does not reveal its runtime. */
-function runtimeOf(client: string): ClientRuntime {
+function inferRuntime(client: string): ClientRuntime {
   const program = /^(\S+) \(pid \d+\)$/.exec(client)?.[1] ?? '';
   return runtimeByProgram.find(([pattern]) => pattern.test(program))?.[1] ?? 'unknown';
 }
@@ -28,7 +28,7 @@ export async function withRemedies(report: DrillReport): Promise<DrillReport> {
   const late = apps.filter((app) => failing.includes(app) || (app.ownMs ?? 0) >= slowRecoveryMs);
   if (late.length + stranded.length === 0) return report;
   const measured = systemNames.filter((name) => report.systems.some(({ system }) => system === name));
-  const each = measured.map(async (name) => {
+  const perSystem = measured.map(async (name) => {
     const { clients }: System = systems[name];
     const systemStranded = stranded.filter(({ system }) => system === name);
     const symptoms = {
@@ -36,13 +36,13 @@ export async function withRemedies(report: DrillReport): Promise<DrillReport> {
       late: late.length > 0 || systemStranded.some(({ writes }) => writes === undefined),
       hangs: late.some(({ code }) => code === 'app.timeout'),
     };
-    const runtimes = systemStranded.map(({ client }) => runtimeOf(client));
-    // Only an application's URL is known, so a slow one that is not a stranded client may use any runtime.
+    const runtimes = systemStranded.map(({ client }) => inferRuntime(client));
+    // An application is known only by its URL, so its runtime is unknown unless it is also a stranded client.
     if (late.length > systemStranded.length) runtimes.push('unknown');
     return ((await clients?.())?.remedies ?? []).flatMap(({ runtimes: affected, ...remedy }) =>
       symptoms[remedy.of] && (affected?.some((runtime) => runtimes.includes(runtime)) ?? true) ? [remedy] : [],
     );
   });
-  const cures = (await Promise.all(each)).flat();
-  return cures.length === 0 ? report : { ...report, cures };
+  const remedies = (await Promise.all(perSystem)).flat();
+  return remedies.length === 0 ? report : { ...report, cures: remedies };
 }

@@ -40,9 +40,8 @@ export async function withStrandedClients(
     const system = systemNames.find(
       (name) => name === measured && (systems[name] as System).hasLeaderChanged !== undefined,
     );
-    return system === undefined || from === null || to === null || from === to
-      ? []
-      : [{ system, from, to, connections }];
+    if (system === undefined || from === null || to === null || from === to) return [];
+    return [{ system, from, to, connections }];
   });
   if (after === null || moved.length === 0) return report;
   try {
@@ -57,9 +56,9 @@ export async function withStrandedClients(
       findStillConnected(locate),
       isWorthBurst ? findReconnecting(locate, signal) : [],
     ]);
-    const strandedClients = [...new Map([...brief, ...lasting].map((one) => [strandedClientKey(one), one])).values()];
-    if (strandedClients.length === 0) return report;
-    const stranded = await finder.withWrites(strandedClients, context);
+    const clients = [...new Map([...brief, ...lasting].map((client) => [strandedClientKey(client), client])).values()];
+    if (clients.length === 0) return report;
+    const stranded = await finder.withWrites(clients, context);
     return { ...report, stranded, why: `${report.why} ${describeStrandedClients(stranded).join('. ')}.` };
   } catch (error) {
     note('paws-top', `cannot check for stranded clients: ${toProblem(error).message}`);
@@ -72,17 +71,14 @@ async function findStillConnected(locate: () => Promise<LocatedClients>): Promis
   const first = (await locate()).stranded.map(strandedClientKey);
   if (first.length === 0) return [];
   await sleep(graceMs);
-  return (await locate()).stranded.filter((one) => first.includes(strandedClientKey(one)));
+  return (await locate()).stranded.filter((client) => first.includes(strandedClientKey(client)));
 }
 
 /** Lower than the monitor's threshold, as an application is known to be failing. Only 3 to 5 % of samples catch a `pg.Pool`. */
 const minSightings = 4;
 
 /** Returns the clients that repeatedly make short-lived connections to a former leader. */
-async function findReconnecting(
-  locate: () => Promise<LocatedClients>,
-  signal: AbortSignal,
-): Promise<readonly StrandedClient[]> {
+async function findReconnecting(locate: () => Promise<LocatedClients>, signal: AbortSignal) {
   const sightings = createIntermittentClientDetector(minSightings);
   const start = performance.now();
   let found: readonly StrandedClient[] = [];
@@ -91,7 +87,7 @@ async function findReconnecting(
   while (!signal.aborted && !isOver()) {
     const located = await locate();
     found = [...found, ...sightings.add(located, performance.now())].filter(
-      (one) => !isConnectedToLeader(one, located.connectedToLeader),
+      (client) => !isConnectedToLeader(client, located.connectedToLeader),
     );
     await sleep(rapidSamplingPauseMs());
   }

@@ -14,7 +14,7 @@ import type { FaultContext, PreparedFault } from './faults.ts';
 export const partitionedHostOf = (fault: Fault): string | null =>
   fault.kind === 'partition' ? (fault.host ?? null) : null;
 
-/** Prepares firewall rules in the host's own network, which cut off all its members at once. `target` is one of them. */
+/** Prepares firewall rules on the host `name` that cut off all its members at once. `target` is one of the members. */
 export async function prepareHostPartition(
   name: string,
   target: DrillTarget,
@@ -22,14 +22,13 @@ export async function prepareHostPartition(
 ): Promise<PreparedFault> {
   const all = (await engine.hosts?.all()) ?? [];
   const hostEngine = engine.hosts?.of(target.containerId);
-  if (hostEngine == null || hostEngine.rootless === true)
-    throw new StackError(
-      'precondition.rootless',
-      `changing the firewall of ${name} requires an engine that runs as root`,
-    );
+  if (hostEngine == null || hostEngine.rootless === true) {
+    const message = `changing the firewall of ${name} requires an engine that runs as root`;
+    throw new StackError('precondition.rootless', message);
+  }
   const others = all.filter(({ address }) => address !== hostEngine.address);
   const addresses = others.flatMap(({ machine }) => {
-    const known = machine.addresses.filter((one) => isIP(one) !== 0 && !hostEngine.machine.addresses.includes(one));
+    const known = machine.addresses.filter((ip) => isIP(ip) !== 0 && !hostEngine.machine.addresses.includes(ip));
     if (known.length > 0) return known;
     const message = `the IP address of ${machine.name} is unknown; specify the host as ssh://HOST or tcp://HOST`;
     throw new StackError('precondition.unknown-host-address', message);

@@ -33,11 +33,11 @@ export function networkFaultScript(
   if (fault.kind === 'delay') return packetDelayScript(fault.ms, fault.jitterMs);
   if (fault.kind === 'loss') return packetLossScript(fault.percent);
   if (fault.kind === 'rate') return rateLimitScript(fault.kbit);
-  const cutFrom = peersOf(fault, target, members);
+  const cutFrom = findPeers(fault, target, members);
   const others = all.filter(({ container }) => cutFrom.has(container.name) && container.id !== target.containerId);
   const peerAddresses = others.flatMap(({ networks }) =>
     networks.flatMap(({ address, ipv6, mac = null }) =>
-      [address, ipv6 ?? null].flatMap((one) => (one === null ? [] : { address: one, mac })),
+      [address, ipv6 ?? null].flatMap((ip) => (ip === null ? [] : { address: ip, mac })),
     ),
   );
   const distinct = [...new Map(peerAddresses.map((peer) => [peer.address, peer])).values()];
@@ -46,7 +46,7 @@ export function networkFaultScript(
   return partitionScript(distinct);
 }
 
-function peersOf({ from }: Extract<Fault, { kind: 'partition' }>, target: DrillTarget, members: readonly Member[]) {
+function findPeers({ from }: Extract<Fault, { kind: 'partition' }>, target: DrillTarget, members: readonly Member[]) {
   const cut = members.filter(({ system }) => from === 'all' || from.includes(system));
   return new Set(cut.map(({ container }) => container).filter((container) => container !== target.container));
 }
@@ -68,11 +68,7 @@ export async function injectNetworkFault(
 }
 
 /** Removes the rules of network faults. Returns whether there were any. */
-export async function clearNetworkFaults(
-  control: ContainerControl,
-  containerId: string,
-  project: string,
-): Promise<boolean> {
+export async function clearNetworkFaults(control: ContainerControl, containerId: string, project: string) {
   const { exitCode, output } = await runSidecarScript(control, containerId, clearNetworkRulesScript, project);
   if (exitCode === 0) return /^cleared$/m.test(output);
   const errors = output.replaceAll(/^cleared$/gm, '').trim();

@@ -39,7 +39,7 @@ export async function injectFaults(options: {
     targets.map((target) => ({ fault, target, afterMs })),
   );
   // Partition a host only once, however many of its members are targets.
-  const distinct = [...new Map(targetedFaults.map((one) => [partitionedHostOf(one.fault) ?? one, one])).values()];
+  const distinct = [...new Map(targetedFaults.map((item) => [partitionedHostOf(item.fault) ?? item, item])).values()];
   // Each engine timestamps its faults with its own clock.
   const watches = new Map<Engine, InjectionWatch>();
   const injectionWatchFor = ({ containerId }: DrillTarget): InjectionWatch => {
@@ -48,7 +48,7 @@ export async function injectFaults(options: {
     watches.set(engine, watch);
     return watch;
   };
-  const note = ({ what, undo }: PlannedInjection) =>
+  const journalFault = ({ what, undo }: PlannedInjection) =>
     undo.length === 0 ? null : safety.recordFault(what, undo, watchdogDelayMs(plan));
   let unanswered = false;
   try {
@@ -66,21 +66,21 @@ export async function injectFaults(options: {
       prepared.push({ ...ready, fault, target, afterMs, what });
     }
     // Journal immediate faults before injecting any, and delayed ones when due, since healing waits on recent entries.
-    for (const one of prepared) if (one.afterMs === 0) await note(one);
+    for (const planned of prepared) if (planned.afterMs === 0) await journalFault(planned);
     signal.throwIfAborted();
     for (const { fault, target } of targetedFaults) keepWritingToOldPrimary(ledgers, fault, target, stackState);
     const times: number[] = [];
     const failures: unknown[] = [];
     const giveUp = new AbortController();
     const abortSignal = AbortSignal.any([signal, giveUp.signal]);
-    const injected = prepared.map(async (one) => {
+    const injected = prepared.map(async (planned) => {
       try {
-        if (one.afterMs > 0) {
-          await sleep(one.afterMs, undefined, { signal: abortSignal });
-          await note(one);
+        if (planned.afterMs > 0) {
+          await sleep(planned.afterMs, undefined, { signal: abortSignal });
+          await journalFault(planned);
           abortSignal.throwIfAborted();
         }
-        const { at, done } = await inject(one, injectionWatchFor(one.target), recorder);
+        const { at, done } = await inject(planned, injectionWatchFor(planned.target), recorder);
         times.push(at);
         recorder.injected(Math.min(...times));
         await done;

@@ -104,12 +104,8 @@ const breakOptions = {
   'beyond-tolerance': z.boolean().optional().describe('Allow faults in more members than the system can lose.'),
 };
 
-const conditions: readonly WaitCondition[] = [
-  'ok',
-  ...measuredSystems().flatMap((system) =>
-    proxyWriteSupportOf(system) === null ? [`${system}.writable` as const] : [],
-  ),
-];
+const directSystems = measuredSystems().filter((system) => proxyWriteSupportOf(system) === null);
+const conditions: readonly WaitCondition[] = ['ok', ...directSystems.map((system) => `${system}.writable` as const)];
 const stepKinds = {
   drill: z.strictObject({
     drill: text.meta({
@@ -129,13 +125,10 @@ const stepKinds = {
 };
 const severalFaults = z.strictObject({ break: list(fault).describe('The faults to inject.'), ...breakOptions });
 
+const stepKeys = Object.values(stepKinds).flatMap(({ shape }) => Object.keys(shape));
 /** Rejects a step that has no kind or several kinds, and names any misspelled key. */
 const invalidStep = z
-  .strictObject(
-    Object.fromEntries(
-      Object.values(stepKinds).flatMap(({ shape }) => Object.keys(shape).map((key) => [key, z.unknown().optional()])),
-    ),
-  )
+  .strictObject(Object.fromEntries(stepKeys.map((key) => [key, z.unknown().optional()])))
   .refine(() => false, `a step must have exactly one of the keys ${Object.keys(stepKinds).join(', ')}`);
 
 const step = unionChosenBy(

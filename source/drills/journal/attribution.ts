@@ -10,9 +10,9 @@ const clockToleranceMs = 250;
 const effectDelayMs = 3_000;
 
 /**
- * Creates a function that attributes an event to a drill or action by the fault journal, where each keeps an entry from
- * before its fault until the undo. A container event matches the entry with an undo step for that container. If
- * `container` is null, the event came from a request to a system, and matches the latest active entry.
+ * Creates a function that names the drill or action that caused an event, using the fault journal. A container event
+ * matches the entry with an undo step for that container. If `container` is null, the event came from a request to a
+ * system, and matches the latest active entry.
  */
 export function createEventAttributor(log: FaultLog) {
   /** The containers already restored for each entry. A later start is not attributed to that entry. */
@@ -26,14 +26,13 @@ export function createEventAttributor(log: FaultLog) {
     }
     const { id, action } = container;
     if (!faultEvents.has(action) && !undoEvents.has(action)) return null;
-    const found = before.findLast((one) => {
-      const { undo, drill } = one.entry;
+    const found = before.findLast((fault) => {
+      const { undo, drill } = fault.entry;
       // A profile change only journals that it is in progress, without undo steps.
-      if (drill === 'action' && undo.length === 0) return one.endedAt === null || at <= one.endedAt;
+      if (drill === 'action' && undo.length === 0) return fault.endedAt === null || at <= fault.endedAt;
       if (!undo.some((step) => 'container' in step && step.container === id)) return false;
-      if (faultEvents.has(action)) return one.endedAt === null || at <= one.endedAt;
-      const done = restored.get(one) ?? new Set();
-      return !done.has(id);
+      if (faultEvents.has(action)) return fault.endedAt === null || at <= fault.endedAt;
+      return !restored.get(fault)?.has(id);
     });
     if (found === undefined) return null;
     if (undoEvents.has(action)) restored.set(found, (restored.get(found) ?? new Set()).add(id));

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readTextOrNull } from '../../engine/address.ts';
 import { isProcessRunning } from '../../engine/is-running.ts';
 import { stateDir } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
@@ -36,17 +36,17 @@ export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now:
       const files = new Set(readDirOrEmpty(folder).filter((file) => file.endsWith('.json')));
       for (const file of files) {
         if (tracked.has(file)) continue;
-        const entry = parseJournalEntry(readTextOrEmpty(join(folder, file)));
+        const entry = parseJournalEntry(readTextOrNull(join(folder, file)) ?? '');
         // Partly written files have another name, so an unreadable file was probably just removed.
         if (typeof entry !== 'string') tracked.set(file, { entry, endedAt: null });
       }
-      for (const [file, one] of tracked) {
+      for (const [file, fault] of tracked) {
         if (files.has(file)) {
-          if (one.entry.undo.length === 0 && !isProcessRunning(one.entry.owner.pid)) one.endedAt ??= polledAt;
+          if (fault.entry.undo.length === 0 && !isProcessRunning(fault.entry.owner.pid)) fault.endedAt ??= polledAt;
           continue;
         }
-        one.endedAt ??= now();
-        if (now() - one.endedAt > retentionMs) tracked.delete(file);
+        fault.endedAt ??= now();
+        if (now() - fault.endedAt > retentionMs) tracked.delete(file);
       }
       polledAt = now();
       return [...tracked.values()]
@@ -56,14 +56,6 @@ export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now:
   };
 }
 export type FaultLog = ReturnType<typeof openFaultLog>;
-
-function readTextOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
-}
 
 /** Names an entry's author for the timeline: `drill patroni-leader-kill`, `action change of profile to minimal`. */
 export const describeInitiator = ({ drill, what }: JournalEntry): string =>

@@ -34,7 +34,7 @@ export function followDrills(options: {
   function poll(): void {
     for (const { entry, endedAt } of log.poll()) {
       const shown = entry.createdAt >= since;
-      if (shown && !known.has(entry.id)) for (const event of startEventsOf(entry, systemOf)) emit(event);
+      if (shown && !known.has(entry.id)) for (const event of startEvents(entry, systemOf)) emit(event);
       known.add(entry.id);
       if (endedAt === null || ended.has(entry.id)) continue;
       ended.add(entry.id);
@@ -73,7 +73,7 @@ function actionEndedEvent({ what }: JournalEntry, at: number): EventInput {
   return { at, source: 'paws-top', system: null, subject: null, level: 'info', code: 'action.ended', text, ends };
 }
 
-function startEventsOf(entry: JournalEntry, systemOf: (member: string) => SystemName | null): EventInput[] {
+function startEvents(entry: JournalEntry, systemOf: (member: string) => SystemName | null): EventInput[] {
   const what = sanitizeLine(entry.what);
   const common = { at: entry.createdAt, source: 'paws-top', subject: null } as const;
   const cause = { ...common, by: describeInitiator(entry), mark: 'cause', level: 'warning' } as const;

@@ -13,8 +13,8 @@ import { isProcessAlive } from './process-identity.ts';
 export type ApplyUndo = (undo: UndoStep, entry: JournalEntry, engine: Engine) => Promise<string | null>;
 
 /**
- * `left-behind`: entries that their owner will no longer undo, because it is dead or the deadline has passed.
- * `all`: those, plus the faults of a drill running on this engine, but not its ledgers, which would fake data loss.
+ * `left-behind`: entries that their owner will no longer undo: it is dead, has failed, or has missed the deadline.
+ * `all`: those, plus the faults of a drill running on this engine, but not its test writes, which would look lost.
  */
 export type JournalEntrySelection = 'all' | 'left-behind' | ((entry: JournalEntry) => boolean);
 
@@ -157,14 +157,11 @@ async function mayBePending(entry: JournalEntry, context: HealContext): Promise<
   return isRecent && (context.unanswered === true || !(await isProcessAlive(entry.owner)));
 }
 
-async function selectEntries(
-  entries: readonly JournalEntry[],
-  { env, selection, now }: HealOptions,
-): Promise<readonly JournalEntry[]> {
+async function selectEntries(entries: readonly JournalEntry[], { env, selection, now }: HealOptions) {
   if (typeof selection === 'function') return entries.filter(selection);
-  const left = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, now())));
+  const abandoned = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, now())));
   return entries.filter(
-    (entry, index) => left[index] || (selection === 'all' && !isLedgerOnlyEntry(entry) && isEntryOnEngine(env, entry)),
+    (entry, i) => abandoned[i] || (selection === 'all' && !isLedgerOnlyEntry(entry) && isEntryOnEngine(env, entry)),
   );
 }
 
@@ -197,7 +194,8 @@ function createEnginePool(connect: HealOptions['connect']): EnginePool {
       return at(engine as string);
     },
     async close() {
-      for (const each of await Promise.allSettled(open.values())) if (each.status === 'fulfilled') each.value.close();
+      for (const result of await Promise.allSettled(open.values()))
+        if (result.status === 'fulfilled') result.value.close();
     },
   };
 }

@@ -28,13 +28,13 @@ export async function takeHealedRecords(env: NodeJS.ProcessEnv, project: string)
     await rename(path, claimedPath);
     const text = await readFile(claimedPath, 'utf8');
     await rm(claimedPath, { force: true });
-    return text.split('\n').flatMap(toHealed);
+    return text.split('\n').flatMap(parseRecord);
   } catch {
     return []; // there is no log, or another process took it
   }
 }
 
-function toHealed(line: string): readonly HealedRecord[] {
+function parseRecord(line: string): readonly HealedRecord[] {
   try {
     const { at, project, text } = JSON.parse(line) as Partial<HealedRecord>;
     const isValid = typeof at === 'number' && typeof project === 'string' && typeof text === 'string';

@@ -15,6 +15,7 @@ type Validator = (value: unknown) => boolean;
 const text: Validator = (value) => typeof value === 'string' && value !== '';
 const textOrNull: Validator = (value) => value === null || text(value);
 const number: Validator = (value) => typeof value === 'number' && Number.isFinite(value);
+const numberOrNull: Validator = (value) => value === null || number(value);
 const textOrMissing: Validator = (value) => value === undefined || text(value);
 const listOf =
   (check: Validator): Validator =>
@@ -26,13 +27,8 @@ const shape =
     isObject(value) && Object.entries(checks).every(([key, check]) => check(value[key]));
 
 const container = shape({ container: text, name: text });
-const network = shape({
-  network: text,
-  ipv4: textOrNull,
-  ipv6: textOrNull,
-  aliases: listOf(text),
-  links: listOf(text),
-});
+const texts = listOf(text);
+const network = shape({ network: text, ipv4: textOrNull, ipv6: textOrNull, aliases: texts, links: texts });
 const undos: Readonly<Record<UndoStep['op'], Validator>> = {
   start: container,
   end: container,
@@ -41,10 +37,7 @@ const undos: Readonly<Record<UndoStep['op'], Validator>> = {
   'clear-host': shape({ engine: text, name: text }),
   connect: (value) => container(value) && shape({ networks: listOf(network) })(value),
   'redis-settle': shape({ name: text, priorities: listOf(shape({ member: text, priority: number })) }),
-  'patroni-settle': shape({
-    name: text,
-    patch: shape({ synchronous_node_count: (value) => value === null || number(value) }),
-  }),
+  'patroni-settle': shape({ name: text, patch: shape({ synchronous_node_count: numberOrNull }) }),
   system: shape({ system: text, action: text, name: text, data: isObject }),
   'clean-ledger': shape({ name: text, run: text, system: text, database: textOrMissing }),
 };

@@ -71,8 +71,8 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
     },
     remove: async (id) => {
       await rm(pathOf(id), { force: true });
-      const entry = await open(folder, 'r').catch(() => null); // without a directory, nothing was ever written
-      await entry?.sync().finally(() => entry.close());
+      const directory = await open(folder, 'r').catch(() => null); // without a directory, nothing was ever written
+      await directory?.sync().finally(() => directory.close());
     },
   };
 }

@@ -8,12 +8,8 @@ import type { DrillSafetyNet } from './safety-net.ts';
 /** Exceeds the duration of any drill apart from its fault. If the process dies sooner, cleanup runs immediately. */
 const cleanupTimeoutMs = 900_000;
 
-export function journalLedgerCleanup(
-  ledgers: readonly Ledger[],
-  run: string,
-  safety: DrillSafetyNet,
-  faultMs: number,
-): Promise<string> {
+/** Journals the removal of the test writes, and resolves with the entry's id. */
+export function journalLedgerCleanup(ledgers: readonly Ledger[], run: string, safety: DrillSafetyNet, faultMs: number) {
   const undo = ledgers.map(({ system, database }) => ({
     op: 'clean-ledger' as const,
     name: `${system} test writes`,
@@ -26,13 +22,13 @@ export function journalLedgerCleanup(
 
 export async function cleanLedgers(
   ledgers: readonly Ledger[],
-  entry: string,
+  entryId: string,
   safety: DrillSafetyNet,
   recorder: DrillRecorder,
 ): Promise<void> {
   try {
     await Promise.all(ledgers.map((ledger) => ledger.stop().then(() => ledger.clean())));
-    await safety.removeEntry(entry);
+    await safety.removeEntry(entryId);
   } catch (error) {
     // The entry stays in the journal, so the next heal retries the cleanup.
     recorder.note('paws-top', `cannot remove the test writes: ${toProblem(error).message}`);

@@ -19,7 +19,6 @@ export function hasJournalEntries(env: NodeJS.ProcessEnv, project: string): bool
   return existsSync(folder) && readDirOrEmpty(folder).some((name) => name.endsWith('.json'));
 }
 
-/** Lists a directory, or returns an empty list if it cannot be read. */
 export function readDirOrEmpty(folder: string): readonly string[] {
   try {
     return readdirSync(folder);

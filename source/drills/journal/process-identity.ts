@@ -57,9 +57,8 @@ function readStartTimeFromProc(pid: number): string | null {
     // ESRCH means it exited during the read. Other errors, such as EMFILE, prove nothing about the process.
     const { code, path = '' } = cause as NodeJS.ErrnoException;
     if (code === 'ESRCH' || (code === 'ENOENT' && path.startsWith(`/proc/${pid}/`))) return null;
-    throw new StackError('precondition.process-check-failed', `cannot check whether process ${pid} is running`, {
-      cause,
-    });
+    const message = `cannot check whether process ${pid} is running`;
+    throw new StackError('precondition.process-check-failed', message, { cause });
   }
 }
 

@@ -11,14 +11,14 @@ import { startWatchdog } from './watchdog.ts';
 /** One drill's journal entries, guarded by a watchdog process. */
 export type DrillSafetyNet = {
   /** Journals a fault and ensures that the watchdog is running. @throws StackError, in which case do not inject the fault */
-  readonly recordFault: (what: string, undo: JournalEntry['undo'], forMs: number) => Promise<string>;
-  /** Like `note`, but for the ledgers' test data. The entry stays until `removeEntry`. */
-  readonly recordLedgerCleanup: (undo: JournalEntry['undo'], forMs: number) => Promise<string>;
+  readonly recordFault: (what: string, undo: JournalEntry['undo'], timeoutMs: number) => Promise<string>;
+  /** Like `recordFault`, but for the ledgers' test data. The entry stays until `removeEntry`. */
+  readonly recordLedgerCleanup: (undo: JournalEntry['undo'], timeoutMs: number) => Promise<string>;
   /**
    * Undoes every fault journaled so far; false if another process had already undone one. With `unanswered` (the
    * engine did not confirm an injection), waits for the fault first. @throws StackError if an undo fails
    */
-  readonly heal: (how?: { readonly unanswered?: boolean }) => Promise<boolean>;
+  readonly heal: (options?: { readonly unanswered?: boolean }) => Promise<boolean>;
   /** Removes the ledgers' entry after they have been cleaned up. */
   readonly removeEntry: (id: string) => Promise<void>;
 };
@@ -46,22 +46,22 @@ export async function startSafetyNet(options: {
   const engine: Engine = { ...context.engine, close: () => {} };
 
   const nextId = () => `${run}-${++written}`;
-  async function write(id: string, what: string, undo: JournalEntry['undo'], forMs: number): Promise<string> {
+  async function write(id: string, what: string, undo: JournalEntry['undo'], timeoutMs: number): Promise<string> {
     const now = Date.now();
     const origin = { project: context.project, host: context.host, engine: engine.address, drill: plan.drill.id };
-    await journal.write({ schema: 1, id, ...origin, what, createdAt: now, deadlineAt: now + forMs, undo, owner });
+    await journal.write({ schema: 1, id, ...origin, what, createdAt: now, deadlineAt: now + timeoutMs, undo, owner });
     // Restart the watchdog if it has died, for example from an OOM kill.
     if (watchdog === null || !(await isProcessAlive(watchdog))) watchdog = await start();
     return id;
   }
 
   return {
-    recordFault(what, undo, forMs) {
+    recordFault(what, undo, timeoutMs) {
       const id = nextId();
       faults.add(id); // first, in case the write fails halfway
-      return write(id, what, undo, forMs);
+      return write(id, what, undo, timeoutMs);
     },
-    recordLedgerCleanup: (undo, forMs) => write(nextId(), 'test writes', undo, forMs),
+    recordLedgerCleanup: (undo, timeoutMs) => write(nextId(), 'test writes', undo, timeoutMs),
     async heal({ unanswered = false } = {}) {
       isUnanswered ||= unanswered; // also applies to retries
       const { entries, unreadable } = await journal.list();

@@ -47,5 +47,5 @@ async function isRemoved(engine: Engine, project: string): Promise<boolean> {
   if (engine.membersFile !== undefined) return false;
   const engines = (await engine.hosts?.all()) ?? [engine];
   if ((await engine.list()).some(({ container }) => container.project === project)) return false;
-  return !(await Promise.all(engines.map((one) => one.hasVolumes?.(project)))).includes(true);
+  return !(await Promise.all(engines.map((host) => host.hasVolumes?.(project)))).includes(true);
 }

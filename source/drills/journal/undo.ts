@@ -25,14 +25,14 @@ export async function applyUndo(undo: UndoStep, context: UndoContext): Promise<s
   if (isSystemUndoStep(undo)) return context.undoSystemStep(undo);
   if (undo.op === 'clear-host') return clearHostPartition(undo, context);
   if (undo.op === 'clean-ledger') return context.cleanLedger(undo);
-  const state = await stateOf(undo, context);
+  const state = await readState(undo, context);
   if (state === 'missing' || state === 'removing') return null;
   const done = await undoContainerFault(undo, state, context);
   await confirmState(undo, context);
   return done;
 }
 
-const stateOf = async ({ container }: ContainerStep, { engine }: UndoContext): Promise<ContainerState> =>
+const readState = async ({ container }: ContainerStep, { engine }: UndoContext): Promise<ContainerState> =>
   (await engine.inspect(container))?.container.state ?? 'missing';
 
 /** States in which a container needs to be started. The engine itself starts one that is restarting. */
@@ -51,7 +51,7 @@ async function confirmState(undo: ContainerStep, context: UndoContext): Promise<
   // Swarm replaces a task with a new container, so the old one stays stopped.
   if (faulty === undefined || (undo.op === 'start' && context.engine.swarm?.has(undo.container))) return;
   for (const end = performance.now() + confirmTimeoutMs; ; await sleep(100)) {
-    const state = await stateOf(undo, context);
+    const state = await readState(undo, context);
     if (!faulty.has(state)) return;
     if (performance.now() >= end)
       throw new StackError('rejected.undo-ineffective', `${undo.name} is still ${state}; check its log`);
@@ -102,7 +102,7 @@ async function connectAll(control: ContainerControl, { container, name, networks
     const network = `network ${wanted.network}`;
     try {
       await control.connect(container, wanted);
-      if (!(await control.networksOf(container)).some((one) => one.network === wanted.network)) {
+      if (!(await control.networksOf(container)).some((joined) => joined.network === wanted.network)) {
         throw new StackError('rejected.undo-ineffective', `${name} is still not connected to ${network}`);
       }
       done.push(`reconnected to ${network}${addresses === '' ? '' : ` with ${addresses}`}`);

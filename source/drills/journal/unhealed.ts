@@ -12,13 +12,11 @@ export async function readUnhealedFaults(
   const { entries, unreadable } = await openJournal({ env, project })
     .list()
     .catch((error: unknown) => ({ entries: [], unreadable: [toProblem(error).message] }));
-  const invalid = {
-    what: 'an unreadable journal entry',
-    since: null,
-    code: 'precondition.journal-unreadable',
-  } as const;
-  const unhealed: UnhealedFault[] = unreadable.map((error) => ({ ...invalid, error }));
-  for (const entry of entries.filter((one) => isEntryOnEngine(env, one, engine) && !isLedgerOnlyEntry(one))) {
+  const invalid = { what: 'an unreadable journal entry', since: null };
+  const code = 'precondition.journal-unreadable';
+  const unhealed: UnhealedFault[] = unreadable.map((error) => ({ ...invalid, code, error }));
+  for (const entry of entries) {
+    if (!isEntryOnEngine(env, entry, engine) || isLedgerOnlyEntry(entry)) continue;
     const { what, createdAt: since, failure } = entry;
     const error = failure === undefined ? {} : { error: failure };
     if (await isAbandonedEntry(entry, Date.now())) unhealed.push({ what, since, ...error });

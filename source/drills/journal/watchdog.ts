@@ -8,7 +8,6 @@ import { appendHealedRecord } from './healed-log.ts';
 import { openJournal } from './journal.ts';
 import { isProcessAlive, isSameProcess, type ProcessIdentity } from './process-identity.ts';
 
-/** The arguments that a watchdog receives on its command line. */
 export type WatchdogArguments = { readonly project: string; readonly owner: ProcessIdentity };
 
 const readyLine = 'ready\n';
@@ -16,10 +15,8 @@ const startTimeoutMs = 10_000;
 
 /**
  * Starts the watchdog, a process that undoes the owner's journal entries 2 s after the owner dies, or at an entry's
- * deadline if the owner hangs. It runs in its own session, so it survives Ctrl+C and a closed terminal, and exits once
- * the entries it has seen are gone. Start it before writing the first entry; it covers all entries of this owner until
- * it exits.
- *
+ * deadline if the owner hangs. The watchdog has its own session, so it survives Ctrl+C and a closed terminal. It covers
+ * all entries of this owner, and exits once they are gone. Call this before writing the first entry.
  * `argv` must run `runWatchdog` in this program; `args` is appended as a JSON argument.
  * @throws StackError `internal` if the watchdog does not start, in which case no fault may be injected
  */
@@ -115,11 +112,8 @@ export async function runWatchdog(options: WatchdogOptions): Promise<void> {
   }
 }
 
-async function tryUndo(
-  { env, project, now = Date.now }: WatchdogOptions,
-  dependencies: UndoDependencies,
-  ids: ReadonlySet<string>,
-) {
+async function tryUndo(options: WatchdogOptions, dependencies: UndoDependencies, ids: ReadonlySet<string>) {
+  const { env, project, now = Date.now } = options;
   try {
     const logWrites: Promise<void>[] = [];
     await healJournals({

@@ -27,25 +27,18 @@ export function compareWithEarlierRuns(reports: readonly DrillReport[]): RunComp
   const [newest, earlier] = [reports.at(-1), reports.slice(0, -1)];
   return measuredSystems().flatMap((system) =>
     comparedMetrics.flatMap((metric) => {
-      const of = (report: DrillReport | undefined): number | null => {
-        const result = report?.systems.find((one) => one.system === system);
+      const metricIn = (report: DrillReport | undefined): number | null => {
+        const result = report?.systems.find((entry) => entry.system === system);
         return result === undefined ? null : drillMetrics[metric](result);
       };
-      const nowMs = of(newest);
+      const nowMs = metricIn(newest);
       if (nowMs === null) return [];
-      const before = earlier.map(of).filter((ms) => ms !== null);
+      const before = earlier.map(metricIn).filter((ms) => ms !== null);
       const beforeMs = median(before);
       const noiseMs = beforeMs === null ? 0 : estimateNoise(before, beforeMs);
-      const change = changeOf(nowMs, beforeMs, noiseMs);
-      return {
-        system,
-        metric,
-        nowMs,
-        beforeMs,
-        noiseMs,
-        change,
-        description: describeChange(change, nowMs, beforeMs ?? 0),
-      };
+      const change = classifyChange(nowMs, beforeMs, noiseMs);
+      const description = describeChange(change, nowMs, beforeMs ?? 0);
+      return { system, metric, nowMs, beforeMs, noiseMs, change, description };
     }),
   );
 }
@@ -57,7 +50,7 @@ function estimateNoise(before: readonly number[], middle: number): number {
   return Math.max(250, middle * 0.05, variation);
 }
 
-function changeOf(nowMs: number, beforeMs: number | null, noiseMs: number): RunComparison['change'] {
+function classifyChange(nowMs: number, beforeMs: number | null, noiseMs: number): RunComparison['change'] {
   if (beforeMs === null) return 'first';
   if (Math.abs(nowMs - beforeMs) <= noiseMs) return 'same';
   return nowMs < beforeMs ? 'faster' : 'slower';

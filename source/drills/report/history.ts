@@ -12,15 +12,15 @@ const folderName = (drill: string): string => encodeURIComponent(drill).replace(
  * Returns the stack's own report directory, then the one that version 0.1.0 shared between all engines. Reports in the
  * shared one do not name their engine, so they stay there and count for every engine.
  */
-const rootsOf = (env: NodeJS.ProcessEnv, project: string): readonly [string, string] => [
+const reportRoots = (env: NodeJS.ProcessEnv, project: string): readonly [string, string] => [
   join(stackStateDir(env, project), 'drills'),
   join(stateDir(env, project), 'drills'),
 ];
 
 /** Saves a report in the state directory, keeping the newest 200 per drill. Returns its path. @throws if the write fails */
 export async function saveDrillReport(env: NodeJS.ProcessEnv, project: string, report: DrillReport): Promise<string> {
-  const folder = join(rootsOf(env, project)[0], folderName(report.drill));
-  const path = join(folder, fileOf(Date.parse(report.startedAt)));
+  const folder = join(reportRoots(env, project)[0], folderName(report.drill));
+  const path = join(folder, fileNameAt(Date.parse(report.startedAt)));
   await writePrivateFile(path, `${JSON.stringify(report)}\n`);
   const old = (await namesIn(folder)).slice(0, -maxReportsPerDrill);
   await Promise.all(old.map((name) => rm(join(folder, name), { force: true })));
@@ -34,11 +34,11 @@ export async function readDrillHistory(
   drill: string,
   limit = maxReportsPerDrill,
 ): Promise<{ readonly reports: readonly DrillReport[]; readonly notes: readonly string[] }> {
-  const paths = await pathsIn(rootsOf(env, project).map((root) => join(root, folderName(drill))));
+  const paths = await pathsIn(reportRoots(env, project).map((root) => join(root, folderName(drill))));
   const read = await Promise.all(paths.slice(-limit).map((path) => readReport(path, drill)));
   return {
-    reports: read.filter((one) => typeof one !== 'string').sort((a, b) => a.startedAt.localeCompare(b.startedAt)),
-    notes: read.filter((one) => typeof one === 'string'),
+    reports: read.filter((report) => typeof report !== 'string').sort((a, b) => a.startedAt.localeCompare(b.startedAt)),
+    notes: read.filter((report) => typeof report === 'string'),
   };
 }
 
@@ -50,11 +50,11 @@ export async function readReportsSince(
   project: string,
   since: number,
 ): Promise<readonly DrillReport[]> {
-  const first = fileOf(since - maxDrillMs);
-  const folders = await Promise.all(rootsOf(env, project).map(foldersIn));
+  const first = fileNameAt(since - maxDrillMs);
+  const folders = await Promise.all(reportRoots(env, project).map(foldersIn));
   const paths = (await pathsIn(folders.flat())).filter((path) => basename(path) >= first);
   return (await Promise.all(paths.map((path) => readReport(path, null))))
-    .filter((one) => typeof one !== 'string')
+    .filter((report) => typeof report !== 'string')
     .filter(({ endedAt }) => Date.parse(endedAt) >= since)
     .sort((a, b) => a.endedAt.localeCompare(b.endedAt));
 }
@@ -66,13 +66,12 @@ async function foldersIn(base: string): Promise<readonly string[]> {
 
 /** Returns the report paths in these directories, oldest first. */
 async function pathsIn(folders: readonly string[]): Promise<readonly string[]> {
-  const paths = await Promise.all(
-    folders.map(async (folder) => (await namesIn(folder)).map((name) => join(folder, name))),
-  );
+  const list = async (folder: string) => (await namesIn(folder)).map((name) => join(folder, name));
+  const paths = await Promise.all(folders.map(list));
   return paths.flat().sort((a, b) => (basename(a) < basename(b) ? -1 : 1));
 }
 
-const fileOf = (at: number): string => `${new Date(at).toISOString().replaceAll(':', '-')}.json`;
+const fileNameAt = (at: number): string => `${new Date(at).toISOString().replaceAll(':', '-')}.json`;
 
 /** File names begin with a timestamp, so sorting them gives the order of the runs. */
 async function namesIn(folder: string): Promise<string[]> {

@@ -54,13 +54,13 @@ export function hostLoadOf(samples: readonly LoadSample[], eventLoopDelayMs: num
   });
   const windows = full.length > 0 ? full : [samples];
   const pressures = windows.flatMap((window) => pressurePercent(window) ?? []);
-  const means = windows.map((window) => window.reduce((sum, one) => sum + one.runnablePerCore, 0) / window.length);
+  const means = windows.map((window) => window.reduce((sum, next) => sum + next.runnablePerCore, 0) / window.length);
   const load = {
     eventLoopDelayMs: Math.round(eventLoopDelayMs),
     cpuPressurePercent: pressures.length === 0 ? null : Math.round(Math.max(...pressures)),
     runnablePerCore: Math.round(10 * Math.max(...means)) / 10,
   };
-  return { overloaded: symptomsOf(load).length > 0, ...load };
+  return { overloaded: overloadSymptoms(load).length > 0, ...load };
 }
 
 function pressurePercent(window: readonly LoadSample[]): number | null {
@@ -69,7 +69,11 @@ function pressurePercent(window: readonly LoadSample[]): number | null {
   return Math.min(100, (100 * (last.stalledMs - first.stalledMs)) / (last.at - first.at));
 }
 
-function symptomsOf({ eventLoopDelayMs, cpuPressurePercent, runnablePerCore }: Omit<HostLoad, 'overloaded'>): string[] {
+function overloadSymptoms({
+  eventLoopDelayMs,
+  cpuPressurePercent,
+  runnablePerCore,
+}: Omit<HostLoad, 'overloaded'>): string[] {
   const stall = `paws-top stalled for ${formatDrillDuration(eventLoopDelayMs)}`;
   return [
     ...(eventLoopDelayMs >= overload.eventLoopDelayMs ? [stall] : []),
@@ -81,7 +85,6 @@ function symptomsOf({ eventLoopDelayMs, cpuPressurePercent, runnablePerCore }: O
 /** Returns the overload warning that every report format includes. Empty if the host was not overloaded. */
 export function overloadNotes({ hostLoad }: { readonly hostLoad?: HostLoad }): readonly string[] {
   if (hostLoad?.overloaded !== true) return [];
-  return [
-    `The host running paws-top was overloaded during the drill (${symptomsOf(hostLoad).join(', ')}), so the measured times may be too long.`,
-  ];
+  const cause = `The host running paws-top was overloaded during the drill (${overloadSymptoms(hostLoad).join(', ')})`;
+  return [`${cause}, so the measured times may be too long.`];
 }

@@ -15,7 +15,7 @@ import { measuredSystems } from '../measured-systems.ts';
 
 /** Raises the recovery target if a drill file allows more time, so the fault is held that long before the drill can fail. */
 export function extendRecoveryTarget(expectation: DrillExpectation, limits: DrillLimits | undefined): DrillExpectation {
-  // This target counts from the healing, while limits count from the fault.
+  // An `until-healed` target counts from the healing, while limits count from the fault.
   if (expectation.outage === 'until-healed') return expectation;
   return { ...expectation, targetMs: Math.max(expectation.targetMs, limits?.writableMs ?? limits?.outageMs ?? 0) };
 }
@@ -56,15 +56,12 @@ const unmeasured = ({ systems, apps = [] }: DrillReport, limits: LimitsBySystem)
   ...reasonIf(limits.app !== undefined && apps.length === 0, 'drill.limit-not-measured', noAppText),
 ];
 
+const formatPercent = (percent: number) => `${percent.toFixed(1)} %`;
 const metrics = {
   'drill.limit-downtime': ['downtime (RTO)', formatDrillDuration, formatTimeLimit],
   'drill.limit-writable': ['the time until writes resumed', formatDrillDuration, formatTimeLimit],
   'drill.limit-data-loss': ['data loss (RPO)', (lost: number) => plural(lost, 'acknowledged write'), formatCount],
-  'drill.limit-failed-requests': [
-    'the failure rate',
-    (rate: number) => `${rate.toFixed(1)} %`,
-    (max: number) => `${max} %`,
-  ],
+  'drill.limit-failed-requests': ['the failure rate', formatPercent, (max: number) => `${max} %`],
 } as const;
 
 /** Returns a function that compares one metric of a system or an application with its limit. */
@@ -87,11 +84,7 @@ function appViolations(result: AppDrillResult, limits: AppLimits | undefined, re
   ];
 }
 
-function systemViolations(
-  result: SystemDrillResult,
-  limits: DrillLimits | undefined,
-  report: DrillReport,
-): DrillReason[] {
+function systemViolations(result: SystemDrillResult, limits: DrillLimits | undefined, report: DrillReport) {
   const check = limitChecker(result.system, requiresMeasurements(report));
   return [
     ...check('drill.limit-downtime', result.outageMs, limits?.outageMs),

@@ -8,12 +8,10 @@ export type ChartScale = { readonly fromMs: number; readonly toMs: number };
 /** Returns one scale that fits the data of all these systems, so that their charts line up. */
 export function chartScaleOf(systems: readonly SystemDrillResult[], healedMs: number | null): ChartScale {
   const laneEnd = ({ lane }: SystemDrillResult) => lane.fromMs + lane.sliceMs * lane.acked.length;
-  const ends = systems.flatMap((one) => [laneEnd(one), one.predicted.maxMs, ...Object.values(one.phases)]);
+  const ends = systems.flatMap((result) => [laneEnd(result), result.predicted.maxMs, ...Object.values(result.phases)]);
   const toMs = Math.max(1_000, healedMs ?? 0, ...ends.filter((ms) => ms !== null));
-  return {
-    fromMs: Math.min(0, ...systems.map(({ lane }) => lane.fromMs)),
-    toMs: toMs + (toMs % 1_000 === 0 ? 0 : 300),
-  };
+  const fromMs = Math.min(0, ...systems.map(({ lane }) => lane.fromMs));
+  return { fromMs, toMs: toMs + (toMs % 1_000 === 0 ? 0 : 300) };
 }
 
 /**
@@ -27,7 +25,7 @@ export function renderRecoveryChart(result: SystemDrillResult, scale: ChartScale
     predicted.maxMs === 0
       ? ''
       : `<i class="band" style="left:${place(predicted.minMs)};width:${width(predicted.minMs, predicted.maxMs, scale)}"></i>`;
-  const gap = outageStartOf(result);
+  const gap = findOutageStart(result);
   const rows = [
     predicted.maxMs === 0
       ? ''
@@ -54,26 +52,26 @@ const maxBars = 480;
 
 function bars(lane: WriteHistogram, scale: ChartScale): string {
   const group = Math.max(1, Math.ceil(lane.acked.length / maxBars));
-  const added = (counts: readonly number[]) =>
+  const sumGroups = (counts: readonly number[]) =>
     Array.from({ length: Math.ceil(counts.length / group) }, (_, index) =>
       counts.slice(index * group, (index + 1) * group).reduce((sum, value) => sum + value, 0),
     );
-  const [acked, failed, indeterminate] = [added(lane.acked), added(lane.failed), added(lane.indeterminate)];
+  const [acked, failed, indeterminate] = [sumGroups(lane.acked), sumGroups(lane.failed), sumGroups(lane.indeterminate)];
   const tallest = Math.max(1, ...acked, ...acked.map((_, index) => (failed[index] ?? 0) + (indeterminate[index] ?? 0)));
   const length = scale.toMs - scale.fromMs;
   const x = (index: number) => ((lane.fromMs + index * group * lane.sliceMs - scale.fromMs) / length) * 1000;
-  const wide = ((group * lane.sliceMs) / length) * 1000;
-  const high = (count: number) => (count / tallest) * 46;
+  const barWidth = ((group * lane.sliceMs) / length) * 1000;
+  const barHeight = (count: number) => (count / tallest) * 46;
   /** Draws all bars of one kind as one path, merging equal neighbors. `below` holds the counts they are stacked on. */
   const path = (name: string, counts: readonly number[], up: boolean, below: readonly number[] = []) => {
-    const starts = counts.map((_, index) => (up ? 50 : 50 + high(below[index] ?? 0)));
+    const starts = counts.map((_, index) => (up ? 50 : 50 + barHeight(below[index] ?? 0)));
     const same = (a: number, b: number) => counts[a] === counts[b] && starts[a] === starts[b];
     const drawn = counts.flatMap((count, index) => {
       if (count === 0 || (index > 0 && same(index - 1, index))) return [];
       const next = counts.findIndex((_, other) => other > index && !same(index, other));
       const length = (next === -1 ? counts.length : next) - index;
-      const height = round(up ? -high(count) : high(count));
-      return [`M${round(x(index))} ${round(starts[index] ?? 50)}v${height}h${round(wide * length)}v${-height}z`];
+      const height = round(up ? -barHeight(count) : barHeight(count));
+      return [`M${round(x(index))} ${round(starts[index] ?? 50)}v${height}h${round(barWidth * length)}v${-height}z`];
     });
     return `<path class="${name}" d="${drawn.join('')}"/>`;
   };
@@ -81,7 +79,7 @@ function bars(lane: WriteHistogram, scale: ChartScale): string {
 }
 
 /** Finds the outage start from the first surviving write, else from the longest run of empty slices. Null if neither fits. */
-function outageStartOf({ outageMs, phases, lane }: SystemDrillResult): number | null {
+function findOutageStart({ outageMs, phases, lane }: SystemDrillResult): number | null {
   if (outageMs === null) return null;
   const begins = (phases.writableMs ?? Number.NaN) - outageMs;
   if (begins <= 0 && begins > -1_000) return begins;

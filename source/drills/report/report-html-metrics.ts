@@ -26,8 +26,8 @@ function timesTable(result: SystemDrillResult): string {
   const badge = asPredicted ? ' <small class="good">✓ inside</small>' : ' <small class="bad">✕ outside</small>';
   const expectsNoOutage = predicted.maxMs === 0;
   const late = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
-  const line = (name: string, ms: number | null, expected = '', target = '', odd = '') =>
-    `<tr class="${odd}"><th scope="row">${name}</th><td class="n">${formatDrillDuration(ms)}</td><td>${expected}</td><td class="n">${target}</td></tr>`;
+  const line = (name: string, ms: number | null, expected = '', target = '', rowClass = '') =>
+    `<tr class="${rowClass}"><th scope="row">${name}</th><td class="n">${formatDrillDuration(ms)}</td><td>${expected}</td><td class="n">${target}</td></tr>`;
   const range = `${escapeMarkup(formatPredictedRange(predicted))}${asPredicted === null ? '' : badge}`;
   return `<table class="times"><thead><tr><th></th><th class="n">measured</th><th>predicted</th><th class="n">target</th></tr></thead><tbody>
 ${line('Detected', phases.detectedMs)}
@@ -41,10 +41,10 @@ ${twoPrimariesMs > 0 ? line('Split brain', twoPrimariesMs, '', '', 'odd') : ''}
 
 function writesTable({ writes }: SystemDrillResult): string {
   const old = writes.viaOldPrimary;
-  const line = (name: string, all: number, through: number) =>
-    `<tr><th scope="row">${name}</th><td class="n">${formatCount(all)}</td><td class="n">${old.attempted === 0 ? '' : formatCount(through)}</td></tr>`;
-  const read = (name: string, value: number | null, explanation: string, odd: boolean) =>
-    `<tr class="${odd ? 'odd' : ''}"><th scope="row">${name}</th><td class="n">${value === null ? missingValue : formatCount(value)}</td><td class="explanation">${explanation}</td></tr>`;
+  const line = (name: string, all: number, viaOld: number) =>
+    `<tr><th scope="row">${name}</th><td class="n">${formatCount(all)}</td><td class="n">${old.attempted === 0 ? '' : formatCount(viaOld)}</td></tr>`;
+  const read = (name: string, value: number | null, explanation: string, isBad: boolean) =>
+    `<tr class="${isBad ? 'odd' : ''}"><th scope="row">${name}</th><td class="n">${value === null ? missingValue : formatCount(value)}</td><td class="explanation">${explanation}</td></tr>`;
   return `<table class="written"><thead><tr><th></th><th class="n">writes</th><th class="n">${old.attempted === 0 ? '' : 'to old primary'}</th></tr></thead><tbody>
 ${line('Attempted', writes.attempted, old.attempted)}
 ${line('<i class="key acked"></i>Acknowledged', writes.acked, old.acked)}
@@ -57,9 +57,9 @@ ${read('Recovered', writes.recovered, 'indeterminate but stored', false)}
 </tbody></table>`;
 }
 
-function lostWritesList({ lostWrites, writes: { lost: number } }: SystemDrillResult): string {
+function lostWritesList({ lostWrites, writes: { lost } }: SystemDrillResult): string {
   if (lostWrites.length === 0) return '';
-  const all = number ?? lostWrites.length;
+  const all = lost ?? lostWrites.length;
   const title =
     all > lostWrites.length ? `Lost writes, the first ${lostWrites.length} of ${formatCount(all)}` : 'Lost writes';
   const lists = [...Map.groupBy(lostWrites, ({ member }) => member)].map(([member, writes]) => {

@@ -9,23 +9,21 @@ import { escapeMarkup } from './markup.ts';
 export function renderMetricSpreads(reports: readonly DrillReport[]): string {
   return summarizeRuns(reports)
     .systems.map((system) => {
-      const results = reports.flatMap((report) => report.systems.filter((one) => one.system === system.system));
+      const results = reports.flatMap((report) => report.systems.filter((run) => run.system === system.system));
       const predictions = results.map((result) => result.predicted);
       const predicted = {
         minMs: Math.min(...predictions.map(({ minMs }) => minMs)),
         maxMs: Math.max(...predictions.map(({ maxMs }) => maxMs)),
       };
-      const times = drillMetricLabels
-        .filter(([metric]) => metric !== 'lost')
-        .map(([metric]) => system[metric]?.max ?? 0);
+      const times = drillMetricLabels.flatMap(([metric]) => (metric === 'lost' ? [] : (system[metric]?.max ?? 0)));
       const scaleMaxMs = Math.max(1, predicted.maxMs, ...times) * 1.04;
       const lines = drillMetricLabels.flatMap(([metric, name]) => {
-        const one = system[metric];
-        if (one === null || (metric === 'twoPrimariesMs' && one.max === 0)) return [];
-        const write = metric === 'lost' ? formatCount : formatDrillDuration;
+        const spread = system[metric];
+        if (spread === null || (metric === 'twoPrimariesMs' && spread.max === 0)) return [];
+        const format = metric === 'lost' ? formatCount : formatDrillDuration;
         const band = metric === 'writableMs' && predicted.maxMs > 0 ? predicted : null;
         const dots = results.map(drillMetrics[metric]).filter((value) => value !== null);
-        return `<tr><th scope="row">${name.charAt(0).toUpperCase()}${name.slice(1)}</th><td class="n">${write(one.min)}</td><td class="n median">${write(one.median)}</td><td class="n">${write(one.max)}</td><td class="strip">${metric === 'lost' ? '' : strip(dots, one, scaleMaxMs, band)}</td></tr>`;
+        return `<tr><th scope="row">${name.charAt(0).toUpperCase()}${name.slice(1)}</th><td class="n">${format(spread.min)}</td><td class="n median">${format(spread.median)}</td><td class="n">${format(spread.max)}</td><td class="strip">${metric === 'lost' ? '' : strip(dots, spread, scaleMaxMs, band)}</td></tr>`;
       });
       return `<section class="system"><h2>${writeTargetTitleOf(system.system)} <small>${plural(reports.length, 'run')} · predicted ${escapeMarkup(formatPredictedRange(predicted))}</small></h2>
 <table class="spread"><thead><tr><th></th><th class="n">min</th><th class="n">median</th><th class="n">max</th><th class="strip">each run, from 0 to ${formatDrillDuration(scaleMaxMs)}</th></tr></thead><tbody>${lines.join('')}</tbody></table></section>`;

@@ -69,12 +69,11 @@ function renderHeader(report: DrillReport, heading: 'h1' | 'h2', eyebrow = `Dril
     ['Duration', formatDrillDuration(Date.parse(endedAt) - Date.parse(startedAt))],
     ['Healed', injectedAt === null && healed ? 'nothing to undo' : healed ? 'yes' : 'no'],
   ];
+  const notes = overloadNotes(report).map((text) => `<p class="why" role="note">${escapeMarkup(text)}</p>`);
   return `<header><p class="eyebrow">${escapeMarkup(eyebrow)}</p>
 <div class="title"><${heading}>${escapeMarkup(drill)}</${heading}>${badge(verdict)}</div>
 <p class="does">${escapeMarkup(does)}</p>
-${reason(report)}${overloadNotes(report)
-  .map((text) => `<p class="why" role="note">${escapeMarkup(text)}</p>`)
-  .join('')}
+${reason(report)}${notes.join('')}
 <dl class="facts">${facts.map(([name, value]) => `<div><dt>${name}</dt><dd>${escapeMarkup(value)}</dd></div>`).join('')}</dl></header>`;
 }
 
@@ -83,13 +82,10 @@ const formatUtcTime = (iso: string): string => iso.replace('T', ' ').replace('Z'
 
 function appsTable({ apps = [] }: DrillReport, heading: 'h2' | 'h3'): string {
   if (apps.length === 0) return '';
-  const rows = apps.map((one) => {
-    const metrics = [
-      formatCount(one.requests),
-      formatCount(one.failed),
-      ...[one.slowestMs, one.outageMs].map(formatDrillDuration),
-    ];
-    return `<tr><th scope="row">${escapeMarkup(one.app)}</th>${[...metrics, formatAppRecovery(one), formatDrillDuration(one.ownMs)].map((text) => `<td class="n">${text}</td>`).join('')}</tr>`;
+  const rows = apps.map((result) => {
+    const counts = [result.requests, result.failed].map(formatCount);
+    const metrics = [...counts, ...[result.slowestMs, result.outageMs].map(formatDrillDuration)];
+    return `<tr><th scope="row">${escapeMarkup(result.app)}</th>${[...metrics, formatAppRecovery(result), formatDrillDuration(result.ownMs)].map((text) => `<td class="n">${text}</td>`).join('')}</tr>`;
   });
   const titles = ['requests', 'failed', 'slowest', 'downtime (RTO)', 'recovered after', 'delay after database'];
   return `<section class="system"><${heading}>Applications</${heading}><table><thead><tr><th></th>${titles.map((title) => `<th class="n">${title}</th>`).join('')}</tr></thead><tbody>${rows.join('')}</tbody></table></section>`;

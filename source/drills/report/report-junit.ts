@@ -28,17 +28,9 @@ export function formatJunit(reports: readonly DrillReport[], problems: readonly 
   const suites = reports.map((report, index) => {
     const same = reports.filter(({ drill }) => drill === report.drill);
     const run = same.length > 1 ? ` (run ${same.indexOf(report) + 1})` : '';
-    return { report, index, run, cases: casesOf(report) };
+    return { report, index, run, cases: buildCases(report) };
   });
-  const steps = problems.map(
-    ({ verdict, why }): Case => ({
-      name: 'verdict',
-      durationMs: null,
-      outcome: outcomes[verdict],
-      message: why,
-      out: [],
-    }),
-  );
+  const steps = problems.map(verdictCase);
   const all = [...suites.flatMap(({ cases }) => cases), ...steps];
   const tookMs = suites.reduce((sum, { report }) => sum + lengthMs(report), 0);
   return [
@@ -57,7 +49,7 @@ export function formatJunit(reports: readonly DrillReport[], problems: readonly 
       '    <properties>',
       ...Object.entries(properties(report)).map(([name, value]) => `      <property${attributes({ name, value })}/>`),
       '    </properties>',
-      ...cases.flatMap((one) => caseLines(one, report.drill, run)),
+      ...cases.flatMap((testCase) => caseLines(testCase, report.drill, run)),
       ...block('system-out', [...overloadNotes(report), ...report.timeline.map(formatTimelineEntry)], 4),
       '  </testsuite>',
     ]),
@@ -65,7 +57,7 @@ export function formatJunit(reports: readonly DrillReport[], problems: readonly 
       ? []
       : [
           `  <testsuite${attributes({ name: 'steps', ...tally(steps), id: String(suites.length), package: 'paws-top' })}>`,
-          ...steps.flatMap((one) => caseLines(one, 'steps', '')),
+          ...steps.flatMap((testCase) => caseLines(testCase, 'steps', '')),
           '  </testsuite>',
         ]),
     '</testsuites>',
@@ -73,7 +65,11 @@ export function formatJunit(reports: readonly DrillReport[], problems: readonly 
   ].join('\n');
 }
 
-function casesOf(report: DrillReport): Case[] {
+function verdictCase({ verdict, why }: StepProblem): Case {
+  return { name: 'verdict', durationMs: null, outcome: outcomes[verdict], message: why, out: [] };
+}
+
+function buildCases(report: DrillReport): Case[] {
   const { systems, verdict, why } = report;
   const isAnyUnread = systems.some(({ writes }) => writes.lost === null);
   const cases = systems.map((result): Case => {
@@ -82,14 +78,14 @@ function casesOf(report: DrillReport): Case[] {
     const isInconclusive = result.writes.lost === null || (verdict === 'inconclusive' && !isAnyUnread);
     return { ...base, outcome: verdict === 'not-run' ? 'skipped' : isInconclusive ? 'error' : null, message: why };
   });
-  for (const one of report.apps ?? []) {
-    const { app, requests, failed, outageMs, backMs, ownMs } = one;
-    const failures = appFailures(one);
+  for (const result of report.apps ?? []) {
+    const { app, requests, failed, outageMs, backMs, ownMs } = result;
+    const failures = appFailures(result);
     cases.push({
       name: app,
       durationMs: backMs,
-      outcome: failures.length > 0 ? 'failure' : isAppFailing(one) ? 'error' : null,
-      message: failures.length > 0 ? failures.join(' ') : describeAppResult(one),
+      outcome: failures.length > 0 ? 'failure' : isAppFailing(result) ? 'error' : null,
+      message: failures.length > 0 ? failures.join(' ') : describeAppResult(result),
       out: [
         `${requests} requests, ${failed} failed; downtime (RTO): ${formatDrillDuration(outageMs)}; delay after database recovery: ${formatDrillDuration(ownMs)}`,
       ],
@@ -102,8 +98,7 @@ function casesOf(report: DrillReport): Case[] {
     cases.push({ ...healing, outcome: report.healed ? null : 'failure' });
   // If the drill did not pass, at least one test case must show that, whatever caused the verdict.
   const outcome = outcomes[verdict];
-  if (outcome !== null && !cases.some((one) => one.outcome === outcome))
-    cases.push({ name: 'verdict', durationMs: null, outcome, message: why, out: [] });
+  if (outcome !== null && !cases.some((other) => other.outcome === outcome)) cases.push(verdictCase(report));
   return cases;
 }
 
@@ -121,7 +116,9 @@ function systemResultLines(result: SystemDrillResult): string[] {
     `writes: ${formatCounts(writes)}`,
     `read back: ${writes.lost ?? 'unknown'} lost, ${writes.unexpected ?? 'unknown'} unexpected, ${writes.recovered ?? 'unknown'} recovered; ${writes.durability}`,
     `writes to the old primary: ${formatCounts(writes.viaOldPrimary)}`,
-    ...lostWrites.map((one) => `lost: ${one.id}, acknowledged by ${one.member} at ${formatOffset(one.ackedMs)}`),
+    ...lostWrites.map(
+      ({ id, member, ackedMs }) => `lost: ${id}, acknowledged by ${member} at ${formatOffset(ackedMs)}`,
+    ),
   ];
 }
 

@@ -51,36 +51,17 @@ const maxLostWrites = 100;
 
 /** Builds the report of a drill whose faults were injected. Pure, except that it reads the clock. */
 export function buildDrillReport(outcome: DrillRunData): DrillReport {
-  const {
-    recorder,
-    observations,
-    healed,
-    healingAt,
-    stopped,
-    wasHealedExternally,
-    writtenUntil,
-    perSecond,
-    probes = [],
-  } = outcome;
+  const { recorder, observations, writtenUntil, perSecond, probes = [] } = outcome;
+  const { healed, healingAt, stopped, wasHealedExternally } = outcome;
   const injectedAt = recorder.injectedAt() ?? performance.now();
-  const measured = observations.map((each) => measure(each, outcome, injectedAt));
+  const measured = observations.map((observed) => measure(observed, outcome, injectedAt));
   const healingMs = healingAt === null ? null : healingAt - injectedAt;
-  const evidence = {
-    stopped,
-    wasHealedExternally,
-    healed,
-    healingMs,
-    systems: measured.map(({ measurement }) => measurement),
-  };
+  const measurements = measured.map(({ measurement }) => measurement);
+  const evidence = { stopped, wasHealedExternally, healed, healingMs, systems: measurements };
   const { systems: judged, ...verdict } = judgeDrill(evidence);
-  const systems = measured.map(({ result }, index) => ({
-    ...result,
-    asPredicted: null,
-    failures: [],
-    ...judged[index],
-  }));
+  const systems = measured.map(({ result }, i) => ({ ...result, asPredicted: null, failures: [], ...judged[i] }));
   const report: DrillReport = {
-    ...reportHeaderOf(outcome),
+    ...reportHeader(outcome),
     injectedAt: new Date(toEpochMs(injectedAt)).toISOString(),
     healed,
     ...(healingMs === null ? {} : { healedMs: Math.round(healingMs) }),
@@ -103,7 +84,7 @@ type DrillRun = Pick<DrillRunData, 'plan' | 'stack' | 'recorder'>;
 
 /** Builds the report of a drill that injected no fault. */
 export const buildNotRunReport = (run: DrillRun, reasons: readonly DrillReason[]): DrillReport => ({
-  ...reportHeaderOf(run),
+  ...reportHeader(run),
   injectedAt: null,
   healed: true,
   systems: [],
@@ -122,7 +103,7 @@ export function buildAbortedReport(run: DrillRun, reason: DrillReason, healed: b
   return { ...report, injectedAt, healed, verdict: healed ? 'inconclusive' : 'failed' };
 }
 
-function reportHeaderOf({ plan, stack, recorder }: DrillRun) {
+function reportHeader({ plan, stack, recorder }: DrillRun) {
   return {
     schema: 1,
     drill: plan.drill.id,
@@ -169,10 +150,8 @@ function measure(
     outcome === 'acked' && endedAt !== null && read?.has(id) === true ? [endedAt - injectedAt] : [],
   );
   const stalledMs = to - (findWriteOutages(attempts, to, perSecond).find(({ open }) => open)?.start ?? to);
-  return {
-    result,
-    measurement: { ...result, expects, survivedMs, stopsByMs, isIntermittent, isLedgerFull, stalledMs },
-  };
+  const measurement = { ...result, expects, survivedMs, stopsByMs, isIntermittent, isLedgerFull, stalledMs };
+  return { result, measurement };
 }
 
 const unpredicted: DowntimePrediction = { minMs: 0, maxMs: 0, boundMs: 0, why: 'no prediction is available' };

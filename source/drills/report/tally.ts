@@ -38,19 +38,16 @@ export function tallyWrites(history: History): WriteTally {
   const durable = read === null ? acks : acks.filter(({ id }) => read.has(id));
   const gaps = gapsBetween(durable, to).filter(({ end }) => end >= (injectedAt ?? from));
   const longest = gaps.toSorted((a, b) => length(b) - length(a))[0] ?? null;
-  const stopped =
-    longest !== null && length(longest) > toleratedGapMs(perSecond) && (longest.open || !isIntermittent)
-      ? longest
-      : null;
+  const isOutage = longest !== null && length(longest) > toleratedGapMs(perSecond) && (longest.open || !isIntermittent);
   return {
     outageMs: read === null || longest === null ? null : length(longest),
-    writableAt: writableAt(durable, stopped, injectedAt ?? from),
+    writableAt: writableAt(durable, isOutage ? longest : null, injectedAt ?? from),
     writes: {
       ...countAttempts(attempts),
       lost: read === null ? null : lost.length,
       unexpected: read === null ? null : unexpectedIn(read, attempts),
-      recovered: read === null ? null : attempts.filter((one) => isIndeterminate(one) && read.has(one.id)).length,
-      viaOldPrimary: countAttempts(attempts.filter((one) => one.isToOldPrimary && isAfter(one, injectedAt))),
+      recovered: read === null ? null : attempts.filter((write) => isIndeterminate(write) && read.has(write.id)).length,
+      viaOldPrimary: countAttempts(attempts.filter((write) => write.isToOldPrimary && isAfter(write, injectedAt))),
     },
     lost: lost.map(({ id, member, at }) => ({ id, member, ackedAt: at })),
     twoPrimariesMs: splitBrainMs(acks, injectedAt),
@@ -86,7 +83,7 @@ function acksOf(attempts: readonly WriteAttempt[]): Ack[] {
     .flatMap(({ id, member, endedAt, outcome }) =>
       outcome === 'acked' && endedAt !== null ? [{ id, member, at: endedAt }] : [],
     )
-    .sort((one, other) => one.at - other.at);
+    .sort((a, b) => a.at - b.at);
 }
 
 function unexpectedIn(read: ReadonlySet<string>, attempts: readonly WriteAttempt[]): number {
@@ -105,8 +102,8 @@ function gapsBetween(acks: readonly Ack[], to: number): Gap[] {
   });
 }
 
-function writableAt(acks: readonly Ack[], stopped: Gap | null, since: number): number | null {
-  if (stopped !== null) return stopped.open ? null : stopped.end;
+function writableAt(acks: readonly Ack[], outage: Gap | null, since: number): number | null {
+  if (outage !== null) return outage.open ? null : outage.end;
   return acks.find(({ at }) => at >= since)?.at ?? null;
 }
 
@@ -130,9 +127,9 @@ function splitBrainMs(acks: readonly Ack[], injectedAt: number | null): number {
   return Math.max(0, ...overlaps);
 }
 
-type LaneOptions = {
+type HistogramOptions = {
   readonly from: number;
-  /** Pads the lane with empty slices up to this time. */
+  /** Pads the histogram with empty slices up to this time. */
   readonly to?: number;
   readonly sliceMs: number;
   readonly injectedAt: number;
@@ -144,11 +141,11 @@ type LaneOptions = {
  */
 export function buildWriteHistogram(
   attempts: readonly WriteAttempt[],
-  { from, to = from, sliceMs, injectedAt }: LaneOptions,
+  { from, to = from, sliceMs, injectedAt }: HistogramOptions,
 ): WriteHistogram {
-  const lane = { acked: [] as number[], failed: [] as number[], indeterminate: [] as number[] };
+  const histogram = { acked: [] as number[], failed: [] as number[], indeterminate: [] as number[] };
   const lengthen = (slices: number) => {
-    for (const counts of Object.values(lane)) while (counts.length < slices) counts.push(0);
+    for (const counts of Object.values(histogram)) while (counts.length < slices) counts.push(0);
   };
   lengthen(Math.ceil((to - from) / sliceMs));
   const oldPrimaries = new Set(attempts.filter(({ isToOldPrimary }) => isToOldPrimary).map(({ member }) => member));
@@ -159,7 +156,7 @@ export function buildWriteHistogram(
     if (outcome === null || at < from || (isToOldPrimary && at > movedOnAt)) continue;
     const slice = Math.floor((at - from) / sliceMs);
     lengthen(slice + 1);
-    lane[outcome][slice] = (lane[outcome][slice] ?? 0) + 1;
+    histogram[outcome][slice] = (histogram[outcome][slice] ?? 0) + 1;
   }
-  return { sliceMs, fromMs: from - injectedAt, ...lane };
+  return { sliceMs, fromMs: from - injectedAt, ...histogram };
 }

@@ -13,7 +13,7 @@ import * as reports from '../../helpers/drill-reports.ts';
 
 const { patroniLeaderKill, redisFailover, inconclusiveReport, notRunReport, cascade, failed, repeatedRunReports } =
   reports;
-const each = {
+const reportsByName = {
   patroniLeaderKill,
   redisFailover,
   inconclusive: inconclusiveReport,
@@ -79,7 +79,7 @@ test('the write timeline shows each kind of outcome, even if a slice is wider th
 describe('lines', () => {
   const texts: Record<string, (options: TextOptions) => string> = {
     ...Object.fromEntries(
-      Object.entries(each).map(([name, report]) => [
+      Object.entries(reportsByName).map(([name, report]) => [
         name,
         (options: TextOptions) => formatDrillReport(report, options),
       ]),

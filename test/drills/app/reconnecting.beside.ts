@@ -36,8 +36,8 @@ test("a drill's report names a client that connects only briefly, with the advic
   const client = startClient();
   const metrics = { requests: 9, failed: 9, slowestMs: 1, outageMs: null, backMs: null, ownMs: null };
   const app: AppDrillResult = { app: 'http://127.0.0.1/', ...metrics, why: 'status 500' };
-  const systems = patroniLeaderKill.systems.map((one) => ({
-    ...one,
+  const systems = patroniLeaderKill.systems.map((result) => ({
+    ...result,
     leaderBefore: 'patroni2',
     leaderAfter: 'patroni3',
   }));

@@ -100,7 +100,7 @@ test('after each leader change, exactly the stranded clients are reported within
   let fixedAt = 0;
   let slowestMs = 0;
   for (let run = 0; run < drills; run += 1) {
-    for (const one of keepers) await eventually(async () => (await connectedAt(one)) > fixedAt || null, 30_000);
+    for (const client of keepers) await eventually(async () => (await connectedAt(client)) > fixedAt || null, 30_000);
     const member = (await waitForHealthy()).patroni?.leader === 'pg1' ? 'pg1' : 'pg2';
     // Alternate so that each drill is run against each member.
     const drill = (run + 1) % 4 < 2 ? 'patroni-switchover' : 'patroni-leader-kill';
@@ -109,13 +109,13 @@ test('after each leader change, exactly the stranded clients are reported within
     expect(report.verdict, report.why).toBe('passed');
     const writers = [container(`only-${member}`), fixed[member]];
     const strandedClients = [...keepers, ...writers];
-    const expected = strandedClients.map((one) => ({
-      client: one.name,
+    const expected = strandedClients.map((client) => ({
+      client: client.name,
       system: 'patroni',
       connections: 2,
       member,
       leader: member === 'pg1' ? 'pg2' : 'pg1',
-      ...(writers.includes(one) ? { writes: true } : {}),
+      ...(writers.includes(client) ? { writes: true } : {}),
     }));
     expect(new Set(report.stranded)).toEqual(new Set(expected));
     expect(new Set(report.cures?.map(({ of }) => of))).toEqual(new Set(['stranded', 'late']));
@@ -131,8 +131,9 @@ test('after each leader change, exactly the stranded clients are reported within
     // A client pinned to one member has no connection until that member is back.
     const took = await Promise.all(
       strandedClients.map(
-        async (one) =>
-          Number(named.find(({ subject }) => subject === one.name)?.at) - Math.max(writableAt, await connectedAt(one)),
+        async (client) =>
+          Number(named.find(({ subject }) => subject === client.name)?.at) -
+          Math.max(writableAt, await connectedAt(client)),
       ),
     );
     process.stdout.write(`${drill} of ${member}: reported after ${took.join(', ')} ms\n`);

@@ -27,8 +27,8 @@ const [before, after] = ['patroni2', 'patroni3'].map(
     snapshot.patroni?.find((member) => member.name === name)?.aliases.find((alias) => /^[\d.]+$/.test(alias)) ?? '',
 );
 const strandedWith = (...peers: string[]) => {
-  const one = details('backend');
-  const container = { ...one.container, id: backend?.id ?? '' };
+  const base = details('backend');
+  const container = { ...base.container, id: backend?.id ?? '' };
   const access = (snapshot.patroni ?? []).map((member) => ({
     ...accessTo(1, 'patroni'),
     member: { ...member, system: 'patroni' as const },
@@ -40,7 +40,7 @@ const strandedWith = (...peers: string[]) => {
       engine,
       snapshot,
       access,
-      details: [{ ...one, pid: 7, container }],
+      details: [{ ...base, pid: 7, container }],
     },
   );
 };

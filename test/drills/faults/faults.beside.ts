@@ -61,7 +61,7 @@ async function injectFault(fault: Fault, name: keyof typeof ids = 'victim') {
   const { undo, inject } = await prepareFault(fault, target(name), context);
   const undoAll = async () => {
     const messages: (string | null)[] = [];
-    for (const each of undo) messages.push(await applyUndo(each, { engine, project, ...unusedUndoHandlers }));
+    for (const step of undo) messages.push(await applyUndo(step, { engine, project, ...unusedUndoHandlers }));
     return messages;
   };
   const nothing = undo.map(() => null);

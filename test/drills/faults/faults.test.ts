@@ -120,7 +120,7 @@ test.each([
 });
 
 test('a fault that is impossible now is rejected during preparation', async () => {
-  const stopped = stack.map((one) => (one.container.id === 'patroni1' ? details('patroni1', 'exited') : one));
+  const stopped = stack.map((item) => (item.container.id === 'patroni1' ? details('patroni1', 'exited') : item));
   const notRunning = 'precondition.container-not-running';
   await expect(prepared({ kind: 'kill' }, { all: stopped })).rejects.toMatchObject(
     error(notRunning, /patroni1.*exited/),

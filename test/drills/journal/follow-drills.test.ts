@@ -30,7 +30,7 @@ function follow(): void {
     env,
     project,
     log: openFaultLog(env, project),
-    emit: (one) => events.push(one),
+    emit: (event) => events.push(event),
     systemOf: (member) => (member.startsWith('redis') ? 'redis' : null),
     intervalMs: 10,
   });

@@ -235,7 +235,7 @@ test('the watchdog’s undo records are returned only once', async () => {
     { at: 1_000, project: 'shop', text: 'patroni2 unpaused' },
     { at: 2_000, project: 'shop', text: 'redis1 started' },
   ];
-  for (const each of healed) await appendHealedRecord(env, each);
+  for (const record of healed) await appendHealedRecord(env, record);
   const results = await Promise.all([takeHealedRecords(env, 'shop'), takeHealedRecords(env, 'shop')]);
   expect(results.flat()).toEqual(healed);
   expect(await takeHealedRecords(env, 'shop')).toEqual([]);

@@ -14,7 +14,7 @@ const networkSettings: NetworkSettings = {
   aliases: ['redis1'],
   links: [],
 };
-const of = <Op extends 'start' | 'end' | 'unpause' | 'clear-network'>(op: Op) =>
+const stepFor = <Op extends 'start' | 'end' | 'unpause' | 'clear-network'>(op: Op) =>
   ({ op, container: 'c1', name: 'redis1' }) as const;
 const reconnected = expect.stringMatching(/^redis1 reconnected .*paws.*172\.28\.3\.1$/);
 const connect = { op: 'connect', container: 'c1', name: 'redis1', networks: [networkSettings] } as const;
@@ -44,43 +44,43 @@ async function runUndo(undo: UndoStep, initial: ContainerState | null, parts: Pa
 }
 
 test.each(['created', 'exited', 'dead'] as const)('a container that is %s is started', async (state) => {
-  expect(await runUndo(of('start'), state)).toEqual({ message: 'redis1 started', calls: ['start c1'] });
+  expect(await runUndo(stepFor('start'), state)).toEqual({ message: 'redis1 started', calls: ['start c1'] });
 });
 
 test.each(['running', 'paused', 'restarting', 'removing', null] as const)(
   'a container that is %s is not started',
   async (state) => {
-    expect(await runUndo(of('start'), state)).toEqual({ message: null, calls: [] });
+    expect(await runUndo(stepFor('start'), state)).toEqual({ message: null, calls: [] });
   },
 );
 
 test('only a paused container is unpaused', async () => {
-  expect(await runUndo(of('unpause'), 'paused')).toEqual({ message: 'redis1 unpaused', calls: ['unpause c1'] });
-  expect(await runUndo(of('unpause'), 'running')).toEqual({ message: null, calls: [] });
+  expect(await runUndo(stepFor('unpause'), 'paused')).toEqual({ message: 'redis1 unpaused', calls: ['unpause c1'] });
+  expect(await runUndo(stepFor('unpause'), 'running')).toEqual({ message: null, calls: [] });
 });
 
 test('a stand-in container is killed, and one that is already gone is not an error', async () => {
-  expect(await runUndo(of('end'), 'running')).toEqual({ message: 'redis1 stopped', calls: ['kill c1'] });
-  expect(await runUndo(of('end'), null)).toEqual({ message: null, calls: [] });
+  expect(await runUndo(stepFor('end'), 'running')).toEqual({ message: 'redis1 stopped', calls: ['kill c1'] });
+  expect(await runUndo(stepFor('end'), null)).toEqual({ message: null, calls: [] });
 });
 
 test('losing a race to another process is not a failure, but an engine timeout is', async () => {
   const fails = (kind: 'not-running' | 'timeout') => async () => {
     throw new StackError(kind, 'failed');
   };
-  expect((await runUndo(of('end'), 'exited', { kill: fails('not-running') })).message).toBe(null);
-  await expect(runUndo(of('unpause'), 'paused', { unpause: fails('timeout') })).rejects.toMatchObject({
+  expect((await runUndo(stepFor('end'), 'exited', { kill: fails('not-running') })).message).toBe(null);
+  await expect(runUndo(stepFor('unpause'), 'paused', { unpause: fails('timeout') })).rejects.toMatchObject({
     kind: 'timeout',
   });
-  expect((await runUndo(of('clear-network'), 'running', { runSidecar: fails('not-running') })).message).toBe(null);
+  expect((await runUndo(stepFor('clear-network'), 'running', { runSidecar: fails('not-running') })).message).toBe(null);
 });
 
 test('an undo that the engine accepts but that has no effect fails', async () => {
   const ignore = async () => {};
   const results = await Promise.allSettled([
-    runUndo(of('start'), 'exited', { start: ignore }),
-    runUndo(of('unpause'), 'paused', { unpause: ignore }),
-    runUndo(of('end'), 'running', { kill: ignore }),
+    runUndo(stepFor('start'), 'exited', { start: ignore }),
+    runUndo(stepFor('unpause'), 'paused', { unpause: ignore }),
+    runUndo(stepFor('end'), 'running', { kill: ignore }),
     runUndo(connect, 'running', { connect: ignore }),
   ]);
   expect(results).toMatchObject(Array(4).fill({ status: 'rejected', reason: { code: 'rejected.undo-ineffective' } }));
@@ -120,14 +120,14 @@ test('a removed network does not make the undo fail', async () => {
 
 test('network rules are cleared only if the namespace exists, and reported only if there were any', async () => {
   const clears = (output: string) => ({ runSidecar: async () => ({ exitCode: 0, output }) });
-  expect((await runUndo(of('clear-network'), 'running', clears('cleared\n'))).message).toBe(
+  expect((await runUndo(stepFor('clear-network'), 'running', clears('cleared\n'))).message).toBe(
     'redis1: network rules removed',
   );
-  expect((await runUndo(of('clear-network'), 'paused', clears(''))).message).toBe(null);
+  expect((await runUndo(stepFor('clear-network'), 'paused', clears(''))).message).toBe(null);
   const never = { runSidecar: async () => expect.fail('no helper may run') };
-  expect((await runUndo(of('clear-network'), 'exited', never)).message).toBe(null);
+  expect((await runUndo(stepFor('clear-network'), 'exited', never)).message).toBe(null);
   const fails = { runSidecar: async () => ({ exitCode: 4, output: 'no permission\n' }) };
-  await expect(runUndo(of('clear-network'), 'running', fails)).rejects.toThrow('no permission');
+  await expect(runUndo(stepFor('clear-network'), 'running', fails)).rejects.toThrow('no permission');
 });
 
 test('Redis and ledger undo steps are delegated to their handlers', async () => {

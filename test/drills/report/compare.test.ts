@@ -48,7 +48,7 @@ test('a first run has nothing to compare with', () => {
 test('earlier runs without a metric are skipped, and a metric missing from the newest run is not compared', () => {
   const [old, now] = runsTaking(20_000, 26_000);
   const between = { ...notRunReport, drill: patroniLeaderKill.drill };
-  expect(compareWithEarlierRuns([old, between, now].filter((one) => one !== undefined))[0]).toMatchObject({
+  expect(compareWithEarlierRuns([old, between, now].filter((run) => run !== undefined))[0]).toMatchObject({
     beforeMs: 20_000,
     change: 'slower',
   });

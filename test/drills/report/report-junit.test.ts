@@ -14,7 +14,7 @@ const validate = async (xml: string) => {
 const nothingWrong = { valid: true, errors: [] };
 const { patroniLeaderKill, redisFailover, inconclusiveReport, notRunReport, cascade, failed, repeatedRunReports } =
   reports;
-const each = {
+const reportsByName = {
   patroniLeaderKill,
   redisFailover,
   inconclusive: inconclusiveReport,
@@ -23,12 +23,12 @@ const each = {
   failed,
 };
 
-test.each(Object.entries(each))('%s is valid against the JUnit schema', async (_, report) => {
+test.each(Object.entries(reportsByName))('%s is valid against the JUnit schema', async (_, report) => {
   expect(await validate(formatJunit([report]))).toEqual(nothingWrong);
 });
 
 test('several reports in one file are valid, and the totals are correct', async () => {
-  const xml = formatJunit([...Object.values(each), ...repeatedRunReports]);
+  const xml = formatJunit([...Object.values(reportsByName), ...repeatedRunReports]);
   expect(await validate(xml)).toEqual(nothingWrong);
   expect(xml).toMatch(/<testsuites name="paws-top drill" tests="23" failures="2" errors="1" time="[0-9]+\.[0-9]{3}">/);
   expect(xml.match(/<testcase /g)).toHaveLength(23);

@@ -163,7 +163,7 @@ test('for random histories, every attempt has one outcome and every acknowledged
     expect(tallied.outageMs ?? 0).toBeGreaterThanOrEqual(0);
     expect(tallied.twoPrimariesMs).toBeGreaterThanOrEqual(0);
     const lane = buildWriteHistogram(
-      attempts.map((one) => ({ ...one, isToOldPrimary: false })),
+      attempts.map((attempt) => ({ ...attempt, isToOldPrimary: false })),
       { from: 0, sliceMs: 250, injectedAt: 0 },
     );
     expect(lane.acked.reduce((sum, count) => sum + count, 0)).toBe(acked);

@@ -5,7 +5,7 @@ import type { DowntimePrediction, Drill, DrillExpectation, DrillFacts, MeasuredS
 
 /** A system's drill definitions, and the hooks that drills use to plan and predict. */
 export type DrillSupport = {
-  /** The roles that a drill file can target, by the name after `patroni.`. The leader role comes first, if there is one. */
+  /** The roles that a drill file can target, such as `leader` in `patroni.leader`. The leader role comes first, if there is one. */
   readonly roles: Readonly<Record<string, DrillTargetRole>>;
   /** The drills that inject a fault into this system, even if other systems are affected too. */
   readonly drills: readonly DrillDefinition[];
@@ -22,9 +22,9 @@ export type DrillSupport = {
   readonly stopsByMs?: (state: StackState) => number;
 };
 
-/** `missingMessage` is the message that explains what to do if no member has the role. */
 export type DrillTargetRole = {
   readonly membersIn: (report: Report) => readonly string[];
+  /** Explains what to do if no member has the role. */
   readonly missingMessage: string;
 };
 

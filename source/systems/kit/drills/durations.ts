@@ -8,9 +8,9 @@ const minHoldMs = 25_000;
 /** Timeout in ms for a drill with nothing to undo, so that it ends even if writes never resume. */
 export const recoveryTimeoutWithoutUndoMs = 60_000;
 
-type Timed = Pick<DrillPlan, 'drill' | 'predictions'>;
+type TimedPlan = Pick<DrillPlan, 'drill' | 'predictions'>;
 
-const longestPredictionMs = (plan: Timed): number =>
+const longestPredictionMs = (plan: TimedPlan): number =>
   Math.max(0, ...Object.values(plan.predictions).map((prediction) => prediction.maxMs));
 
 /** The offset of the last fault from the first, in ms. */
@@ -21,7 +21,7 @@ const lastFaultOffsetMs = (plan: DrillPlan): number => Math.max(0, ...plan.break
  * still meet its target, and healing sooner would let the old leader win the election. If only healing can restore
  * writes, the target is not waited for, because the drill would then miss it.
  */
-export function recoveryWaitMs(plan: Timed, system: MeasuredSystem): number {
+export function recoveryWaitMs(plan: TimedPlan, system: MeasuredSystem): number {
   const { hold, expects } = plan.drill;
   const { targetMs = 0, outage } = expects[system] ?? {};
   if (hold === 'none') return Math.max(recoveryTimeoutWithoutUndoMs, targetMs);
@@ -29,11 +29,11 @@ export function recoveryWaitMs(plan: Timed, system: MeasuredSystem): number {
   return Math.max(minHoldMs, longestPredictionMs(plan), needsHealing ? 0 : targetMs);
 }
 
-const longestWaitMs = (plan: Timed): number =>
+const longestWaitMs = (plan: TimedPlan): number =>
   Math.max(0, ...Object.keys(plan.drill.expects).map((system) => recoveryWaitMs(plan, system)));
 
 /** Maximum time that a fault stays in place, in ms. The hold can end earlier when writes resume. */
-export function maxFaultHoldMs(plan: Timed): number {
+export function maxFaultHoldMs(plan: TimedPlan): number {
   const { hold } = plan.drill;
   if (hold === 'none') return 0;
   return hold === 'recovered' ? longestWaitMs(plan) : hold.ms;

@@ -22,9 +22,8 @@ export type WriteCounts = {
 };
 
 /**
- * Writes unique ids at a fixed rate to every member that reports being writable, until stopped. There are no retries
- * and no queue. Each attempt is recorded before it is sent. The only timeout is client-side, and it drops the
- * connection.
+ * Writes unique ids at a fixed rate to every member that reports being writable, without retries or a queue. Each
+ * attempt is recorded before it is sent. The only timeout is client-side, and it drops the connection.
  */
 export type Ledger = {
   readonly system: MeasuredSystem;

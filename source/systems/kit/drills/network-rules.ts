@@ -1,10 +1,10 @@
+/**
+ * Shell scripts that a sidecar runs in a member's or host's network namespace. A fault's script prints when it took
+ * effect, or an error on its last line. Our chains and qdiscs have unique names, so cleanup removes nothing else.
+ */
 import { isIPv4, isIPv6 } from 'node:net';
 import { StackError } from '../../../base/errors.ts';
 
-/**
- * Shell scripts that the helper runs in a member's network namespace. Each prints the time at which it took effect, or
- * an error on its last line. Our chains and qdiscs have unique names, so that cleanup never removes anything else.
- */
 const cutChain = 'PAWS-TOP-CUT';
 const lossChain = 'PAWS-TOP-LOSS';
 const macChain = 'PAWS-TOP-MAC';
@@ -53,10 +53,8 @@ export function partitionScript(peers: readonly PeerAddress[]): string {
   const wrong =
     addresses.find((address) => !isIPv4(address) && !isIPv6(address)) ?? macs.find((mac) => !macPattern.test(mac));
   if (wrong !== undefined) throw new StackError('internal', `invalid address "${wrong}"`);
-  const restore = (variants: string, some: readonly string[]) => {
-    const rules = dropRules(some);
-    return some.length === 0 ? 'true' : `restore ${cutChain} "$${variants}" '${inChain(cutChain, rules)}'`;
-  };
+  const restore = (variants: string, ips: readonly string[]) =>
+    ips.length === 0 ? 'true' : `restore ${cutChain} "$${variants}" '${inChain(cutChain, dropRules(ips))}'`;
   const [four, six] = [restore('ipv4', addresses.filter(isIPv4)), restore('ipv6', addresses.filter(isIPv6))];
   const macDrops = macs.map((mac) => `-m mac --mac-source ${mac} -j DROP`);
   const macRules = inChain(macChain, macDrops);
@@ -75,10 +73,10 @@ export function hostPartitionScript(addresses: readonly string[], exemptPorts: r
     `-p tcp --dport ${port} -j RETURN`,
     `-p tcp --sport ${port} -j RETURN`,
   ]);
-  const restore = (variants: string, some: readonly string[]) =>
-    some.length === 0
+  const restore = (variants: string, ips: readonly string[]) =>
+    ips.length === 0
       ? 'true'
-      : `restore ${hostChain} "$${variants}" '${inChain(hostChain, [...exemptRules, ...dropRules(some)])}' 'INPUT OUTPUT FORWARD'`;
+      : `restore ${hostChain} "$${variants}" '${inChain(hostChain, [...exemptRules, ...dropRules(ips)])}' 'INPUT OUTPUT FORWARD'`;
   return `${scriptPrelude}${restore('ipv4', addresses.filter(isIPv4))} && ${restore('ipv6', addresses.filter(isIPv6))} && applied`;
 }
 

@@ -7,16 +7,16 @@ const fourRetransmitsMs = 3000;
 /** A longer delay than this counts as downtime, in ms. */
 const maxTolerableDelayMs = 1000;
 
-/** Predicts the effect of delay, loss and rate faults; null if there are none. `waits` names what a write waits for. */
-export function predictNetworkFaults(broken: readonly FaultedMember[], waits: string): DowntimePrediction | null {
-  const faults = broken.map(({ fault }) => fault).filter(isNetworkDegradation);
+/** Predicts the effect of delay, loss and rate faults; null if there are none. `traffic` names what a write waits for. */
+export function predictNetworkFaults(members: readonly FaultedMember[], traffic: string): DowntimePrediction | null {
+  const faults = members.map(({ fault }) => fault).filter(isNetworkDegradation);
   if (faults.length === 0) return null;
   if (faults.some(({ kind }) => kind === 'loss')) {
-    const text = `lost ${waits} are retransmitted after 0.2 s, doubling each time; four losses in a row take 3 s`;
+    const text = `lost ${traffic} are retransmitted after 0.2 s, doubling each time; four losses in a row take 3 s`;
     return sumPredictionSteps([predictionStep(0, fourRetransmitsMs, text)]);
   }
   const worst = Math.max(...faults.map(connectDelayMs));
-  const why = `no failover is expected; ${waits} are only delayed`;
+  const why = `no failover is expected; ${traffic} are only delayed`;
   return worst <= maxTolerableDelayMs ? predictNoDowntime(why) : sumPredictionSteps([predictionStep(0, worst, why)]);
 }
 

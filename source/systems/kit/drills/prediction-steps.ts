@@ -16,10 +16,10 @@ const clientAllowanceMs = 1000;
 
 /** Adds up the steps. The maximum includes a client allowance of one second, capped at half of the computed bound. */
 export function sumPredictionSteps(steps: readonly PredictionStep[]): DowntimePrediction {
-  const sum = (of: (one: PredictionStep) => number) => Math.round(steps.reduce((total, one) => total + of(one), 0));
-  const boundMs = sum((one) => one.maxMs);
+  const sum = (key: 'minMs' | 'maxMs') => Math.round(steps.reduce((total, step) => total + step[key], 0));
+  const boundMs = sum('maxMs');
   return {
-    minMs: sum((one) => one.minMs),
+    minMs: sum('minMs'),
     maxMs: Math.floor(Math.min(boundMs * 1.5, boundMs + clientAllowanceMs)),
     boundMs,
     why: steps.flatMap(({ text }) => text || []).join('; '),

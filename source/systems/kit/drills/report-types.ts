@@ -3,7 +3,7 @@ import type { ClientRemedy } from '../sessions.ts';
 import type { WriteCounts } from './ledger-types.ts';
 import type { DowntimePrediction, DrillPlan, MeasuredSystem } from './types.ts';
 
-/** Why a drill failed, was inconclusive or could not run. `code` is stable; each is listed in manual/codes.md. */
+/** Why a drill failed, was inconclusive or could not run. `code` is stable; each is listed in source/manual/codes.md. */
 export type DrillReason = { readonly code: string; readonly text: string };
 
 /** An event during a drill, from any source. `at` is monotonic ms. */
@@ -23,7 +23,7 @@ export type RecoveryPhases = {
   readonly redundantMs: number | null;
 };
 
-/** Write attempts per time slice, for the chart in the UI and the HTML page. `fromMs`: the first slice, from injection. */
+/** Write attempts per time slice, for the charts. `fromMs` is the start of the first slice, from injection. */
 export type WriteHistogram = {
   readonly sliceMs: number;
   readonly fromMs: number;
@@ -103,7 +103,7 @@ export type HostLoad = {
   readonly overloaded: boolean;
   /** The longest time for which paws-top's event loop was stalled. */
   readonly eventLoopDelayMs: number;
-  /** Share of the time in which some task waited for a CPU; null: the kernel does not report it. */
+  /** Share of the time in which some task waited for a CPU; null if the kernel does not report it. */
   readonly cpuPressurePercent: number | null;
   readonly runnablePerCore: number;
 };
@@ -131,7 +131,7 @@ export type DrillReport = {
   readonly stranded?: readonly StrandedClient[];
   /** Known remedies for stranded clients and slow-to-recover applications; absent if there is nothing to fix. */
   readonly cures?: readonly ClientRemedy[];
-  /** Absent: the drill ended before it wrote anything. */
+  /** Absent if the drill ended before it wrote anything. */
   readonly hostLoad?: HostLoad;
   readonly timeline: readonly { readonly atMs: number; readonly source: string; readonly text: string }[];
   readonly verdict: DrillVerdict;

@@ -175,7 +175,7 @@ export type DrillMonitor = {
   /** Null until the first poll completes. */
   latest(): StackState | null;
   /** Resolves with the first state that satisfies the predicate, or with null on timeout. Rejects when aborted. */
-  until(fulfilled: (state: StackState) => boolean, timeoutMs: number, signal?: AbortSignal): Promise<StackState | null>;
+  until(isMet: (state: StackState) => boolean, timeoutMs: number, signal?: AbortSignal): Promise<StackState | null>;
   /** Polls all members now. */
   refresh(): Promise<void>;
   stop(): Promise<void>;
@@ -199,10 +199,7 @@ export type DrillController = {
   /** Plans every drill for this state; cheap. Null until `refresh` has inspected the engine and the journal. */
   plans(state: StackState): readonly DrillPlan[] | null;
   refresh(): Promise<void>;
-  readonly progress: {
-    get(): DrillProgress | null;
-    subscribe(listener: () => void): () => void;
-  };
+  readonly progress: { get(): DrillProgress | null; subscribe(listener: () => void): () => void };
   /** Resolves the roles again and starts the drill; see `progress` for the result. @throws StackError if one is running */
   start(plan: DrillPlan): void;
   /** Printable names of the applications that are health-checked during a drill; omitted if there are none. */
