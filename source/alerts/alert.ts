@@ -68,15 +68,15 @@ export function updateAlerts(
   // Drop recovered, unsent alerts about slow responses: they are not the start of an incident with a known cause.
   const hasCause = state.incidents.some(({ to, cause }) => to === null && cause !== null);
   const kept = hasCause
-    ? before.filter((one) => one.told !== null || one.level !== 'ok' || confirmedSince(one) !== null)
+    ? before.filter((alert) => alert.told !== null || alert.level !== 'ok' || confirmedSince(alert) !== null)
     : before;
-  for (const old of all.reduce((known, { system }) => withComponent(known, system, now), kept)) {
+  for (const old of all.reduce((known, { system }) => assignComponent(known, system, now), kept)) {
     if (isEngineOnlyProblem && !old.parts.includes('engine')) {
       alerts.push(adjustAlertForMonitoringGap(old, now));
       continue;
     }
     const reasons = all.filter(({ system }) => old.parts.includes(system));
-    const alert = withIncidents(withReasons(old, reasons, now), state);
+    const alert = applyIncidents(applyReasons(old, reasons, now), state);
     const event = dueNotification(alert);
     const current = event === 'updated' ? { ...alert, peak: alert.level, ...reasonFields(reasons) } : alert;
     if (event !== null) notifications.push({ event, alert: current });
@@ -106,24 +106,21 @@ function dueNotification(alert: Alert): AlertNotification['event'] | null {
   if (told === null)
     return Math.max(unwellMs, seenAt - (confirmedSince(alert) ?? seenAt)) >= gatherMs ? 'opened' : null;
   if (level === 'ok') return isOver(alert) ? 'closed' : null;
-  return level !== told && seenAt - levelSince >= (levelRanks[level] > levelRanks[told] ? gatherMs : improvementDelayMs)
-    ? 'updated'
-    : null;
+  const delayMs = levelRanks[level] > levelRanks[told] ? gatherMs : improvementDelayMs;
+  return level !== told && seenAt - levelSince >= delayMs ? 'updated' : null;
 }
 
 /** Adds an unhealthy component to an alert that just began or covers a component it depends on; else opens a new one. */
-function withComponent(alerts: readonly Alert[], part: StackComponent, now: number): readonly Alert[] {
+function assignComponent(alerts: readonly Alert[], part: StackComponent, now: number): readonly Alert[] {
   if (alerts.some(({ parts }) => parts.includes(part))) return alerts;
+  const isRelated = (other: StackComponent, peak: Level) =>
+    systemSupportedBy(part) === other || (peak === 'down' && componentDependenciesOf(part).includes(other));
   const relatedAlert = alerts.find(
     ({ parts, told, peak, level }) =>
-      (told === null && level !== 'ok') ||
-      parts.some(
-        (other) =>
-          systemSupportedBy(part) === other || (peak === 'down' && componentDependenciesOf(part).includes(other)),
-      ),
+      (told === null && level !== 'ok') || parts.some((other) => isRelated(other, peak)),
   );
   if (relatedAlert !== undefined)
-    return alerts.map((one) => (one === relatedAlert ? { ...one, parts: [...one.parts, part] } : one));
+    return alerts.map((alert) => (alert === relatedAlert ? { ...alert, parts: [...alert.parts, part] } : alert));
   const newAlert: Alert = {
     id: `${part}-${now}`,
     parts: [part],
@@ -150,7 +147,7 @@ function reasonFields(reasons: readonly Reason[]): Pick<Alert, 'reasons' | 'reas
   return { reasons: first.map(({ text }) => text), reasonCodes: first.map(({ code }) => code) };
 }
 
-function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Alert {
+function applyReasons(alert: Alert, reasons: readonly Reason[], now: number): Alert {
   const level = worstLevelOf(reasons);
   const wasHealthy = alert.level === 'ok';
   const isPeak = levelRanks[level] > levelRanks[alert.peak] || (level === alert.peak && alert.told === null);
@@ -167,7 +164,7 @@ function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Ale
   };
 }
 
-function withIncidents(alert: Alert, { incidents, report }: AlertInput): Alert {
+function applyIncidents(alert: Alert, { incidents, report }: AlertInput): Alert {
   const own = incidents.filter(({ system, to }) => alert.parts.includes(system) && (to ?? Infinity) > alert.noticedAt);
   const first = own.find(({ cause }) => cause !== null && cause.system === undefined);
   // After this process restarts, the first known incident is not the original one, so keep the existing cause.
@@ -176,7 +173,7 @@ function withIncidents(alert: Alert, { incidents, report }: AlertInput): Alert {
     if (!alert.parts.includes(system)) return [];
     const writable = clustersIn(report, system).map((cluster) => isWritable(system, cluster.report));
     const systemIncidents = own.filter((incident) => incident.system === system);
-    const outage = outageAfter(alert.outages[system], writable, systemIncidents, alert.seenAt);
+    const outage = updateOutage(alert.outages[system], writable, systemIncidents, alert.seenAt);
     return outage.since === null && outage.longestMs === 0 ? [] : [[system, outage] as const];
   });
   return {
@@ -189,7 +186,7 @@ function withIncidents(alert: Alert, { incidents, report }: AlertInput): Alert {
 }
 
 /** Updates an outage from the incidents' exact times, or from the reports if it began before this process started. */
-function outageAfter(
+function updateOutage(
   known: Outage | undefined,
   writable: readonly (boolean | null)[],
   incidents: readonly Incident[],
@@ -199,7 +196,7 @@ function outageAfter(
   const timed = incidents.flatMap(({ outageSince }) => outageSince ?? []);
   const isOngoing = timed.length > 0 || writable.includes(false) || (was !== null && writable.includes(null));
   const untimed = !isOngoing && was !== null && !incidents.some(({ from, outageMs }) => from <= was && outageMs !== 0);
-  const lost = [known, ...incidents].flatMap((one) => one?.lostMs ?? []);
+  const lost = [known, ...incidents].flatMap((outage) => outage?.lostMs ?? []);
   return {
     since: isOngoing ? Math.min(was ?? now, ...timed) : null,
     longestMs: Math.max(known?.longestMs ?? 0, untimed ? now - was : 0, ...incidents.map((one) => one.outageMs ?? 0)),

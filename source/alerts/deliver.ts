@@ -7,7 +7,7 @@ import type { AlertMessage } from './message.ts';
 import { createProxyAgent, findHttpProxy } from './proxy.ts';
 import type { AlertReceiver, HttpAlertReceiver } from './receivers.ts';
 
-/** A failed delivery. `message` never quotes the receiver's URL or free text from its response. `isRetryable` means retryable. */
+/** A failed delivery. `message` never quotes the receiver's URL or free text from its response. */
 export type DeliveryFailure = {
   readonly message: string;
   readonly isRetryable: boolean;
@@ -114,9 +114,8 @@ function run(command: string, message: AlertMessage, { env, timeoutMs, onSent }:
       end({ message: `cannot start the command: ${code ?? 'unknown error'}`, isRetryable: true }),
     );
     child.on('exit', (code, signal) => {
-      end(
-        code === 0 ? null : { message: code === null ? `killed by ${signal}` : `exit code ${code}`, isRetryable: true },
-      );
+      const reason = code === null ? `killed by ${signal}` : `exit code ${code}`;
+      end(code === 0 ? null : { message: reason, isRetryable: true });
     });
     child.stdin.on('error', () => {}); // the command does not have to read stdin
     child.stdin.end(`${JSON.stringify(message)}\n`);

@@ -10,7 +10,7 @@ const permanent = [400, 410, 413, 415, 422];
  * Statuses that need an operator's action, by service. A self-hosted webhook or ntfy server may return 404 during a
  * deployment. Slack: api.slack.com/changelog/2016-05-17-changes-to-errors-for-incoming-webhooks.
  */
-const permanentAt: Readonly<Record<Kind, readonly number[]>> = {
+const permanentByService: Readonly<Record<Kind, readonly number[]>> = {
   slack: [401, 403, 404],
   teams: [401, 403, 404],
   ntfy: [401, 403],
@@ -52,10 +52,8 @@ type Response = {
 };
 
 /** Returns the delivery failure, or null if the message was accepted. */
-export function classifyDeliveryResponse(
-  kind: Kind,
-  { status, retryAfter, body, route }: Response,
-): DeliveryFailure | null {
+export function classifyDeliveryResponse(kind: Kind, response: Response): DeliveryFailure | null {
+  const { status, retryAfter, body, route } = response;
   if (status < 300) return null;
   // Following a redirect would send the secret header to another URL.
   if (status < 400) return { message: `HTTP ${status} (redirects are not followed)`, isRetryable: false };
@@ -64,7 +62,7 @@ export function classifyDeliveryResponse(
   if (slackCause !== undefined) return { message: `HTTP ${status} (${code}: ${slackCause})`, isRetryable: false };
   return {
     message: `HTTP ${status}${route}${status in causes ? ` (${causes[status]})` : ''}`,
-    isRetryable: !permanent.includes(status) && (route !== '' || !permanentAt[kind].includes(status)),
+    isRetryable: !permanent.includes(status) && (route !== '' || !permanentByService[kind].includes(status)),
     retryAfterMs: 1_000 * (Number(retryAfter) || 0),
   };
 }

@@ -6,7 +6,7 @@ import type { Level } from '../stack/report.ts';
 import { sanitizeText } from '../text/text.ts';
 import type { AlertNotification } from './alert.ts';
 
-/** The public schema of the webhook body and of the notify command's stdin. README.md documents the fields. */
+/** The public schema of the webhook body and of the notify command's stdin. See source/manual/alerts.md. */
 export type AlertMessage = {
   readonly schema: 1;
   readonly id: string;

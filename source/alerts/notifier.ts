@@ -58,10 +58,8 @@ export async function runAlertNotifier(receiver: AlertReceiver, options: Notifie
     const isStale = alerts.length > 0 && Math.abs(now - savedAt) >= saveIntervalMs;
     if (next.notifications.length === 0 && !isStale && fingerprintOf(before) === fingerprintOf(alerts)) return;
     savedAt = now;
-    outbox.update(
-      alerts,
-      next.notifications.map((news) => toAlertMessage(news, sender.stack)),
-    );
+    const messages = next.notifications.map((notification) => toAlertMessage(notification, sender.stack));
+    outbox.update(alerts, messages);
   };
   const unsubscribe = store.subscribe(evaluate);
   evaluate();
@@ -79,8 +77,8 @@ async function acquireSenderLock(
   receiver: AlertReceiver,
   { store, env, project, cluster, log, signal }: NotifierOptions,
 ): Promise<{ readonly stack: string; readonly folder: string; readonly lock: FileLock } | null> {
-  const where = receiver.kind === 'command' ? receiver.command : receiver.url;
-  const key = createHash('sha256').update(`${cluster} ${where}`).digest('hex').slice(0, 16);
+  const destination = receiver.kind === 'command' ? receiver.command : receiver.url;
+  const key = createHash('sha256').update(`${cluster} ${destination}`).digest('hex').slice(0, 16);
   let hasLoggedWait = false;
   while (!signal.aborted) {
     const stack = project ?? store.get()?.snapshot.stack ?? '';
@@ -93,11 +91,8 @@ async function acquireSenderLock(
         await adoptLegacyQueue(under(stateDir), folder);
         return { stack, folder, lock };
       }
-      if (!hasLoggedWait)
-        log(
-          `process ${lock.heldBy.pid} is already sending these alerts; this process takes over when it exits`,
-          'info',
-        );
+      const text = `process ${lock.heldBy.pid} is already sending these alerts; this process takes over when it exits`;
+      if (!hasLoggedWait) log(text, 'info');
       hasLoggedWait = true;
     }
     await sleep(lockRetryMs, undefined, { signal }).catch(() => {}); // aborted

@@ -19,7 +19,7 @@ export type Outbox = {
 
 export type OutboxOptions = {
   readonly path: string;
-  readonly send: (message: AlertMessage, onHanded: () => void) => Promise<DeliveryFailure | null>;
+  readonly send: (message: AlertMessage, onSent: () => void) => Promise<DeliveryFailure | null>;
   readonly log: (text: string, level: 'info' | 'warning') => void;
 };
 
@@ -40,7 +40,7 @@ export async function openOutbox({ path, send, log }: OutboxOptions): Promise<Ou
 
   function save(): Promise<void> {
     saved = saved.then(async () => {
-      const contents: OutboxFile = { version: 1, alerts, queue: queue.filter((one) => one !== inFlight) };
+      const contents: OutboxFile = { version: 1, alerts, queue: queue.filter((queued) => queued !== inFlight) };
       const problem = await writePrivateFile(path, JSON.stringify(contents)).then(() => null, toProblem);
       // Keep sending from memory: alerts matter most when the disk is full.
       if (problem !== null && !isUnsaved) log(`cannot save the alert queue to disk: ${problem.message}`, 'warning');
@@ -59,7 +59,7 @@ export async function openOutbox({ path, send, log }: OutboxOptions): Promise<Ou
     });
     clearTimeout(timer);
     inFlight = null;
-    if (failure?.isRetryable !== true) queue = queue.filter((one) => one !== message);
+    if (failure?.isRetryable !== true) queue = queue.filter((queued) => queued !== message);
     await save();
     return failure;
   }
@@ -106,7 +106,7 @@ export async function openOutbox({ path, send, log }: OutboxOptions): Promise<Ou
   };
 }
 
-async function read(path: string, say: OutboxOptions['log']): Promise<Omit<OutboxFile, 'version'>> {
+async function read(path: string, log: OutboxOptions['log']): Promise<Omit<OutboxFile, 'version'>> {
   if (existsSync(path)) {
     const contents: Partial<OutboxFile> | null = await readFile(path, 'utf8')
       .then(JSON.parse)
@@ -114,7 +114,7 @@ async function read(path: string, say: OutboxOptions['log']): Promise<Omit<Outbo
     const { version, alerts, queue } = contents ?? {};
     if (version === 1 && Array.isArray(alerts) && Array.isArray(queue)) return { alerts, queue };
     await rename(path, `${path}.unread`);
-    say(`the alert queue is corrupt or was written by a newer paws-top; moved it to ${path}.unread`, 'warning');
+    log(`the alert queue is corrupt or was written by a newer paws-top; moved it to ${path}.unread`, 'warning');
   }
   return { alerts: [], queue: [] };
 }

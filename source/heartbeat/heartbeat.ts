@@ -56,7 +56,6 @@ const isReachableMember = (system: string, memberAccess: MemberAccess): boolean 
 
 const epochOf = (at: number): number => Math.round(Date.now() - performance.now() + at);
 
-/** Whether a stored heartbeat entry belongs to a process that has exited. */
 async function isAbandoned(name: string, value: number): Promise<boolean> {
   const [host, pid, startedAt = ''] = name.split('/');
   if (host !== hostname()) return Date.now() - value > remoteExpiryMs;

@@ -5,7 +5,7 @@ import type { HeartbeatConnection, OpenHeartbeatConnection } from '../systems/ki
 import { withMemberTimeout } from '../systems/kit/timeout.ts';
 
 /** The normal write interval. During an outage, writes are retried every `retryMs`, the rate at which members are polled. */
-const everyMs = 1_000;
+const writeIntervalMs = 1_000;
 const retryMs = 150;
 /** After an outage has lasted this long, its end needs no precise timing and the normal interval applies again. */
 const fastRetryLimitMs = 120_000;
@@ -69,7 +69,7 @@ export function startHeartbeatWriter(
   const targets = new Map<string, WriteTarget>();
   let current: WriteTarget | null = null;
   let last: { readonly value: number; readonly member: string } | null = null;
-  let first = 0;
+  let firstValue = 0;
   let outage: Outage | null = null;
   let misses = 0;
   let timer: NodeJS.Timeout | null = null;
@@ -103,7 +103,7 @@ export function startHeartbeatWriter(
     }
     if (outage !== null) reportOutageIfDue(now);
     misses = last === null ? misses + 1 : 0;
-    const intervalMs = Math.min(maxBackoffMs, everyMs * Math.max(1, misses));
+    const intervalMs = Math.min(maxBackoffMs, writeIntervalMs * Math.max(1, misses));
     schedule(outage !== null && now - outage.since < fastRetryLimitMs ? retryMs : intervalMs);
   }
 
@@ -181,7 +181,7 @@ export function startHeartbeatWriter(
     const now = performance.now();
     const [known, ended] = [last, outage];
     const member = nameOf(target);
-    if (known === null) first = value;
+    if (known === null) firstValue = value;
     outage = null;
     current = target;
     last = { value, member };
@@ -193,7 +193,7 @@ export function startHeartbeatWriter(
     }
     // A value missing on the same member without an outage was deleted on purpose; that is not data loss.
     const mayLose = known.member !== member || ended !== null;
-    const lostMs = mayLose && (before ?? 0) < known.value ? known.value - Math.max(before ?? 0, first) : 0;
+    const lostMs = mayLose && (before ?? 0) < known.value ? known.value - Math.max(before ?? 0, firstValue) : 0;
     const outageMs = ended === null ? 0 : now - ended.since;
     const late = ended !== null && !ended.isReported && !ended.silent && outageMs >= minOutageMs;
     if (late) notice({ kind: 'stopped', at: ended.since, member: known.member, why: ended.why });
@@ -210,10 +210,10 @@ export function startHeartbeatWriter(
   return {
     setMembers(access) {
       if (isClosed) return;
-      const wanted = new Map(access.map((one) => [JSON.stringify(one), one]));
+      const wanted = new Map(access.map((member) => [JSON.stringify(member), member]));
       const idle = { connection: null, isWritable: false, writeCount: 0, requestedAt: null };
-      for (const [key, one] of wanted)
-        if (!targets.has(key)) targets.set(key, { ...idle, access: one, request: Promise.resolve() });
+      for (const [key, member] of wanted)
+        if (!targets.has(key)) targets.set(key, { ...idle, access: member, request: Promise.resolve() });
       for (const [key, target] of targets) {
         if (wanted.has(key)) continue;
         drop(target);

@@ -17,6 +17,6 @@ export async function setUpAlertReceiver() {
     env,
     start: () => runMetrics(['--notify', 'webhook'], env),
     waitForAlert: (event: string) =>
-      eventually(() => receiver.messages().find((one) => one.event === event) ?? null, 100_000),
+      eventually(() => receiver.messages().find((message) => message.event === event) ?? null, 100_000),
   };
 }

@@ -28,28 +28,28 @@ let writer: HeartbeatWriter;
 
 function open(access: MemberAccess): HeartbeatConnection {
   const { name } = access.member;
-  const one = servers[name] as Server;
-  one.opened += 1;
+  const target = servers[name] as Server;
+  target.opened += 1;
   let dead = false;
   const gone = (): void => {
     dead = true;
   };
   return {
     check: async () => {
-      if (!one.up) throw new Error('connection refused');
-      return one.writes;
+      if (!target.up) throw new Error('connection refused');
+      return target.writes;
     },
     async write(value): Promise<HeartbeatOutcome> {
-      if (one.hangs) await new Promise<void>((resolve) => closeListeners[name]?.push(resolve));
-      if (!one.up) return { outcome: 'indeterminate', why: 'connection reset' };
-      if (one.writeError !== null) return { outcome: 'failed', why: one.writeError, readOnly: false };
-      const before = one.value;
-      one.value = value;
+      if (target.hangs) await new Promise<void>((resolve) => closeListeners[name]?.push(resolve));
+      if (!target.up) return { outcome: 'indeterminate', why: 'connection reset' };
+      if (target.writeError !== null) return { outcome: 'failed', why: target.writeError, readOnly: false };
+      const before = target.value;
+      target.value = value;
       return { outcome: 'acked', before };
     },
     sweep: async () => {},
     async remove() {
-      one.value = null;
+      target.value = null;
     },
     isDead: () => dead,
     onEnd: (listener) => void closeListeners[name]?.push(gone, listener),
@@ -134,15 +134,15 @@ test('a value that is deleted while the member is healthy is not data loss', asy
 });
 
 test('a hanging write is awaited rather than repeated, and is reported after a few seconds', async () => {
-  const one = servers.a as Server;
-  const opened = one.opened;
-  one.hangs = true;
+  const target = servers.a as Server;
+  const opened = target.opened;
+  target.hangs = true;
   await advance(4_000);
   expect(notices).toEqual([]);
   await advance(60_000);
   expect(notices).toMatchObject([{ kind: 'stopped', member: 'a' }]);
-  expect(one.opened - opened).toBeLessThan(2);
-  one.hangs = false;
+  expect(target.opened - opened).toBeLessThan(2);
+  target.hangs = false;
   for (const end of closeListeners.a?.splice(0) ?? []) end();
   await advance(1_000);
   expect(notices.at(-1)).toMatchObject({ kind: 'resumed', member: 'a', lostMs: 0 });

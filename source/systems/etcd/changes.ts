@@ -9,13 +9,11 @@ export function diffEtcdReports(old: EtcdReport, now: EtcdReport): ChangeEvent[]
   const hasQuorum = (report: EtcdReport) => report.quorum.healthy >= report.quorum.needed;
   const isQuorumLost = (report: EtcdReport) => report.verdict === 'down' && !hasQuorum(report);
   const ratio = `${now.quorum.healthy}/${now.quorum.size}`;
+  const lost = createDifference('etcd.quorum-lost', 'bad', `quorum lost · ${ratio}`);
+  const restored = createDifference('etcd.quorum-restored', 'good', `quorum restored · ${ratio}`);
   return [
-    ...(!isQuorumLost(old) && isQuorumLost(now)
-      ? [createDifference('etcd.quorum-lost', 'bad', `quorum lost · ${ratio}`)]
-      : []),
-    ...(isQuorumLost(old) && hasQuorum(now)
-      ? [createDifference('etcd.quorum-restored', 'good', `quorum restored · ${ratio}`)]
-      : []),
+    ...(!isQuorumLost(old) && isQuorumLost(now) ? [lost] : []),
+    ...(isQuorumLost(old) && hasQuorum(now) ? [restored] : []),
     ...leaderChanges(old, now),
     ...pairRowsByName(old.members, now.members).flatMap(({ was, is: { name, alarms } }) => [
       ...alarms
@@ -33,20 +31,12 @@ function leaderChanges(old: EtcdReport, { leader, term }: EtcdReport): ChangeEve
   const terms = `term ${formatTransition(old.term, term)}`;
   if (leader !== old.leader) {
     if (leader === null) return [{ ...createDifference('etcd.leader-lost', 'bad', 'no leader'), ...leaderFact }];
-    return [
-      {
-        ...createDifference('etcd.leader-changed', 'info', `${leader} is now leader · ${terms}`, leader),
-        ...leaderFact,
-      },
-    ];
+    const text = `${leader} is now leader · ${terms}`;
+    return [{ ...createDifference('etcd.leader-changed', 'info', text, leader), ...leaderFact }];
   }
   if (term === null || old.term === null || term <= old.term) return [];
-  return [
-    {
-      ...createDifference('etcd.term-changed', 'info', `new election · ${terms}`),
-      ...(leader === null ? {} : leaderFact),
-    },
-  ];
+  const election = createDifference('etcd.term-changed', 'info', `new election · ${terms}`);
+  return [leader === null ? election : { ...election, ...leaderFact }];
 }
 
 /** etcd members detect a lost leader and elect a new one themselves, so a new leader implies all phases at once. */

@@ -15,11 +15,8 @@ export function splitEtcdClusters(snapshot: Snapshot): readonly Cluster[] {
   );
   if (sets.length < 2) return [{ name: firstSortedName(sets.flat()), snapshot }];
   const placed = sets.flat();
-  return sets.map((names, index) => ({
-    name: firstSortedName(names),
-    snapshot: {
-      ...snapshot,
-      etcd: nodes.filter(({ name }) => names.includes(name) || (index === 0 && !placed.includes(name))),
-    },
-  }));
+  return sets.map((names, index) => {
+    const etcd = nodes.filter(({ name }) => names.includes(name) || (index === 0 && !placed.includes(name)));
+    return { name: firstSortedName(names), snapshot: { ...snapshot, etcd } };
+  });
 }

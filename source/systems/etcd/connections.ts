@@ -15,13 +15,13 @@ import type { ConnectionString } from '../kit/console-types.ts';
 export const buildEtcdConnectionStrings: ConnectionStringsBuilder = (connections) => {
   const members = connectionsOfSystem('etcd', connections);
   return {
-    local: variables('etcd', localAddressesOf(members), members),
-    inNetwork: variables('inside the network: etcd', networkAddressesOf(members, connections, 2_379), members),
+    local: etcdctlVariables('etcd', localAddressesOf(members), members),
+    inNetwork: etcdctlVariables('inside the network: etcd', networkAddressesOf(members, connections, 2_379), members),
   };
 };
 
 /** Builds the etcdctl environment variables. Other clients take the same endpoints and find the leader themselves. */
-function variables(
+function etcdctlVariables(
   title: string,
   addresses: readonly MemberAddress[],
   members: readonly MemberAccess[],

@@ -11,10 +11,13 @@ import { portOf } from '../find/ports.ts';
 
 const isClientCertAuthFlag = (arg: string): boolean => /^--?client-cert-auth(=true)?$/.test(arg);
 
-const tlsSetting = ({ args, env, file }: MemberConfig, name: string): string | null =>
+/** Reads a setting from the command line, else from its `ETCD_` variable, else from `section` of the config file. */
+const setting = ({ args, env, file }: MemberConfig, name: string, ...section: readonly string[]): string | null =>
   optionValue(args, name) ??
   env[`ETCD_${name.toUpperCase().replaceAll('-', '_')}`] ??
-  stringAtPath(file, 'client-transport-security', name);
+  stringAtPath(file, ...section, name);
+
+const tlsSetting = (config: MemberConfig, name: string) => setting(config, name, 'client-transport-security');
 
 export const etcdDiscovery: DiscoveryRules = {
   matchesCommand: ({ program }) => program === 'etcd',
@@ -27,37 +30,29 @@ export const etcdDiscovery: DiscoveryRules = {
     parseYamlConfig(
       await readFirstExisting(absolutePathOrEmpty(optionValue(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read),
     ),
-  names({ args, env, file }) {
-    const advertised =
-      optionValue(args, 'advertise-client-urls') ??
-      env.ETCD_ADVERTISE_CLIENT_URLS ??
-      stringAtPath(file, 'advertise-client-urls') ??
-      '';
-    const name = optionValue(args, 'name') ?? env.ETCD_NAME ?? stringAtPath(file, 'name');
-    return [name, ...advertised.split(',').map((url) => URL.parse(url.trim())?.hostname ?? null)];
+  names(config) {
+    const advertised = (setting(config, 'advertise-client-urls') ?? '').split(',');
+    return [setting(config, 'name'), ...advertised.map((url) => URL.parse(url.trim())?.hostname ?? null)];
   },
   port: 2379,
   certificates(config) {
     const { args } = config;
-    const at = (name: string) => tlsSetting(config, name);
+    const tls = (name: string) => tlsSetting(config, name);
     // A trusted CA file alone makes etcd require client certificates (client/pkg/transport/listener.go, ServerConfig).
     const requiresClientCert =
-      at('trusted-ca-file') !== null ||
+      tls('trusted-ca-file') !== null ||
       args.some(isClientCertAuthFlag) ||
-      at('client-cert-auth')?.toLowerCase() === 'true';
-    return { own: requiresClientCert ? { cert: at('cert-file'), key: at('key-file') } : null, postgres: null };
+      tls('client-cert-auth')?.toLowerCase() === 'true';
+    return { own: requiresClientCert ? { cert: tls('cert-file'), key: tls('key-file') } : null, postgres: null };
   },
   async serverFiles(config) {
     const cert = tlsSetting(config, 'cert-file');
     const clientCa = tlsSetting(config, 'trusted-ca-file') ?? config.env.ETCDCTL_CACERT ?? null;
     return { own: cert === null ? null : { cert, clientCa } };
   },
-  listenConfig({ args, env, file }) {
-    const listen =
-      optionValue(args, 'listen-client-urls') ??
-      env.ETCD_LISTEN_CLIENT_URLS ??
-      stringAtPath(file, 'listen-client-urls');
-    const urls = (listen ?? '').split(',').map((text) => text.trim());
+  listenConfig(config) {
+    const { env } = config;
+    const urls = (setting(config, 'listen-client-urls') ?? '').split(',').map((text) => text.trim());
     // Prefer a non-loopback URL, because we cannot reach the container's loopback address.
     const url = urls.find((text) => !/\/\/(127\.|localhost)/.test(text)) ?? urls[0] ?? '';
     const [name, ...rest] = (env.ETCDCTL_USER ?? '').split(':');

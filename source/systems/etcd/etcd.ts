@@ -9,7 +9,7 @@ import type { EtcdFacts } from './doctor/examine.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
 import { assessEtcd, type QuorumState } from './rules.ts';
 
-/** The metrics recorded for each member, in the order of their graphs. */
+/** In the order of their graphs. */
 const etcdMetrics: readonly RowMetric<EtcdRow>[] = [
   latencyMetric('etcd'),
   rowMetric('lag', { key: 'etcd-lag', label: 'raft lag', unit: 'count', minScale: 10 }),
@@ -28,8 +28,8 @@ export const etcd: System<Etcd> = {
   discovery: etcdDiscovery,
   clusters: splitEtcdClusters,
   assess: (snapshot) => {
-    const judged = assessEtcd(snapshot);
-    return judged && { ...judged, shared: judged.quorum };
+    const assessment = assessEtcd(snapshot);
+    return assessment && { ...assessment, shared: assessment.quorum };
   },
   canLose: ({ quorum }) => quorum.canLose,
   leader: ({ leader }) => leader,

@@ -3,17 +3,17 @@ import type { StackState } from '../kit/types.ts';
 
 export const etcdLeadership: LeadershipOperations = {
   leader: ({ etcd }) => etcd?.leader ?? null,
-  candidates: ({ report: { etcd } }, without) =>
+  candidates: ({ report: { etcd } }, excluded) =>
     (etcd?.members ?? [])
       .filter(({ name, reading, learner }) => reading === 'ok' && !learner && name !== etcd?.leader)
-      .flatMap(({ name }) => (without.includes(name) ? [] : [name])),
+      .flatMap(({ name }) => (excluded.includes(name) ? [] : [name])),
   describeLeaderLoss: (leader, { outage, hasCandidate }) =>
     hasCandidate
       ? `${leader} is the etcd leader: electing a new one takes about 1 s, which you can avoid by switching over before you ${outage.verb} it.`
       : `${leader} is the etcd leader and no member can take over: etcd rejects writes ${describeDowntimeEnd(outage)}.`,
   switchoverImpact: 'is the etcd leader and transfers leadership first, so clients are not affected.',
-  switchoverCommands: ({ candidate }, seen) => [
-    `POST /v3/maintenance/transfer-leadership ${JSON.stringify({ targetID: idOf(candidate, seen) })}   # ${candidate}`,
+  switchoverCommands: ({ candidate }, state) => [
+    `POST /v3/maintenance/transfer-leadership ${JSON.stringify({ targetID: idOf(candidate, state) })}   # ${candidate}`,
   ],
   async switchover({ dependencies }, { candidate }) {
     const { moveEtcdLeader } = await import('./actions/move-leader.ts');

@@ -20,10 +20,7 @@ export const etcdConsole: SystemConsole = {
   }),
 };
 
-function etcdEnv(
-  { endpoint, credentials, tls }: MemberAccess,
-  details: ContainerDetails,
-): Readonly<Record<string, string>> {
+function etcdEnv({ endpoint, credentials, tls }: MemberAccess, details: ContainerDetails): Record<string, string> {
   const port = containerPortOf(endpoint, details, 2_379);
   const clientCertEnv = typeof tls === 'object' ? { ETCDCTL_CERT: tls.files.cert, ETCDCTL_KEY: tls.files.key } : {};
   return {
@@ -46,12 +43,12 @@ export const etcdScaleDownRules: ScaleDownRules = {
     const left = stay.length === 0 ? 'none' : `only ${formatList(stay)}`;
     return `etcd requires ${etcd.quorum.needed} of its ${etcd.quorum.size} members, but ${left} would remain: remove the others from the cluster first (etcdctl member remove ID)`;
   },
-  effects: (_seen, sizes) => redundancyWarnings('etcd', sizes),
+  effects: (_state, sizes) => redundancyWarnings('etcd', sizes),
 };
 
 export const etcdOperations: SystemOperations = {
   actions: { below: etcdActions },
-  describeImpact: (names, away) => describeToleratedLoss(names, 'etcd keeps its quorum and its leader', away),
+  describeImpact: (names, outage) => describeToleratedLoss(names, 'etcd keeps its quorum and its leader', outage),
   describeOutage(left, { isTemporary }, { report }) {
     const { size, needed } = report.etcd?.quorum ?? { size: 0, needed: 0 };
     if (left >= needed) return null;

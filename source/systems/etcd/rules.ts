@@ -162,10 +162,8 @@ function quorumReasons(state: QuorumState, voters: readonly EtcdNode[], size: nu
   if (state === 'leaderless') return [createReason('etcd.no-leader', 'down', null, `etcd has no leader: ${votes}`)];
   if (state === 'lost')
     return [createReason('etcd.no-quorum', 'down', null, `no quorum: ${votes}, ${needed} required`)];
-  if (voters.every(isStartingOrPending)) return [];
-  return [
-    createReason('etcd.state-unknown', 'unknown', null, 'no etcd member is responding, so the quorum is unknown'),
-  ];
+  const text = 'no etcd member is responding, so the quorum is unknown';
+  return voters.every(isStartingOrPending) ? [] : [createReason('etcd.state-unknown', 'unknown', null, text)];
 }
 
 function nodeReasons(nodes: readonly EtcdNode[], leader: string | null, state: QuorumState, canLose: number) {
@@ -190,8 +188,8 @@ function disagreement(nodes: readonly EtcdNode[], peers: MemberList): readonly R
     views.set(node.status.leaderId, { term: Math.max(view.term, node.status.term), by: [...view.by, node.name] });
   }
   const descriptions = [...views].map(
-    ([id, view]) =>
-      `${formatList(view.by)} ${view.by.length > 1 ? 'follow' : 'follows'} ${nameOf(id, nodes, peers)} (term ${view.term})`,
+    ([id, { by, term }]) =>
+      `${formatList(by)} follow${by.length > 1 ? '' : 's'} ${nameOf(id, nodes, peers)} (term ${term})`,
   );
   const text = `etcd members disagree on the leader: ${descriptions.join(', ')}`;
   return descriptions.length > 1 ? [createReason('etcd.leader-disagreement', 'degraded', null, text)] : [];

@@ -18,14 +18,11 @@ export function diffRedisReports(old: RedisReport, now: RedisReport): ChangeEven
   };
   const [masters, oldCount] = [mastersOf(now), mastersOf(old).length];
   const events: ChangeEvent[] = [];
-  if (old.master !== now.master) {
-    if (now.master !== null) events.push(newMasterEvent(now.master, old.master));
-    else
-      events.push({
-        ...createDifference('redis.leader-lost', 'bad', 'no master'),
-        ...eventFactFields('redis.master', null),
-      });
-  }
+  const lost = {
+    ...createDifference('redis.leader-lost', 'bad', 'no master'),
+    ...eventFactFields('redis.master', null),
+  };
+  if (old.master !== now.master) events.push(now.master === null ? lost : newMasterEvent(now.master, old.master));
   if (masters.length > 1 && oldCount < 2)
     events.push(createDifference('redis.split-brain', 'bad', `split brain: ${formatList(masters)} are masters`));
   if (masters.length === 1 && oldCount > 1)

@@ -22,7 +22,7 @@ export function splitRedisClusters(snapshot: Snapshot): readonly Cluster[] {
   const firstMonitoredIndex = sets.findIndex((_, index) => sentinels.some(({ watched }) => watched[index]?.length));
   const clusters = sets.map((names, index) => {
     const own = sentinels.filter(
-      (one) => one.watched[index]?.length || (isIdle(one) && index === Math.max(0, firstMonitoredIndex)),
+      (entry) => entry.watched[index]?.length || (isIdle(entry) && index === Math.max(0, firstMonitoredIndex)),
     );
     const sentinel = own.map(({ node, watched }) => {
       const { value } = node.reading;

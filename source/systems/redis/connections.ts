@@ -35,7 +35,7 @@ export const buildRedisConnectionStrings: ConnectionStringsBuilder = (memberConn
       master,
       credentials: { node: firstCredentialsWithPassword(members), sentinel: firstCredentialsWithPassword(sentinels) },
       tls: { node: members.some(isSecured), sentinel: sentinels.some(isSecured) },
-      natMappings: mappedTo(nodes, memberConnections),
+      natMappings: natMappingsOf(nodes, memberConnections),
     }),
     inNetwork: networkConnections(networkAddressesOf(sentinels, memberConnections, 26_379), masterName),
   };
@@ -43,7 +43,10 @@ export const buildRedisConnectionStrings: ConnectionStringsBuilder = (memberConn
 
 const isSecured = ({ tls }: MemberAccess): boolean => tls !== false;
 
-const mappedTo = (nodes: readonly MemberAddress[], memberConnections: MemberConnections): RedisSetup['natMappings'] =>
+const natMappingsOf = (
+  nodes: readonly MemberAddress[],
+  memberConnections: MemberConnections,
+): RedisSetup['natMappings'] =>
   nodes.flatMap((address) => {
     const member = connectionsOfSystem('redis', memberConnections).find((one) => one.member.name === address.name);
     const details = member && containerOfMember(member, memberConnections);
@@ -134,9 +137,10 @@ const field = (name: string, value: string): readonly string[] => (value === '' 
 const optional = (value: string | null, encode = toStringLiteral): string => (value === null ? '' : encode(value));
 
 function ioredisSnippet(
-  { sentinels, masterName, credentials: { node, sentinel }, natMappings, tls }: Monitored,
+  { sentinels, masterName, credentials, natMappings, tls }: Monitored,
   password: PasswordFormatter,
-): string {
+) {
+  const { node, sentinel } = credentials;
   const literal = ({ host, port }: MemberAddress): string => `{ host: ${toStringLiteral(host)}, port: ${port} }`;
   const nat = natMappings.map(({ inside, address }) => `${toStringLiteral(inside)}: ${literal(address)}`);
   const options = [
@@ -154,12 +158,10 @@ function ioredisSnippet(
   return `new Redis({ ${options.join(', ')} })`;
 }
 
-function redisPySnippet(
-  { sentinels, masterName, credentials: { node, sentinel }, tls }: Monitored,
-  password: PasswordFormatter,
-): string {
+function redisPySnippet({ sentinels, masterName, credentials, tls }: Monitored, password: PasswordFormatter): string {
+  const { node, sentinel } = credentials;
   // Where sentinel_kwargs is given, the Sentinels do not inherit socket_timeout (redis/sentinel.py, Sentinel.__init__).
-  const ofSentinels = [
+  const sentinelKwargs = [
     ...field('"username": ', optional(sentinel.username)),
     ...field('"password": ', passwordLiteral(password, sentinel.password)),
     ...(tls.sentinel ? ['"ssl": True'] : []),
@@ -167,7 +169,7 @@ function redisPySnippet(
   ];
   const options = [
     `[${sentinels.map(({ host, port }) => `(${toStringLiteral(host)}, ${port})`).join(', ')}]`,
-    `sentinel_kwargs={${ofSentinels.join(', ')}}`,
+    `sentinel_kwargs={${sentinelKwargs.join(', ')}}`,
     ...field('username=', optional(node.username)),
     ...field('password=', passwordLiteral(password, node.password)),
     ...(tls.node ? ['ssl=True'] : []),

@@ -19,8 +19,8 @@ export const redisDiscovery: DiscoveryRules = {
   imageKeywords: ['redis', 'valkey', 'keydb'],
   ports: [6379],
 
-  readConfigFile: (given, read) =>
-    readRedisConf(given, read, {
+  readConfigFile: (config, read) =>
+    readRedisConf(config, read, {
       passwordVariables: ['REDIS_PASSWORD', 'VALKEY_PASSWORD', 'ALLOW_EMPTY_PASSWORD'],
       defaultPaths: ['/data/redis.conf', '/usr/local/etc/redis/redis.conf', '/etc/redis/redis.conf', '/etc/redis.conf'],
     }),
@@ -79,8 +79,8 @@ export const sentinelDiscovery: DiscoveryRules = {
   ports: [26379],
 
   // REDIS_PASSWORD is not conclusive here, because it may be the master's password.
-  readConfigFile: (given, read) =>
-    readRedisConf(given, read, {
+  readConfigFile: (config, read) =>
+    readRedisConf(config, read, {
       passwordVariables: [
         'REDIS_SENTINEL_PASSWORD',
         'VALKEY_SENTINEL_PASSWORD',
@@ -100,7 +100,7 @@ export const sentinelDiscovery: DiscoveryRules = {
   ...tlsFilesFor('REDIS_SENTINEL', 'VALKEY_SENTINEL'),
   listenConfig(config) {
     const { args, env, file } = config;
-    // REDIS_PASSWORD is defaultPathsly the master's password, so use it only if the Sentinel's config file is unavailable.
+    // REDIS_PASSWORD is usually the master's password, so use it only if the Sentinel's config file is unavailable.
     const password =
       optionValue(args, 'requirepass') ||
       stringAtPath(file, 'requirepass') ||
@@ -119,7 +119,7 @@ export const sentinelDiscovery: DiscoveryRules = {
       );
       const username = stringAtPath(file, `sentinel auth-user ${name}`);
       const addresses = at.map(([tokens, value]) => addressOf([...tokens.slice(3), value].join(' ')));
-      return [{ system: 'redis' as const, addresses: addresses, credentials: { username, password } }];
+      return [{ system: 'redis' as const, addresses, credentials: { username, password } }];
     });
   },
 };
@@ -166,24 +166,17 @@ function redisListenConfig(
     .map(parsePlainPort)
     .find((port) => port !== null);
   const isSecured = /^(yes|true|1)$/i.test(tlsVariable(env, prefixes, 'ENABLED') ?? '');
-  const securedBy = isSecured ? parsePlainPort(tlsVariable(env, prefixes, 'PORT_NUMBER')) : null;
+  const tlsPortFromEnv = isSecured ? parsePlainPort(tlsVariable(env, prefixes, 'PORT_NUMBER')) : null;
   const tls = isSecured && !plain;
-  return {
-    port: plain || (securedBy ?? named ?? null),
-    tls,
-    ...(secured && !tls ? { tlsPort: secured } : {}),
-    credentials,
-  };
+  const port = plain || (tlsPortFromEnv ?? named ?? null);
+  return { port, tls, ...(secured && !tls ? { tlsPort: secured } : {}), credentials };
 }
 
 /** Reads the config file named on the command line or, if the password is still unknown, from the images' default paths. */
 async function readRedisConf(
   { args, env }: Parameters<DiscoveryRules['readConfigFile']>[0],
   read: Parameters<DiscoveryRules['readConfigFile']>[1],
-  {
-    passwordVariables,
-    defaultPaths,
-  }: { readonly passwordVariables: readonly string[]; readonly defaultPaths: readonly string[] },
+  { passwordVariables, defaultPaths }: Readonly<Record<'passwordVariables' | 'defaultPaths', readonly string[]>>,
 ): Promise<MemberConfig['file']> {
   const named = absolutePathOrEmpty(args.find((token) => token.endsWith('.conf')));
   const isPasswordKnown =

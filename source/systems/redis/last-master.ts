@@ -21,10 +21,8 @@ export const redisRestartRequirements: RestartRequirements = {
     const sentinels = serviceNamesOfMembers(declaredMembers.filter(({ role }) => role === 'sentinel'));
     if (sentinels.filter((service) => running.has(service)).length > sentinels.length / 2) return null;
     const sentinelServices = services.filter(({ name }) => sentinels.includes(name));
-    return requiredRedisServices(
-      await readSavedSentinelStates(cli, sentinelServices, volumes, signal),
-      declaredMembers,
-    );
+    const states = await readSavedSentinelStates(cli, sentinelServices, volumes, signal);
+    return requiredRedisServices(states, declaredMembers);
   },
   async fromRunningMembers({ declaredMembers, access, ...waitOptions }) {
     const staying = serviceNamesOfMembers(
@@ -52,44 +50,44 @@ export function parseSavedSentinelState(text: string): SavedSentinelState | null
  */
 export function requiredRedisServices(
   views: readonly SavedSentinelState[],
-  roster: readonly DeclaredMember[],
+  declared: readonly DeclaredMember[],
 ): RequiredMembers | null {
   const newest = Math.max(...views.map(({ epoch }) => epoch));
   const masters = views.filter(({ epoch }) => epoch === newest).map(({ master }) => master);
-  const known = masters.flatMap((address) => redisAt(roster, address) ?? []);
+  const known = masters.flatMap((address) => redisAt(declared, address) ?? []);
   if (known.length === 0) return null;
   const leaving = known.find(({ isInProfile }) => !isInProfile);
-  return leaving === undefined ? noRequiredMembers : requireRedisAndSentinels(leaving.service, roster);
+  return leaving === undefined ? noRequiredMembers : requireRedisAndSentinels(leaving.service, declared);
 }
 
-/** Like `requiredRedisServices`, but from the remaining nodes' roles. `follows` has each node's master address, or null for a master. */
+/** Determines the required services from the remaining nodes' master addresses (`follows`; null for a master). */
 export function requiredRedisServicesByRole(
   follows: readonly (string | null)[],
-  roster: readonly DeclaredMember[],
+  declared: readonly DeclaredMember[],
 ): RequiredMembers {
   if (follows.length === 0 || follows.includes(null)) return noRequiredMembers;
-  const masters = follows.map((address) => redisAt(roster, address ?? ''));
+  const masters = follows.map((address) => redisAt(declared, address ?? ''));
   if (masters.some((member) => member?.isInProfile)) return noRequiredMembers;
-  return requireRedisAndSentinels(masters[0]?.service ?? follows[0] ?? '', roster);
+  return requireRedisAndSentinels(masters[0]?.service ?? follows[0] ?? '', declared);
 }
 
 /**
  * Requires all Redis nodes and Sentinels: failing back needs a majority of all Sentinels ever known, and only the
  * Sentinels may change the master, because their saved state is trusted at every start.
  */
-function requireRedisAndSentinels(master: string, roster: readonly DeclaredMember[]): RequiredMembers {
-  const absent = roster.filter(({ role, isInProfile }) => (role === 'redis' || role === 'sentinel') && !isInProfile);
+function requireRedisAndSentinels(master: string, declared: readonly DeclaredMember[]): RequiredMembers {
+  const absent = declared.filter(({ role, isInProfile }) => (role === 'redis' || role === 'sentinel') && !isInProfile);
   const withData = absent.filter(({ hasData }) => hasData);
   if (withData.some(({ role, service }) => role === 'redis' && service === master)) {
     return { services: serviceNamesOfMembers(withData), why: `the last Redis master is ${master}` };
   }
-  const staying = roster.find(({ role, isInProfile }) => role === 'redis' && isInProfile)?.service ?? 'another node';
+  const staying = declared.find(({ role, isInProfile }) => role === 'redis' && isInProfile)?.service ?? 'another node';
   const fix = `run \`replicaof no one\` on ${staying} to make it master, losing any writes that it did not receive`;
   return { services: [], why: `the last Redis master was ${master}, and its data is gone; ${fix}` };
 }
 
-function redisAt(roster: readonly DeclaredMember[], address: string): DeclaredMember | null {
-  return roster.find(({ role, addresses }) => role === 'redis' && addresses.includes(address)) ?? null;
+function redisAt(declared: readonly DeclaredMember[], address: string): DeclaredMember | null {
+  return declared.find(({ role, addresses }) => role === 'redis' && addresses.includes(address)) ?? null;
 }
 
 /**
@@ -131,11 +129,11 @@ async function readRedisMasters(
   const nodes = openRedisNodes(access);
   try {
     const answers = nodes.redis.map((node) => {
-      const ask = async () => {
+      const query = async () => {
         signal?.throwIfAborted();
         return readReplicationStatus(node);
       };
-      return pollUntil(ask, { intervalMs: 200, timeoutMs, what: `${node.member.name} responds` }).catch(() => null);
+      return pollUntil(query, { intervalMs: 200, timeoutMs, what: `${node.member.name} responds` }).catch(() => null);
     });
     return (await Promise.all(answers))
       .filter((status) => status !== null)

@@ -12,10 +12,10 @@ export const redisLeadership: LeadershipOperations = {
     (redis?.members ?? [])
       .filter(({ name, reading, link }) => reading === 'ok' && link === 'up' && name !== redis?.master)
       .flatMap(({ name }) => (excluded.includes(name) ? [] : [name])),
-  describeLeaderLoss(leader, { outage, hasCandidate }, seen) {
+  describeLeaderLoss(leader, { outage, hasCandidate }, state) {
     if (!hasCandidate)
       return `${leader} is the master and no replica can take over: writes stop ${describeDowntimeEnd(outage)}.`;
-    const detectionMs = sentinelSettings(seen)?.downAfterMs ?? defaultDownAfterMs;
+    const detectionMs = sentinelSettings(state)?.downAfterMs ?? defaultDownAfterMs;
     return `${leader} is the master: writes stop for about ${formatDuration(detectionMs + 3_000)}, and some acknowledged writes may be lost; a switchover pauses writes for about 1 s and loses none.`;
   },
   switchoverImpact: 'is the master and switches over first: writes pause for about 1 s, with no data loss.',

@@ -8,7 +8,7 @@ import { redisScaleDownRules } from './scale-down.ts';
 
 export const redisOperations: SystemOperations = {
   actions: { above: [redisEndSessionAction] },
-  describeImpact: (names, away) => describeToleratedLoss(names, 'the Redis master keeps accepting writes', away),
+  describeImpact: (names, outage) => describeToleratedLoss(names, 'the Redis master keeps accepting writes', outage),
   describeOutage: (left, { isTemporary }) =>
     isTemporary || left > 0 ? null : 'No Redis node would be left: reads and writes fail until one is started',
   dependencyLossImpact: () => 'a failed Redis master would not be replaced',

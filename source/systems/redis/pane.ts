@@ -27,7 +27,7 @@ export const redisPane: SystemPane = {
     const { redis, sentinel } = view.report;
     return {
       title: sentinel === null ? 'Redis' : redis === null ? 'Sentinel' : 'Redis · Sentinel',
-      level: levelOf(view),
+      level: worstVerdictOf(view),
       facts: factsOf(view),
       sections: sectionsOf(view, options),
       emptyMessage: 'no member matches the filter',
@@ -35,8 +35,7 @@ export const redisPane: SystemPane = {
   },
 };
 
-/** Returns the worse of the Redis and Sentinel verdicts. */
-function levelOf({ report: { redis, sentinel } }: StackView): Level {
+function worstVerdictOf({ report: { redis, sentinel } }: StackView): Level {
   const levels = [redis?.verdict ?? 'ok', sentinel?.verdict ?? 'ok'];
   return (['down', 'unknown', 'degraded'] as const).find((level) => levels.includes(level)) ?? 'ok';
 }
@@ -46,7 +45,7 @@ function factsOf({ report: { redis, sentinel } }: StackView): TextSpan[] {
     (row) => row.reading === 'ok' && row.masterSeen !== null && row.masterSeen === redis?.master,
   ).length;
   return [
-    redis === null ? null : span(mastersOf(redis)),
+    redis === null ? null : span(describeMasters(redis)),
     redis?.unwrittenMs === undefined ? null : span(formatNotWritable(redis.unwrittenMs), 'bad'),
     sentinel === null ? null : agreementOf(agreeing, sentinel.quorum.size, sentinel.quorum.majority),
     sentinel?.tilt ? span('TILT', 'bad') : null,
@@ -54,7 +53,7 @@ function factsOf({ report: { redis, sentinel } }: StackView): TextSpan[] {
 }
 
 /** Names the master, or counts the masters of a Redis Cluster, where each holds a share of the keys. */
-function mastersOf({ master, masters }: RedisReport): string {
+function describeMasters({ master, masters }: RedisReport): string {
   if (masters !== undefined) return `cluster of ${plural(masters.length, 'master')}`;
   return master === null ? 'no master' : `master ${sanitizeText(master)}`;
 }
@@ -65,11 +64,8 @@ const agreementOf = (agreeing: number, size: number, majority: number): TextSpan
 function sectionsOf(view: StackView, options: PaneOptions): readonly TableSection[] {
   const { redis, sentinel } = view.report;
   const { filter } = options;
-  const nodes = applyFilter(
-    filter,
-    redis?.members ?? [],
-    (row) => `${row.name} ${roleName(row.role)} ${row.container}`,
-  );
+  const searchText = (row: RedisRow) => `${row.name} ${roleName(row.role)} ${row.container}`;
+  const nodes = applyFilter(filter, redis?.members ?? [], searchText);
   const sentinels = applyFilter(filter, sentinel?.members ?? [], (row) => `${row.name} sentinel ${row.container}`);
   return [
     memberTable('redis', { columns: redisColumns(view.history), rows: nodes }, view, options),
@@ -177,8 +173,7 @@ export const sentinelPeerReports: PeerReports = ({ sentinel }, self) =>
     if (row.name === self || row.reading.value === null) return [];
     return row.reading.value.masters.flatMap((master): PeerReport[] => {
       const peer = master.sentinels.find((entry) => findMemberByAddress(sentinel ?? [], entry.address)?.name === self);
-      return peer === undefined
-        ? []
-        : [[row.name, `${master.name}: ${peer.flags.join(', ')}${peer.sdown ? ' (s_down)' : ''}`]];
+      if (peer === undefined) return [];
+      return [[row.name, `${master.name}: ${peer.flags.join(', ')}${peer.sdown ? ' (s_down)' : ''}`]];
     });
   });

@@ -33,8 +33,8 @@ export function redisReplicationSets({ redis, sentinel }: Pick<Snapshot, 'redis'
   ]);
 }
 
-const shareHistory = (one: RedisProbeResult | null, other: RedisProbeResult | null): boolean =>
-  one?.replicationIds?.some((id) => other?.replicationIds?.includes(id)) === true;
+const shareHistory = (a: RedisProbeResult | null, b: RedisProbeResult | null): boolean =>
+  a?.replicationIds?.some((id) => b?.replicationIds?.includes(id)) === true;
 
 const isReplicated = (status: RedisProbeResult | null): status is RedisProbeResult =>
   status !== null && (status.role === 'slave' || status.replicas.length > 0);

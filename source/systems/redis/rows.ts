@@ -4,7 +4,7 @@ import type { RedisProbeResult } from '../../base/probe-results.ts';
 import type { RedisRow } from '../../stack/report.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
 
-type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
+export type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
 
 export function buildRedisRow(
   node: RedisNode,

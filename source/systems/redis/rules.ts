@@ -3,17 +3,14 @@ import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heart
 import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberReasons, nameWithRole } from '../../base/member-reasons.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
-import { isKnownDown, isStartingOrPending, type MemberWithPresence, withPresence } from '../../base/presence.ts';
-import type { RedisProbeResult } from '../../base/probe-results.ts';
+import { isKnownDown, isStartingOrPending, withPresence } from '../../base/presence.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
 import type { Reason, ReasonCode, RedisReport } from '../../stack/report.ts';
-import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
+import type { Snapshot } from '../../stack/snapshot.ts';
 import { redisReplicationSets } from './replication-sets.ts';
-import { buildRedisRow, redisLagOf } from './rows.ts';
+import { buildRedisRow, type RedisNode, redisLagOf } from './rows.ts';
 import type { SentinelConsensus } from './sentinel/rules.ts';
 import { assessRedisCluster } from './shards.ts';
-
-type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
 
 /** Replication lag above this many bytes is reported. */
 const maxLagBytes = 16 * 2 ** 20;
@@ -48,17 +45,11 @@ export function assessRedis(
   const canLose = isMultiMaster ? masters.length - 1 : canFailOver ? failoverCandidates.length : 0;
   const requiredMaster = set.length > 0 ? expected : all.length === 1 ? all[0]?.name : null;
   const isSystemUnknown = nodes.every((node) => node.presence !== 'current') && !nodes.every(isKnownDown);
+  const unknownText = 'no Redis node is responding, so the state of Redis is unknown';
   const reasons = [
     ...masterReasons(nodes, masters, master, expected, sentinels),
     ...(isSystemUnknown && nodes.length > 1 && !nodes.every(isStartingOrPending)
-      ? [
-          createReason(
-            'redis.state-unknown',
-            'unknown',
-            null,
-            'no Redis node is responding, so the state of Redis is unknown',
-          ),
-        ]
+      ? [createReason('redis.state-unknown', 'unknown', null, unknownText)]
       : []),
     ...memberReasons(nodes, {
       system: 'redis',
@@ -135,10 +126,8 @@ function masterReasons(
     return masters
       .filter(({ status }) => status?.link === 'down')
       .map(({ name, status }) => {
-        const other =
-          findMemberByAddress(nodes, status?.masterAddress ?? null)?.name ??
-          status?.masterAddress ??
-          'the other masters';
+        const address = status?.masterAddress ?? null;
+        const other = findMemberByAddress(nodes, address)?.name ?? address ?? 'the other masters';
         const text = `${name} has lost its link to ${other} and is missing the writes made there`;
         return createReason('redis.link-down', 'degraded', name, text);
       });
@@ -183,7 +172,7 @@ function masterDownReason(node: RedisNode, sentinels: SentinelConsensus | null, 
   if (!isKnownDown(node)) return sentinels?.odown ? down('the Sentinels agree that it is down') : null;
   if (sentinels === null) return down('there are no Sentinels to fail over');
   if (!sentinels.canElect) return down('too few Sentinels are available to fail over');
-  const replicas = nodes.filter((one) => one !== node && one.presence === 'current');
+  const replicas = nodes.filter((other) => other !== node && other.presence === 'current');
   if (replicas.length > 0 && replicas.every(({ status }) => status?.neverMaster === true))
     return down('no replica can be promoted (replica-priority 0)');
   if (sentinels.nextAttemptMs !== null && (node.silentMs ?? 0) > electionMs)
@@ -202,12 +191,11 @@ function roleOf(node: RedisNode, master: RedisNode | null, expected: string | nu
 function isInSync(node: RedisNode, master: RedisNode, nodes: readonly RedisNode[]): boolean {
   const status = node.presence === 'current' ? node.status : null;
   if (status === null || status.role !== 'slave' || status.link !== 'up' || status.loading) return false;
-  return (
-    findMemberByAddress(nodes, status.masterAddress) === master && (redisLagOf(node, master, nodes) ?? 0) <= maxLagBytes
-  );
+  const followsMaster = findMemberByAddress(nodes, status.masterAddress) === master;
+  return followsMaster && (redisLagOf(node, master, nodes) ?? 0) <= maxLagBytes;
 }
 
-function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, withSentinels: boolean): readonly Reason[] {
+function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, hasSentinels: boolean): readonly Reason[] {
   return nodes.flatMap((node) => {
     const status = node.presence === 'current' ? node.status : null;
     if (status === null || status.role !== 'slave' || node === master) return [];
@@ -217,7 +205,7 @@ function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, withSent
       createReason(code, 'degraded', node.name, `${subject} ${text}`),
     ];
     // Without Sentinels, chained replication is assumed to be intentional.
-    const chained = !withSentinels && followed?.status?.role === 'slave';
+    const chained = !hasSentinels && followed?.status?.role === 'slave';
     if (followed !== master && !chained) {
       const source = followed?.name ?? status.masterAddress ?? 'an unknown node';
       return reason('redis.wrong-master', `replicates from ${source} instead of the master ${master.name}`);
@@ -266,7 +254,7 @@ function writeRefusalReasons(master: RedisNode): readonly Reason[] {
       'Start the missing nodes; to find them, run: redis-cli --cluster check HOST:PORT',
     ],
   };
-  const [code, why, mend] = causes[status.full];
+  const [code, why, fix] = causes[status.full];
   const text = `${nameWithRole(master.name, 'master')} rejects writes: ${why}`;
-  return [{ ...createReason(code, 'down', master.name, text), mend }];
+  return [{ ...createReason(code, 'down', master.name, text), mend: fix }];
 }

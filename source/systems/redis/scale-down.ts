@@ -12,8 +12,8 @@ import { cleanUpRedisSwitchover, createRedisSwitchoverUndo } from './actions/swi
 import { sentinelTiltMessage } from './sentinel/event-builders.ts';
 
 export const redisScaleDownRules: ScaleDownRules = {
-  planSwitchover: planSwitchover,
-  effects: (_seen, sizes) => redundancyWarnings('Redis', sizes),
+  planSwitchover,
+  effects: (_state, sizes) => redundancyWarnings('Redis', sizes),
 };
 
 function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): PlannedSwitchover | string | null {

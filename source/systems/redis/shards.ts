@@ -2,15 +2,14 @@ import { formatList, plural } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberReasons } from '../../base/member-reasons.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import { isKnownDown, isStartingOrPending, type MemberWithPresence, withPresence } from '../../base/presence.ts';
-import type { RedisCluster, RedisProbeResult } from '../../base/probe-results.ts';
+import { isKnownDown, isStartingOrPending, withPresence } from '../../base/presence.ts';
+import type { RedisCluster } from '../../base/probe-results.ts';
 import { majorityOf } from '../../base/tolerance.ts';
 import { compareByName } from '../../base/topology.ts';
 import type { Reason, RedisReport } from '../../stack/report.ts';
-import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
-import { buildRedisRow } from './rows.ts';
+import type { Snapshot } from '../../stack/snapshot.ts';
+import { buildRedisRow, type RedisNode } from './rows.ts';
 
-type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
 /** A master and the replicas that hold the same hash slots. */
 type Shard = { readonly master: RedisNode | null; readonly replicas: readonly RedisNode[]; readonly slots: number };
 
@@ -33,39 +32,27 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
   const refusing = responding.filter(({ status }) => status?.cluster?.ok === false);
   const isSystemUnknown = responding.length === 0 && !nodes.every(isKnownDown);
   const lost = !isSystemUnknown && refusing.length > responding.length / 2;
-  const canLose = lost || isSystemUnknown ? 0 : toleranceOf(shards);
+  const isServing = !lost && !isSystemUnknown;
+  const canLose = isServing ? toleranceOf(shards) : 0;
   const roleOf = (node: RedisNode) =>
     masters.includes(node) ? 'master' : shards.some(({ replicas }) => replicas.includes(node)) ? 'replica' : null;
   const unreplicatedShards = shards.filter(
     ({ master, replicas }) => master !== null && replicas.length > 0 && !replicas.some(isLinkedReplica),
   );
+  const unknownText = 'no Redis Cluster node is responding, so its state is unknown';
   const reasons = [
     ...(lost || nodes.every(isKnownDown)
       ? [createReason('redis.cluster-down', 'down', null, clusterDownText(shards, view, nodes))]
       : []),
     ...(isSystemUnknown && !nodes.every(isStartingOrPending)
-      ? [
-          createReason(
-            'redis.state-unknown',
-            'unknown',
-            null,
-            'no Redis Cluster node is responding, so its state is unknown',
-          ),
-        ]
+      ? [createReason('redis.state-unknown', 'unknown', null, unknownText)]
       : []),
-    ...memberReasons(nodes, {
-      system: 'redis',
-      role: roleOf,
-      isSystemUnknown,
-      canLose: lost || isSystemUnknown ? null : canLose,
-    }),
+    ...memberReasons(nodes, { system: 'redis', role: roleOf, isSystemUnknown, canLose: isServing ? canLose : null }),
     ...memberReasons(others, { system: 'redis', role: () => null, isSystemUnknown: false, canLose: null }),
-    ...(lost || isSystemUnknown
-      ? []
-      : unreplicatedShards.map(({ master, slots }) => {
-          const text = `${master?.name} has no working replica: ${formatSlotShare(slots)} of the keys would be lost if it failed`;
-          return createReason('redis.no-replica', 'degraded', master?.name ?? null, text);
-        })),
+    ...(isServing ? unreplicatedShards : []).map(({ master, slots }) => {
+      const text = `${master?.name} has no working replica: ${formatSlotShare(slots)} of the keys would be lost if it failed`;
+      return createReason('redis.no-replica', 'degraded', master?.name ?? null, text);
+    }),
   ];
   const report: RedisReport = {
     verdict: worstLevelOf(reasons),
@@ -111,7 +98,7 @@ function toleranceOf(shards: readonly Shard[]): number {
   return Math.max(0, Math.min(followed, alive - majorityOf(shards.length)));
 }
 
-/** Describes the outage. Nodes that are down are listed by member name, because a stopped container loses its address. */
+/** Lists nodes that are down by member name, because a stopped container loses its address. */
 function clusterDownText(shards: readonly Shard[], view: RedisCluster, nodes: readonly RedisNode[]): string {
   const headline = 'the Redis Cluster rejects commands (CLUSTERDOWN)';
   if (shards.length === 0)

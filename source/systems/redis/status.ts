@@ -3,18 +3,14 @@ import type { RedisReport } from '../../stack/report.ts';
 import { cell, rightCell } from '../../text/plain-table.ts';
 import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
+const numericTitles = ['OFFSET', 'LAG', 'OPS/S', 'MEM', 'CLIENTS'];
+
 export const redisStatusTable: StatusTableSpec<RedisReport> = {
   facts: (report) => [
     report.masters === undefined ? `master ${report.master ?? 'none'}` : `masters ${format.formatList(report.masters)}`,
     ...(report.masterName === null ? [] : [`master name ${report.masterName}`]),
   ],
-  columns: [
-    'MEMBER',
-    'ROLE',
-    'LINK',
-    ...['OFFSET', 'LAG', 'OPS/S', 'MEM', 'CLIENTS'].map((title) => rightCell(title)),
-    'NOTE',
-  ],
+  columns: ['MEMBER', 'ROLE', 'LINK', ...numericTitles.map((title) => rightCell(title)), 'NOTE'],
   cells: (row, report) => [
     nameCell(row, row.name === report.master || report.masters?.includes(row.name) === true),
     cell(format.roleName(row.role)),

@@ -216,7 +216,7 @@ describe('identifying the master', () => {
   ])('a replica that became a master, and that %s, causes a split brain', (_, snapshot) => {
     const moved: h.Modifier = (before) => ({
       ...before,
-      redis: (before.redis ?? []).map((one) => (one.name === 'redis3' ? { ...one, aliases: ['redis3'] } : one)),
+      redis: (before.redis ?? []).map((node) => (node.name === 'redis3' ? { ...node, aliases: ['redis3'] } : node)),
     });
     const result = assessSnapshot(
       h.withChanges(

@@ -139,10 +139,10 @@ test.each(['gRPC', 'its gateway'])('the etcd certificate is verified before logg
     const gateway = openEtcdGateway(accessTo(port, 'etcd', { endpoint, credentials, tls: true }));
     return gateway.call('/v3/maintenance/status', {}, 10_000).then(JSON.stringify, String).finally(gateway.close);
   }
-  const ask = protocol === 'gRPC' ? byStatus : byGateway;
-  expect(await ask(otherCa)).toMatch(/TLS verification/);
+  const query = protocol === 'gRPC' ? byStatus : byGateway;
+  expect(await query(otherCa)).toMatch(/TLS verification/);
   expect(await hasSeenLogin()).toBe(false);
-  expect(await ask(own['ca.pem'] ?? '')).not.toMatch(/TLS verification/);
+  expect(await query(own['ca.pem'] ?? '')).not.toMatch(/TLS verification/);
   expect(await hasSeenLogin()).toBe(true);
 });
 

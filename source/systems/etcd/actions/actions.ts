@@ -17,9 +17,9 @@ const moveLeader: Action = {
   label: 'Move leader',
   description: 'Transfers etcd leadership to another member.',
   danger: 'disrupts',
-  unavailable(_target, seen) {
-    if (seen.report.etcd?.leader == null) return 'etcd has no leader';
-    return etcdLeadership.candidates(seen, []).length > 0 ? null : noCandidate;
+  unavailable(_target, state) {
+    if (state.report.etcd?.leader == null) return 'etcd has no leader';
+    return etcdLeadership.candidates(state, []).length > 0 ? null : noCandidate;
   },
   async preview({ stackState }) {
     const leader = stackState.report.etcd?.leader ?? '';
@@ -31,9 +31,9 @@ const moveLeader: Action = {
       choices: candidates.map((name) => ({ id: name, label: `to ${name}` })),
     });
   },
-  async run(running) {
-    await performSwitchover(running, etcdLeadership, { to: running.choice });
-    return `${running.choice} is now the etcd leader`;
+  async run(context) {
+    await performSwitchover(context, etcdLeadership, { to: context.choice });
+    return `${context.choice} is now the etcd leader`;
   },
 };
 

@@ -16,7 +16,7 @@ type Transfer = { readonly access: readonly MemberAccess[]; readonly to: string 
  */
 export async function moveEtcdLeader({ access, to }: Transfer): Promise<string> {
   const members = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
-  const gateways = members.map((one) => ({ name: one.member.name, gateway: openEtcdGateway(one) }));
+  const gateways = members.map((target) => ({ name: target.member.name, gateway: openEtcdGateway(target) }));
   try {
     const answers = await Promise.all(
       gateways.map(async ({ name, gateway }) => {

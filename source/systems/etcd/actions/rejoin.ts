@@ -18,7 +18,6 @@ const joinTimeoutMs = 300_000;
 /** etcd rejects new members until the existing ones have been connected for 5 s (server.go, HealthInterval). */
 const memberAddTimeoutMs = 20_000;
 
-/** The configuration of the member that will rejoin the cluster. */
 type JoinConfig = {
   readonly service: string;
   readonly container: string;
@@ -33,10 +32,7 @@ type JoinConfig = {
 const importCompose = () => import('../../kit/actions/compose-commands.ts');
 
 /** @throws StackError `precondition` if the configuration cannot be determined or does not allow a rejoin */
-async function loadJoinConfig({
-  targets,
-  dependencies,
-}: Pick<ActionContext, 'targets' | 'dependencies'>): Promise<JoinConfig> {
+async function loadJoinConfig({ targets, dependencies }: ActionContext): Promise<JoinConfig> {
   const [target] = targets;
   const details = (await dependencies.containers()).find(({ container }) => container.name === target?.container);
   const service = details?.container.service ?? null;
@@ -50,10 +46,8 @@ async function loadJoinConfig({
   const [folder, urls] = [setting('data-dir'), setting('initial-advertise-peer-urls')];
   if (folder === null || urls === null) {
     const flag = folder === null ? '--data-dir' : '--initial-advertise-peer-urls';
-    throw new StackError(
-      'precondition.setting-unknown',
-      `${flag} is not set in the container's command or environment`,
-    );
+    const message = `${flag} is not set in the container's command or environment`;
+    throw new StackError('precondition.setting-unknown', message);
   }
   return {
     service,
@@ -110,8 +104,8 @@ const existingClusterSettings = (members: string) => ({
   'initial-cluster': members,
 });
 
-const fetchMemberList = async (means: ActionDependencies, at: string): Promise<readonly EtcdPeer[]> =>
-  parseEtcdMemberList(await callEtcd(means, at, '/v3/cluster/member/list', {}, callTimeoutMs));
+const fetchMemberList = async (dependencies: ActionDependencies, at: string): Promise<readonly EtcdPeer[]> =>
+  parseEtcdMemberList(await callEtcd(dependencies, at, '/v3/cluster/member/list', {}, callTimeoutMs));
 
 const isSameMember = ({ name, peerUrls }: JoinConfig, peer: EtcdPeer): boolean =>
   peer.name === name || peer.peerUrls.some((url) => peerUrls.includes(url));
@@ -129,27 +123,21 @@ async function readdMember(config: JoinConfig, { dependencies, log }: ActionRunC
     if (error instanceof StackError && /unhealthy cluster/.test(error.message)) return null;
     throw error;
   };
-  const what = 'etcd accepts the new member';
-  const added = await pollUntil(() => add().catch(retryIfUnhealthy), {
-    intervalMs: 1_000,
-    timeoutMs: memberAddTimeoutMs,
-    what,
-  });
+  const polling = { intervalMs: 1_000, timeoutMs: memberAddTimeoutMs, what: 'etcd accepts the new member' };
+  const added = await pollUntil(() => add().catch(retryIfUnhealthy), polling);
   log(`${config.service} added as a new member`);
   return parseEtcdMemberList(added);
 }
 
 /** Starts the member once with the join settings. Later starts read the membership from the data directory. */
-async function joinOnce(config: JoinConfig, running: ActionRunContext, at: string): Promise<void> {
-  const { dependencies } = running;
-  const [{ runComposeCommand }, peers] = await Promise.all([importCompose(), readdMember(config, running, at)]);
+async function joinOnce(config: JoinConfig, context: ActionRunContext, at: string): Promise<void> {
+  const { dependencies } = context;
+  const [{ runComposeCommand }, peers] = await Promise.all([importCompose(), readdMember(config, context, at)]);
   const members = peers.flatMap((peer) => peer.peerUrls.map((url) => `${peer.name || config.name}=${url}`));
   const what = `starting ${config.service} in a temporary container`;
   await runComposeCommand(dependencies, joinArgs(config, existingClusterSettings(members.join())), { what });
-  const joined = async () =>
-    (await fetchMemberList(dependencies, at)).some((peer) => isSameMember(config, peer) && peer.name !== '')
-      ? true
-      : null;
+  const hasJoined = (peer: EtcdPeer) => isSameMember(config, peer) && peer.name !== '';
+  const joined = async () => ((await fetchMemberList(dependencies, at)).some(hasJoined) ? true : null);
   await pollUntil(joined, { intervalMs: 300, timeoutMs: joinTimeoutMs, what: `${config.service} has joined` });
 }
 
@@ -187,19 +175,19 @@ export const etcdRejoinAction: Action = {
   danger: 'destroys',
   acceptsMultiple: false,
   prompt: null,
-  unavailable(target, seen) {
+  unavailable(target, state) {
     const name = target.member ?? target.name;
-    const { leader = null, quorum = { healthy: 0, needed: 1 } } = seen.report.etcd ?? {};
+    const { leader = null, quorum = { healthy: 0, needed: 1 } } = state.report.etcd ?? {};
     if (leader === null || quorum.healthy < quorum.needed) return 'etcd cannot add a member without a quorum';
     if (leader === name) return 'this member is the leader: use "Move leader" first';
-    const isUnhealthy = seen.report.verdict.reasons.some(({ system, member }) => system === 'etcd' && member === name);
+    const isUnhealthy = state.report.verdict.reasons.some(({ system, member }) => system === 'etcd' && member === name);
     return isUnhealthy ? null : 'this member is healthy';
   },
-  async preview(given) {
-    const { stackState, dependencies } = given;
-    const at = respondingMembers('etcd', stackState).find((name) => name !== given.targets[0]?.member);
+  async preview(context) {
+    const { stackState, dependencies } = context;
+    const at = respondingMembers('etcd', stackState).find((name) => name !== context.targets[0]?.member);
     if (at === undefined) return refusedPreview('no other etcd member is responding');
-    const [config] = await Promise.all([loadJoinConfig(given), dependencies.compose()]);
+    const [config] = await Promise.all([loadJoinConfig(context), dependencies.compose()]);
     const { service, container, peerUrls } = config;
     return createActionPreview({
       effects: [
@@ -218,21 +206,21 @@ export const etcdRejoinAction: Action = {
       choices: [{ id: 'go', label: 'rejoin' }],
     });
   },
-  async run(running) {
-    const { dependencies, log, stackState, signal } = running;
+  async run(context) {
+    const { dependencies, log, stackState, signal } = context;
     const before = dependencies.stackState() ?? stackState;
-    const config = await loadJoinConfig(running);
+    const config = await loadJoinConfig(context);
     const { service } = config;
-    const at = respondingMembers('etcd', before).find((name) => name !== running.targets[0]?.member) ?? '';
-    signal.throwIfAborted(); // last chance to abort: from here on, recovery means finishing
-    await withContainerStopped(config, running, async () => {
-      await wipeData(config, running);
-      await joinOnce(config, running, at);
+    const at = respondingMembers('etcd', before).find((name) => name !== context.targets[0]?.member) ?? '';
+    signal.throwIfAborted(); // last chance to abort: from here on, recovery dependencies finishing
+    await withContainerStopped(config, context, async () => {
+      await wipeData(config, context);
+      await joinOnce(config, context, at);
       log(`${service} has joined and is starting with its normal configuration`);
     });
     const since = Date.now();
-    await waitUntilHealthy(running, memberTarget('etcd', running.targets[0]?.member ?? service, before), since);
-    await waitUntilSystemStable(running, 'etcd', { before, since });
+    await waitUntilHealthy(context, memberTarget('etcd', context.targets[0]?.member ?? service, before), since);
+    await waitUntilSystemStable(context, 'etcd', { before, since });
     return `${service} is a member again`;
   },
 };

@@ -16,9 +16,9 @@ const idleTimeoutMs = 20_000;
 const digestBytes = 32;
 
 /** Picks a responding follower, or else any responding member; null if none responds. */
-function pickSnapshotSource(seen: StackState): string | null {
-  const names = respondingMembers('etcd', seen);
-  return names.find((name) => name !== seen.report.etcd?.leader) ?? names[0] ?? null;
+function pickSnapshotSource(state: StackState): string | null {
+  const names = respondingMembers('etcd', state);
+  return names.find((name) => name !== state.report.etcd?.leader) ?? names[0] ?? null;
 }
 
 /**
@@ -45,12 +45,8 @@ export async function saveEtcdSnapshot(gateway: EtcdGateway, file: Writable, sig
     await gateway.snapshot(writeChunk, AbortSignal.any([signal, idleAbort.signal]));
   } catch (error) {
     if (signal.aborted) throw notSaved('precondition.interrupted', 'interrupted', error);
-    if (idleAbort.signal.aborted)
-      throw notSaved(
-        'timeout.snapshot-stalled',
-        `${gateway.subject} sent no data for ${idleTimeoutMs / 1_000} s`,
-        error,
-      );
+    const stalled = `${gateway.subject} sent no data for ${idleTimeoutMs / 1_000} s`;
+    if (idleAbort.signal.aborted) throw notSaved('timeout.snapshot-stalled', stalled, error);
     if (error instanceof StackError || (error as { syscall?: unknown }).syscall === 'write') throw error;
     throw notSaved('closed.snapshot-incomplete', `lost the connection to ${gateway.subject}`, error);
   } finally {
@@ -71,7 +67,8 @@ export const etcdSnapshotAction: Action = {
   danger: 'safe',
   acceptsMultiple: false,
   prompt: { label: 'File', hint: 'etcd.db', initial: '' },
-  unavailable: (_target, seen) => (respondingMembers('etcd', seen).length > 0 ? null : 'no etcd member is responding'),
+  unavailable: (_target, state) =>
+    respondingMembers('etcd', state).length > 0 ? null : 'no etcd member is responding',
   async preview({ input, stackState }) {
     if (input.trim() === '') return refusedPreview('enter a file name');
     const path = resolveUserPath(input.trim());
@@ -95,9 +92,8 @@ export const etcdSnapshotAction: Action = {
       throw new StackError('precondition.file-exists', `snapshot not saved: ${path} was created in the meantime`);
     }
     const member = pickSnapshotSource(dependencies.stackState() ?? stackState);
-    const connection = (await dependencies.access()).find(
-      ({ member: one }) => one.system === 'etcd' && one.name === member,
-    );
+    const access = await dependencies.access();
+    const connection = access.find(({ member: { system, name } }) => system === 'etcd' && name === member);
     if (connection === undefined) throw new StackError('unreachable.no-member', 'cannot reach any etcd member');
     const { openEtcdGateway } = await import('../probes/gateway.ts');
     const gateway = openEtcdGateway(connection);

@@ -16,24 +16,24 @@ const base = { scope: 'cluster', system: 'etcd', acceptsMultiple: false, prompt:
 
 /** Sends one request to a member's gRPC gateway. @throws StackError */
 export async function callEtcd(
-  means: ActionDependencies,
+  dependencies: ActionDependencies,
   name: string,
   path: string,
   body: object,
-  deadlineMs: number,
+  timeoutMs: number,
 ): Promise<UnknownRecord> {
-  const gateway = openEtcdGateway(await findMemberAccess(means, 'etcd', name));
+  const gateway = openEtcdGateway(await findMemberAccess(dependencies, 'etcd', name));
   try {
-    return await gateway.call(path, body, deadlineMs);
+    return await gateway.call(path, body, timeoutMs);
   } finally {
     gateway.close();
   }
 }
 
-const membersLeaderLast = (seen: StackState): readonly string[] =>
+const membersLeaderLast = (state: StackState): readonly string[] =>
   sortForShutdown(
-    respondingMembers('etcd', seen).map((name) => memberTarget('etcd', name, seen)),
-    seen,
+    respondingMembers('etcd', state).map((name) => memberTarget('etcd', name, state)),
+    state,
     () => etcdLeadership,
   ).map(({ name }) => name);
 
@@ -41,22 +41,19 @@ const sizeOf = (name: string, { report }: StackState): number | null =>
   report.etcd?.members.find((row) => row.name === name)?.dbBytes ?? null;
 
 /** Defragments the members one at a time and returns the number of bytes freed. */
-async function defragmentAll(running: ActionRunContext): Promise<number> {
-  const { dependencies, log, signal, stackState } = running;
+async function defragmentAll(context: ActionRunContext): Promise<number> {
+  const { dependencies, log, signal, stackState } = context;
   const names = membersLeaderLast(dependencies.stackState() ?? stackState);
   let freed = 0;
   for (const [index, name] of names.entries()) {
-    if (signal.aborted)
-      throw new StackError(
-        'precondition.interrupted',
-        `interrupted: ${formatList(names.slice(index))} not defragmented`,
-      );
+    const remaining = formatList(names.slice(index));
+    if (signal.aborted) throw new StackError('precondition.interrupted', `interrupted: ${remaining} not defragmented`);
     const before = dependencies.stackState() ?? stackState;
     await callEtcd(dependencies, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
     const since = Date.now();
     // A NOSPACE alarm stays active until it is disarmed, which happens after all members are defragmented.
-    const after = await waitUntilHealthy(running, memberTarget('etcd', name, before), since, before);
-    await waitUntilSystemStable(running, 'etcd', { before, since });
+    const after = await waitUntilHealthy(context, memberTarget('etcd', name, before), since, before);
+    await waitUntilSystemStable(context, 'etcd', { before, since });
     const [from, to] = [sizeOf(name, before), sizeOf(name, after)];
     freed += Math.max(0, (from ?? 0) - (to ?? 0));
     log(`${name} defragmented from ${formatBytes(from)} to ${formatBytes(to)}`);
@@ -68,7 +65,7 @@ const defragmentEffects = (names: readonly string[]): readonly string[] => [
   'Each member is unavailable while it rewrites its database, usually for less than a second; the others keep running.',
   `Members are defragmented one at a time: ${formatList(names)}.`,
 ];
-const defragmentLiterals = (names: readonly string[]): readonly string[] =>
+const defragmentCommands = (names: readonly string[]): readonly string[] =>
   names.map((name) => `POST /v3/maintenance/defragment {}   # on ${name}`);
 
 export const etcdDefragmentAction: Action = {
@@ -77,18 +74,18 @@ export const etcdDefragmentAction: Action = {
   label: 'Defragment',
   description: 'Returns unused space in the etcd database to the file system, one member at a time, the leader last.',
   danger: 'disrupts',
-  unavailable: (_target, seen) => (seen.report.etcd?.leader == null ? 'etcd has no leader' : null),
+  unavailable: (_target, state) => (state.report.etcd?.leader == null ? 'etcd has no leader' : null),
   async preview({ stackState }) {
     const names = membersLeaderLast(stackState);
     return createActionPreview({
       effects: defragmentEffects(names),
-      commands: defragmentLiterals(names),
+      commands: defragmentCommands(names),
       choices: [{ id: 'go', label: 'defragment' }],
     });
   },
-  async run(running) {
-    const names = membersLeaderLast(running.dependencies.stackState() ?? running.stackState);
-    return `${formatList(names)} defragmented, ${formatBytes(await defragmentAll(running))} freed`;
+  async run(context) {
+    const names = membersLeaderLast(context.dependencies.stackState() ?? context.stackState);
+    return `${formatList(names)} defragmented, ${formatBytes(await defragmentAll(context))} freed`;
   },
 };
 
@@ -115,7 +112,7 @@ async function disarmAll(
   await dependencies.waitUntil((after) => !alarmsOf(after).some(isSelected), { timeoutMs: 15_000, what, signal });
 }
 
-const disarmLiteral = (alarm: object): string =>
+const disarmCommand = (alarm: object): string =>
   `POST /v3/maintenance/alarm ${JSON.stringify({ action: 'DEACTIVATE', ...alarm })}`;
 
 export const etcdDisarmAlarmAction: Action = {
@@ -124,7 +121,7 @@ export const etcdDisarmAlarmAction: Action = {
   label: 'Disarm alarm',
   description: 'Clears the alarms that make etcd reject writes.',
   danger: 'disrupts',
-  unavailable: (_target, seen) => (alarmsOf(seen).length > 0 ? null : 'no alarm is active'),
+  unavailable: (_target, state) => (alarmsOf(state).length > 0 ? null : 'no alarm is active'),
   async preview({ stackState }) {
     const alarms = alarmsOf(stackState);
     const [at] = membersLeaderLast(stackState);
@@ -132,12 +129,12 @@ export const etcdDisarmAlarmAction: Action = {
     const warning = 'NOSPACE returns with the next write unless you compact and defragment first ("Free space").';
     return createActionPreview({
       effects: ['etcd accepts writes again.', ...(alarms.some(isNoSpaceAlarm) ? [warning] : [])],
-      commands: alarms.map(disarmLiteral),
+      commands: alarms.map(disarmCommand),
       choices: [{ id: 'go', label: 'disarm' }],
     });
   },
-  async run(running) {
-    await disarmAll(running);
+  async run(context) {
+    await disarmAll(context);
     return 'all alarms are cleared';
   },
 };
@@ -163,22 +160,22 @@ export const etcdFreeSpaceAction: Action = {
       ],
       commands: [
         'POST /v3/kv/compaction {"revision":"…","physical":true}   # the current revision',
-        ...defragmentLiterals(names),
-        ...alarms.map(disarmLiteral),
+        ...defragmentCommands(names),
+        ...alarms.map(disarmCommand),
       ],
       choices: [{ id: 'go', label: 'free space' }],
     });
   },
-  async run(running) {
-    const { dependencies, stackState, log } = running;
+  async run(context) {
+    const { dependencies, stackState, log } = context;
     const [at = ''] = membersLeaderLast(dependencies.stackState() ?? stackState);
     const { header } = await callEtcd(dependencies, at, '/v3/maintenance/status', {}, alarmTimeoutMs);
     const revision = stringOrEmpty(recordOrEmpty(header).revision);
     await callEtcd(dependencies, at, '/v3/kv/compaction', { revision, physical: true }, defragmentTimeoutMs);
     log(`history compacted up to revision ${revision}`);
-    const freed = await defragmentAll(running);
+    const freed = await defragmentAll(context);
     if (alarmsOf(dependencies.stackState() ?? stackState).some(isNoSpaceAlarm))
-      await disarmAll(running, isNoSpaceAlarm);
+      await disarmAll(context, isNoSpaceAlarm);
     return `${formatBytes(freed)} freed`;
   },
 };

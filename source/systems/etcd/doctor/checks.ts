@@ -93,11 +93,9 @@ const formatFsyncTime = (ms: number): string => (ms > 10 * hourMs ? 'over 8 s' :
 
 function alarms(facts: DoctorFacts): readonly CheckProblem[] {
   const statuses = probeResultsOf(facts, 'etcd');
-  const raised = new Set(statuses.flatMap(({ status }) => status.alarms.map(({ alarm }) => alarm)));
-  return [...raised].map((alarm) => {
-    const ids = new Set(
-      statuses.flatMap(({ status }) => status.alarms.filter((one) => one.alarm === alarm).map((one) => one.memberId)),
-    );
+  const raised = statuses.flatMap(({ status }) => status.alarms);
+  return [...Map.groupBy(raised, ({ alarm }) => alarm)].map(([alarm, group]) => {
+    const ids = new Set(group.map(({ memberId }) => memberId));
     const names = statuses.filter(({ status }) => ids.has(status.memberId)).map(({ member }) => member);
     const by = names.length === 0 ? '' : `, raised by ${formatList(names)}`;
     const text = alarm === 'NOSPACE' ? `etcd rejects writes: NOSPACE alarm${by}` : `${alarm} alarm${by}`;
@@ -108,8 +106,8 @@ function alarms(facts: DoctorFacts): readonly CheckProblem[] {
 
 function nearQuota({ member, dbBytes, quotaBytes }: EtcdFacts): readonly CheckProblem[] {
   if (dbBytes === null || quotaBytes === null || dbBytes < nearlyFullRatio * quotaBytes) return [];
-  const part = Math.floor((100 * dbBytes) / quotaBytes);
-  const text = `the database uses ${formatBytes(dbBytes)}, ${part} % of its ${formatBytes(quotaBytes)} quota`;
+  const percent = Math.floor((100 * dbBytes) / quotaBytes);
+  const text = `the database uses ${formatBytes(dbBytes)}, ${percent} % of its ${formatBytes(quotaBytes)} quota`;
   return [{ level: 'warning', subject: member, text, how: 'GET /metrics: etcd_server_quota_backend_bytes' }];
 }
 

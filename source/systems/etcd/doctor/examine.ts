@@ -18,14 +18,14 @@ const minFsyncSamples = 100;
 export async function readEtcdFacts(
   examined: ExaminedMember,
   now: number,
-  unread: ReadFailures,
+  readFailures: ReadFailures,
 ): Promise<EtcdFacts | null> {
   const { access, details, engine } = examined;
   const { name } = access.member;
   const [status, metrics, device] = await Promise.all([
-    unread.attempt(`Status of ${name}`, () => readStatus(access)),
-    unread.attempt(`Metrics of ${name}`, () => readMetrics(access)),
-    details && unread.attempt(`Data disk of ${name}`, () => readDevice(engine, details)),
+    readFailures.attempt(`Status of ${name}`, () => readStatus(access)),
+    readFailures.attempt(`Metrics of ${name}`, () => readMetrics(access)),
+    details && readFailures.attempt(`Data disk of ${name}`, () => readDevice(engine, details)),
   ]);
   if (status === null && metrics === null) return null;
   return {

@@ -20,13 +20,8 @@ export function openEtcdLedgerStore(access: readonly MemberAccess[], run: string
   const prefix = `paws-top/ledger/${run}/`;
   const range = etcdPrefixRange(prefix);
 
-  const send = async (
-    connection: MemberAccess,
-    path: string,
-    body: UnknownRecord,
-    timeoutMs = ledgerRequestTimeoutMs,
-  ) => {
-    const gateway = openEtcdGateway(connection);
+  const send = async (target: MemberAccess, path: string, body: UnknownRecord, timeoutMs = ledgerRequestTimeoutMs) => {
+    const gateway = openEtcdGateway(target);
     try {
       return await gateway.call(path, body, timeoutMs);
     } catch (error) {

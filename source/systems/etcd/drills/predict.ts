@@ -14,7 +14,6 @@ import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
 /** etcd's default election timeout (etcd server/embed/config.go), in ms. */
 export const defaultElectionTimeoutMs = 1_000;
 
-/** `leader` is the fault on the leader; `hasQuorum` is true if a quorum remains. */
 type Impact = {
   readonly leaderFault: Fault | null;
   readonly hasQuorum: boolean;
@@ -22,7 +21,6 @@ type Impact = {
   readonly needed: number;
 };
 
-/** Describes how a drill's faults affect etcd's leader and quorum. */
 export function assessEtcdFaultImpact({ faultedMembers, stackState }: PredictionInput): Impact {
   const etcd = stackState.report.etcd;
   const lost = faultedMembers.filter(({ fault, system }) => system === 'etcd' && makesMemberUnavailable(fault));
@@ -40,36 +38,30 @@ export function etcdElectionStep(electionMs: number): PredictionStep {
 }
 
 /** The step in which restarted members elect a leader after a quorum loss. */
-export const etcdReelectionStep = (electionMs: number): PredictionStep =>
-  predictionStep(
-    0,
-    3 * electionMs + 500,
-    `then etcd elects a leader within ${formatSecondsRange(3 * electionMs + 500)}`,
-  );
+export function etcdReelectionStep(electionMs: number): PredictionStep {
+  const maxMs = 3 * electionMs + 500;
+  return predictionStep(0, maxMs, `then etcd elects a leader within ${formatSecondsRange(maxMs)}`);
+}
 
-/** Predicts the downtime of writes to etcd. */
 export function predictEtcdDowntime(scenario: PredictionInput): DowntimePrediction {
   const { faultedMembers, facts } = scenario;
   const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
   const { leaderFault, hasQuorum, remaining, needed } = assessEtcdFaultImpact(scenario);
   if (!hasQuorum) {
-    const short = `etcd loses its quorum (${remaining} left, ${needed} required) and rejects writes`;
-    return sumPredictionSteps([
-      predictionStep(0, 0, short),
-      healingPredictionStep(scenario),
-      etcdReelectionStep(etcdElectionMs),
-    ]);
+    const loss = predictionStep(
+      0,
+      0,
+      `etcd loses its quorum (${remaining} left, ${needed} required) and rejects writes`,
+    );
+    return sumPredictionSteps([loss, healingPredictionStep(scenario), etcdReelectionStep(etcdElectionMs)]);
   }
   if (leaderFault?.kind === 'stop' || leaderFault?.kind === 'restart') {
-    return sumPredictionSteps([
-      predictionStep(0, etcdElectionMs, 'the etcd leader transfers leadership before it stops'),
-    ]);
+    const transfer = predictionStep(0, etcdElectionMs, 'the etcd leader transfers leadership before it stops');
+    return sumPredictionSteps([transfer]);
   }
   if (leaderFault !== null) {
-    const late = causesPeerTimeouts(leaderFault)
-      ? [predictionStep(0, 500, 'clients time out and try another member')]
-      : [];
-    return sumPredictionSteps([etcdElectionStep(etcdElectionMs), ...late]);
+    const retry = predictionStep(0, 500, 'clients time out and try another member');
+    return sumPredictionSteps([etcdElectionStep(etcdElectionMs), ...(causesPeerTimeouts(leaderFault) ? [retry] : [])]);
   }
   if (faultedMembers.some(({ fault }) => fault.kind === 'etcd-move-leader')) {
     return predictNoDowntime('leadership is transferred within one or two heartbeats, without an election timeout');

@@ -33,8 +33,8 @@ export function openGrpcChannel(endpoint: Endpoint, tls: Tls): ManagedGrpcChanne
   const host = endpoint.host.includes(':') ? `[${endpoint.host}]` : endpoint.host;
   const channelCredentials = credentials.createInsecure();
   const create = channelCredentials._createSecureConnector.bind(channelCredentials);
-  channelCredentials._createSecureConnector = (...given) => ({
-    ...create(...given),
+  channelCredentials._createSecureConnector = (...args) => ({
+    ...create(...args),
     // Without this, grpc-js reconnects once more after the channel is closed.
     waitForReady: () => (closed ? Promise.reject(new Error('closed')) : Promise.resolve()),
     async connect(socket) {

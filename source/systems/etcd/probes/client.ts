@@ -49,7 +49,7 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
       }
       return { ...parseEtcdStatus(status, subject), roster };
     },
-    classifyError: (error) => explain(error, subject),
+    classifyError: (error) => classifyGrpcError(error, subject),
   });
 }
 
@@ -135,7 +135,7 @@ const sendToken =
   };
 
 /** Classifies a gRPC error by its message and class, which are all that etcd3 preserves. */
-function explain(error: unknown, subject: string): StackError | null {
+function classifyGrpcError(error: unknown, subject: string): StackError | null {
   const text = messageOf(error);
   if (error instanceof GRPCDeadlineExceededError) return createProbeError('timeout', subject, error);
   if (/user name is empty/.test(text)) return missingPasswordError(subject, error);

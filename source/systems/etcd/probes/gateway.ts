@@ -11,7 +11,7 @@ import { gatewayErrorText, toGatewayError } from './responses.ts';
 export type EtcdGateway = {
   readonly subject: string;
   /** Sends one request, such as `/v3/kv/range`, with a timeout. @throws StackError with etcd's own message */
-  call(path: string, body: unknown, deadlineMs: number): Promise<UnknownRecord>;
+  call(path: string, body: unknown, timeoutMs: number): Promise<UnknownRecord>;
   /**
    * Watches keys and passes each message, `{ header, events? }`, including the `created` one, to `onMessage`. Resolves
    * when etcd ends the watch. @throws StackError, or the socket error
@@ -40,9 +40,9 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
   const closing = new AbortController();
   const client = openJsonClient(endpoint, tls, subject, () => currentToken);
 
-  async function post(path: string, body: unknown, deadlineMs: number): Promise<HttpJsonResponse> {
+  async function post(path: string, body: unknown, timeoutMs: number): Promise<HttpJsonResponse> {
     const expired = new AbortController();
-    const waitMs = Math.round(deadlineMs * timeoutMultiplier());
+    const waitMs = Math.round(timeoutMs * timeoutMultiplier());
     const stop = countdown(waitMs, () => expired.abort());
     try {
       return await client.post(path, body, AbortSignal.any([expired.signal, closing.signal]));
@@ -55,18 +55,18 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
   }
 
   /** Returns an auth token, or null if there are no credentials or authentication is disabled. */
-  async function authenticate(deadlineMs: number): Promise<string | null> {
+  async function authenticate(timeoutMs: number): Promise<string | null> {
     const { username, password } = credentials;
     if (username === null || password === null) return null;
-    const { status, body } = await post('/v3/auth/authenticate', { name: username, password }, deadlineMs);
+    const { status, body } = await post('/v3/auth/authenticate', { name: username, password }, timeoutMs);
     if (status === 200) return stringOrEmpty(recordOrEmpty(body).token);
     if (/not enabled/.test(gatewayErrorText(body))) return null;
     throw createProbeError('unauthorized', subject);
   }
 
   /** Runs a request after authenticating. A rejected token is discarded, so that the next request fetches a new one. */
-  async function withToken<T>(deadlineMs: number, send: () => Promise<T>): Promise<T> {
-    token ??= authenticate(deadlineMs);
+  async function withToken<T>(timeoutMs: number, send: () => Promise<T>): Promise<T> {
+    token ??= authenticate(timeoutMs);
     currentToken = await token.catch((error: unknown) => {
       token = null;
       throw error;
@@ -81,9 +81,9 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
 
   return {
     subject,
-    call: (path, body, deadlineMs) =>
-      withToken(deadlineMs, async () => {
-        const answer = await post(path, body, deadlineMs);
+    call: (path, body, timeoutMs) =>
+      withToken(timeoutMs, async () => {
+        const answer = await post(path, body, timeoutMs);
         if (answer.status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
         if (answer.status === 200) return recordOrEmpty(answer.body);
         throw toGatewayError(answer.body, subject);
@@ -113,7 +113,6 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
 export const toBase64 = (text: string): string => Buffer.from(text).toString('base64');
 export const fromBase64 = (value: unknown): string => Buffer.from(stringOrEmpty(value), 'base64').toString();
 
-/** Returns the range of all keys with this prefix. */
 export function etcdPrefixRange(prefix: string): EtcdRange {
   const end = Buffer.from(prefix);
   end[end.length - 1] = (end.at(-1) ?? 0) + 1;

@@ -11,15 +11,15 @@ import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus, toGatewayEr
  * alarm API, so alarms come from the status. The JSON gateway (on by default) needs half the CPU time of gRPC and 18 MB
  * less memory; gRPC is used if the gateway is disabled or if credentials or TLS are required.
  */
-export function openEtcdProbe(access: MemberAccess, deadlineMs: number): Probe<EtcdProbeResult> {
+export function openEtcdProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdProbeResult> {
   const plain = !access.tls && access.credentials.password === null;
-  let probe: Probe<EtcdProbeResult> | null = plain ? openGatewayProbe(access, deadlineMs) : null;
+  let probe: Probe<EtcdProbeResult> | null = plain ? openGatewayProbe(access, timeoutMs) : null;
   let usesGateway = plain;
   let closed = false;
 
   const openGrpcProbe = async (): Promise<Probe<EtcdProbeResult>> => {
     const { openEtcdGrpcProbe } = await import('./client.ts');
-    const opened = openEtcdGrpcProbe(access, deadlineMs);
+    const opened = openEtcdGrpcProbe(access, timeoutMs);
     if (closed) opened.close();
     return opened;
   };
@@ -46,7 +46,7 @@ export function openEtcdProbe(access: MemberAccess, deadlineMs: number): Probe<E
   };
 }
 
-function openGatewayProbe(access: MemberAccess, deadlineMs: number): Probe<EtcdProbeResult> {
+function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdProbeResult> {
   const subject = formatMemberLabel(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
   let memberListFetchedAt = Number.NEGATIVE_INFINITY;
@@ -54,7 +54,7 @@ function openGatewayProbe(access: MemberAccess, deadlineMs: number): Probe<EtcdP
   return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
-    timeoutMs: deadlineMs,
+    timeoutMs,
     open: (endpoint) => openJsonClient(endpoint, false, subject),
     async query(client) {
       const startedAt = performance.now();
@@ -62,9 +62,9 @@ function openGatewayProbe(access: MemberAccess, deadlineMs: number): Probe<EtcdP
       if (status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
       if (status !== 200) throw toGatewayError(body, subject);
       if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
-        const timeoutMs = Math.max(10, Math.floor(0.8 * deadlineMs - (performance.now() - startedAt)));
-        const list = client.post('/v3/cluster/member/list', { linearizable: false }, AbortSignal.timeout(timeoutMs));
-        const answer = await nullOnFailure(list, timeoutMs);
+        const remainingMs = Math.max(10, Math.floor(0.8 * timeoutMs - (performance.now() - startedAt)));
+        const list = client.post('/v3/cluster/member/list', { linearizable: false }, AbortSignal.timeout(remainingMs));
+        const answer = await nullOnFailure(list, remainingMs);
         roster = answer?.status === 200 ? parseEtcdMemberList(answer.body) : answer === null ? roster : null;
         memberListFetchedAt = performance.now();
       }

@@ -5,10 +5,9 @@ import type { EtcdGateway, EtcdRange } from './gateway.ts';
 
 const reopenMs = 250;
 
-/** A key range watched on several members at once. All events up to the revision `deliveredRevision` have been delivered. */
+/** A key range watched on several members at once. All events up to `deliveredRevision` have been delivered. */
 export type WatchedRange = EtcdRange & {
   deliveredRevision: bigint;
-  /** Number of open watches. */
   openWatchCount: number;
   /** When the last open watch ended, in monotonic ms; null if one is open or none has been opened yet. */
   lostAt: number | null;
@@ -20,7 +19,6 @@ export type RangeWatchOptions = {
   readonly gateway: EtcdGateway;
   readonly range: WatchedRange;
   readonly signal: AbortSignal;
-  /** Maximum delay before a retry. */
   readonly maxRetryDelayMs: number;
   readonly onEvent: (event: UnknownRecord, at: number, lateSince: number | undefined) => void;
   /** Called when the watch opens. `brokenAt` is when it was interrupted, in monotonic ms; null on the first open. */
@@ -68,11 +66,8 @@ export async function watchRangeWithRetry(options: RangeWatchOptions): Promise<v
         const revision = BigInt(stringOrEmpty(recordOrEmpty(event.kv).mod_revision) || '0');
         if (revision <= floor) continue;
         range.deliveredRevision = maxRevision(range.deliveredRevision, revision);
-        onEvent(
-          event,
-          at,
-          range.unwatched !== null && revision <= range.unwatched.until ? range.unwatched.since : undefined,
-        );
+        const { unwatched } = range;
+        onEvent(event, at, unwatched !== null && revision <= unwatched.until ? unwatched.since : undefined);
       }
       // A progress notification means that everything up to its revision was delivered. A `created` message does not.
       if (events.length === 0 && result.created !== true) {

@@ -23,7 +23,7 @@ export async function watchEtcdLeader(
   access: readonly MemberAccess[],
   emit: (push: PushNotification) => void,
 ): Promise<LeaderKeyWatch> {
-  const etcd = etcdOf(access);
+  const etcd = reachableEtcdMembers(access);
   const reader = createEtcdElectionTracker(namesOf(etcd), emit);
   const polls = etcd.map((connection) => poll(openEtcdGateway(connection), connection.member.name, reader));
   await Promise.all(polls.map(({ first }) => first));
@@ -34,15 +34,15 @@ export async function watchEtcdLeader(
   };
 }
 
-const etcdOf = (access: readonly MemberAccess[]): readonly MemberAccess[] =>
+const reachableEtcdMembers = (access: readonly MemberAccess[]): readonly MemberAccess[] =>
   access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
 const namesOf = (access: readonly MemberAccess[]): readonly string[] => access.map(({ member }) => member.name);
 
 const fastPollDurationMs = 5_000;
 
 /**
- * A cheaper `watchEtcdLeader` for continuous monitoring: it polls fast only for 5 s after `pollFaster` signals a possible change,
- * and once when the members change. The regular one-second poll covers the time in between.
+ * A cheaper `watchEtcdLeader` for continuous monitoring: it polls fast only for 5 s after `pollFaster` signals a
+ * possible change, and once when the members change. The regular one-second poll covers the time in between.
  */
 export function watchEtcdLeaderOnDemand(emit: (push: PushNotification) => void) {
   let etcd: readonly MemberAccess[] = [];
@@ -65,7 +65,7 @@ export function watchEtcdLeaderOnDemand(emit: (push: PushNotification) => void) 
   return {
     pollFaster,
     follow(access: readonly MemberAccess[]): void {
-      const found = etcdOf(access);
+      const found = reachableEtcdMembers(access);
       if (JSON.stringify(found) === JSON.stringify(etcd)) return;
       const same = namesOf(found).join() === namesOf(etcd).join();
       etcd = found;
@@ -107,7 +107,7 @@ function poll(gateway: EtcdGateway, name: string, read: StatusReader) {
 
 /**
  * Turns status responses into signals. `detected`: a responding member has no leader or a different one. `elected`: a
- * majority of all members agree on a leader in a later term. A member that does not respond counts for no leader.
+ * majority of all members agree on a leader in a later term. A member that does not respond casts no vote.
  */
 export function createEtcdElectionTracker(names: readonly string[], emit: (push: PushNotification) => void) {
   const latest = new Map<string, EtcdLeaderResponse | null>();

@@ -8,9 +8,13 @@ import { openRedisSession } from '../probes/session.ts';
 
 const timeoutMs = 3_000;
 
-async function sendCommand(means: ActionDependencies, target: ActionTarget, command: RedisCommand): Promise<unknown> {
+async function sendCommand(
+  dependencies: ActionDependencies,
+  target: ActionTarget,
+  command: RedisCommand,
+): Promise<unknown> {
   const name = target.member ?? target.name;
-  const access = (await means.access()).find(({ member }) => member.system === 'redis' && member.name === name);
+  const access = (await dependencies.access()).find(({ member }) => member.system === 'redis' && member.name === name);
   if (access === undefined) throw new StackError('precondition.member-gone', `${target.name} no longer exists`);
   const session = openRedisSession(access, timeoutMs);
   return (await session.send(command).finally(session.close))[0];

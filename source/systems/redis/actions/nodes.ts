@@ -27,12 +27,12 @@ export type RedisNodeHandles = {
 
 /** Creates a session for every Redis server and Sentinel. The sessions connect on first use. */
 export function openRedisNodes(access: readonly MemberAccess[]): RedisNodeHandles {
-  const of = (system: 'redis' | 'sentinel'): readonly RedisNodeHandle[] =>
+  const open = (system: 'redis' | 'sentinel'): readonly RedisNodeHandle[] =>
     access
       .filter(({ member }) => member.system === system)
-      .map((one) => ({ member: one.member, access: one, session: openRedisSession(one, timeoutMs) }));
-  const redis = of('redis');
-  const sentinels = of('sentinel');
+      .map((target) => ({ member: target.member, access: target, session: openRedisSession(target, timeoutMs) }));
+  const redis = open('redis');
+  const sentinels = open('sentinel');
   return {
     redis,
     sentinels,
@@ -48,7 +48,7 @@ export async function excludeUnresponsiveRedis(access: readonly MemberAccess[]):
   try {
     const answers = await Promise.allSettled(nodes.redis.map((node) => retryOnce(() => readReplicationStatus(node))));
     const unresponsive = nodes.redis.filter((_, index) => answers[index]?.status === 'rejected');
-    return access.filter((one) => !unresponsive.some((node) => node.access === one));
+    return access.filter((target) => !unresponsive.some((node) => node.access === target));
   } finally {
     nodes.close();
   }
@@ -104,12 +104,8 @@ export async function readSentinelReplicas({ session }: RedisNodeHandle, masterN
 export async function readSentinelMasterAddress({ session }: RedisNodeHandle, masterName: string) {
   const [reply] = await session.send(['sentinel', 'get-master-addr-by-name', masterName]);
   const [ip, port] = Array.isArray(reply) ? reply.map(String) : [];
-  if (ip === undefined || port === undefined)
-    throw new StackError(
-      'rejected.unknown-master',
-      `${session.subject} does not monitor a master named "${masterName}"`,
-    );
-  return { ip, port };
+  if (ip !== undefined && port !== undefined) return { ip, port };
+  throw new StackError('rejected.unknown-master', `${session.subject} does not monitor a master named "${masterName}"`);
 }
 
 /** Whether this Sentinel is currently running a failover. @throws StackError */
@@ -123,11 +119,7 @@ async function masterFields({ session }: RedisNodeHandle, masterName: string): P
   return redisReplyToObject(reply);
 }
 
-/** Finds the node for an address reported by a Sentinel. */
-export function findNodeByAddress(
-  nodes: readonly RedisNodeHandle[],
-  { ip, port }: RedisAddress,
-): RedisNodeHandle | null {
+export function findNodeByAddress(nodes: readonly RedisNodeHandle[], { ip, port }: RedisAddress) {
   const members = nodes.map((node) => node.member);
   const member = findMemberByAddress(members, `${ip.includes(':') ? `[${ip}]` : ip}:${port}`);
   return nodes.find((node) => node.member === member) ?? null;

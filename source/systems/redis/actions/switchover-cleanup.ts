@@ -17,11 +17,12 @@ import {
   setReplicaPriority,
 } from './nodes.ts';
 
+type Priorities = readonly { readonly member: string; readonly priority: number }[];
 /** The journal's undo entry for the temporary changes made by a planned switchover. */
 export type RedisSwitchoverUndo = {
   readonly op: 'redis-settle';
   readonly name: string;
-  readonly priorities: readonly { readonly member: string; readonly priority: number }[];
+  readonly priorities: Priorities;
 };
 
 /** Builds the undo entry from each Redis server's `replica-priority`. @throws StackError if a server does not answer */
@@ -34,9 +35,7 @@ export async function createRedisSwitchoverUndo(access: readonly MemberAccess[])
   }
 }
 
-export async function readReplicaPriorities(
-  redis: readonly RedisNodeHandle[],
-): Promise<RedisSwitchoverUndo['priorities']> {
+export async function readReplicaPriorities(redis: readonly RedisNodeHandle[]): Promise<Priorities> {
   return Promise.all(
     redis.map(async (node) => ({
       member: node.member.name,
@@ -68,7 +67,7 @@ export async function cleanUpRedisSwitchover(undo: RedisSwitchoverUndo, access: 
 /** Restores priorities and returns one message per change. @throws StackError for the first failure, after trying all */
 export async function restoreReplicaPriorities(
   redis: readonly RedisNodeHandle[],
-  priorities: RedisSwitchoverUndo['priorities'],
+  priorities: Priorities,
 ): Promise<readonly string[]> {
   const results = await Promise.allSettled(
     priorities.map(async ({ member, priority }) => {
@@ -76,12 +75,9 @@ export async function restoreReplicaPriorities(
       if (node === undefined || (await readReplicaPriority(node)) === priority) return null; // removed or unchanged
       await setReplicaPriority(node, priority);
       const now = await readReplicaPriority(node);
-      if (now !== priority)
-        throw new StackError(
-          'rejected.not-restored',
-          `cannot restore replica-priority ${priority} on ${member}: it is ${now}`,
-        );
-      return `replica-priority of ${member} restored to ${priority}`;
+      if (now === priority) return `replica-priority of ${member} restored to ${priority}`;
+      const message = `cannot restore replica-priority ${priority} on ${member}: it is ${now}`;
+      throw new StackError('rejected.not-restored', message);
     }),
   );
   const failed = results.find((result) => result.status === 'rejected');

@@ -18,7 +18,7 @@ import {
 import { findRedisMasters, readReplicaPriorities, restoreReplicaPriorities } from './switchover-cleanup.ts';
 
 /** A Sentinel asks a replica for its INFO every 10 s (redis src/sentinel.c, sentinel_info_period). */
-const sentinelRefreshTimeoutMs = 15_000;
+const refreshTimeoutMs = 15_000;
 const catchUpTimeoutMs = 1_500;
 const promotionTimeoutMs = 4_000;
 const convergenceTimeoutMs = 20_000;
@@ -92,10 +92,8 @@ async function planFor(nodes: RedisNodeHandles, named: string | null, candidate:
   if (master === undefined) throw new StackError('rejected.no-leader', 'no responding Redis node is a master');
   if (more.length > 0) {
     const names = [master, ...more].map(({ member }) => member.name).join(' and ');
-    throw new StackError(
-      'rejected.split-brain',
-      `split brain: ${names} are masters; wait until the Sentinels resolve it`,
-    );
+    const message = `split brain: ${names} are masters; wait until the Sentinels resolve it`;
+    throw new StackError('rejected.split-brain', message);
   }
   const replicas = nodes.redis.filter((node) => !masters.includes(node));
   const statuses = await Promise.all(
@@ -147,12 +145,8 @@ async function makeSentinelPreferTarget(
   for (const node of others)
     await node.session.send(['config', 'set', 'replica-priority', '100']).catch(() => undefined);
   logStep(`replica-priority of ${target.member.name} temporarily set to 1; Sentinels check it every 10 s`);
-  const wait = {
-    intervalMs: 200,
-    timeoutMs: sentinelRefreshTimeoutMs,
-    what: `a Sentinel prefers ${target.member.name}`,
-  };
-  const sentinel = await pollUntil(findPreferringSentinel, wait);
+  const what = `a Sentinel prefers ${target.member.name}`;
+  const sentinel = await pollUntil(findPreferringSentinel, { intervalMs: 200, timeoutMs: refreshTimeoutMs, what });
   logStep(`${sentinel.member.name} now prefers ${target.member.name} as the failover candidate`);
   return sentinel;
 }
@@ -196,7 +190,7 @@ async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogSte
     await releaseClients(master);
     return at;
   } catch (error) {
-    // Once the failover has begun, stay paused: the old master's writes could be lost. `cleanUpRedisSwitchover` cleans up.
+    // Once the failover has begun, writes to the old master could be lost, so `cleanUpRedisSwitchover` unpauses it.
     if (!begun) {
       await master.session.send(['client', 'unpause']).catch(() => undefined); // expires anyway
       logStep(`writes resumed on ${master.member.name}`);
@@ -209,12 +203,8 @@ async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogSte
 async function addressOf({ masterName, target }: Plan, sentinel: RedisNodeHandle): Promise<RedisAddress> {
   const reportedReplicas = await readSentinelReplicas(sentinel, masterName);
   const found = reportedReplicas.find((replica) => findNodeByAddress([target], replica) !== null);
-  if (found === undefined)
-    throw new StackError(
-      'rejected.unknown-replica',
-      `${sentinel.member.name} has not discovered ${target.member.name}`,
-    );
-  return found;
+  if (found !== undefined) return found;
+  throw new StackError('rejected.unknown-replica', `${sentinel.member.name} has not discovered ${target.member.name}`);
 }
 
 /**

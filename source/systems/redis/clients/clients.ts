@@ -19,9 +19,8 @@ export const redisClientQueries: ClientQueries = {
     if (names.length === 0) return [];
     const redis = openRedisSession(access, 500);
     const [known] = await redis.send(['command', 'info', ...names]).finally(redis.close);
-    const writes = names.filter((_, index) =>
-      arrayOrEmpty(arrayOrEmpty(arrayOrEmpty(known)[index])[2]).includes('write'),
-    );
+    const flags = arrayOrEmpty(known).map((info) => arrayOrEmpty(arrayOrEmpty(info)[2]));
+    const writes = names.filter((_, index) => flags[index]?.includes('write'));
     return sessions.filter(({ query }) => writes.includes(query));
   },
 

@@ -13,7 +13,7 @@ const maxKeys = 100;
 const scanSliceMs = 900;
 
 /** Finds the largest keys in all databases of a master. MEMORY USAGE estimates a collection's size from five elements. */
-export const openLargestKeysProbe: OpenProbe<KeyScanResult> = (access, deadlineMs) => {
+export const openLargestKeysProbe: OpenProbe<KeyScanResult> = (access, timeoutMs) => {
   let databases: string[] | null = null;
   let cursor = '0';
   let total = 0;
@@ -54,7 +54,7 @@ export const openLargestKeysProbe: OpenProbe<KeyScanResult> = (access, deadlineM
     cursor = String(next);
   }
 
-  return createRedisProbe(access, scanSliceMs + deadlineMs, async (send) => {
+  return createRedisProbe(access, scanSliceMs + timeoutMs, async (send) => {
     const until = performance.now() + scanSliceMs;
     databases ??= await begin(send);
     for (let [database] = databases; database !== undefined && performance.now() < until; [database] = databases) {

@@ -9,7 +9,7 @@ export type SendRedisCommands = (commands: readonly RedisCommand[]) => Promise<r
 export function createRedisProbe<T>(
   access: MemberAccess,
   timeoutMs: number,
-  ask: (send: SendRedisCommands, subject: string) => Promise<T>,
+  query: (send: SendRedisCommands, subject: string) => Promise<T>,
 ): Probe<T> {
   const subject = formatMemberLabel(access.member.name, access.endpoint);
   return createPersistentProbe({
@@ -18,7 +18,7 @@ export function createRedisProbe<T>(
     timeoutMs,
     open: (endpoint) => openRedisClient(endpoint, access, timeoutMs),
     query: (client) =>
-      ask(async (commands) => {
+      query(async (commands) => {
         const replies = await client.send(commands);
         for (const reply of replies) if (reply instanceof Error) throw reply;
         return replies;

@@ -11,15 +11,13 @@ import { createRedisProbe } from './probe.ts';
 const maxClients = 1_000;
 
 /** Lists the clients of one Redis server, excluding paws-top, Sentinels and replication connections. */
-export const openRedisSessionsProbe: OpenProbe<readonly Session[]> = (access, deadlineMs) =>
-  createRedisProbe(access, deadlineMs, async (send, subject) => {
+export const openRedisSessionsProbe: OpenProbe<readonly Session[]> = (access, timeoutMs) =>
+  createRedisProbe(access, timeoutMs, async (send, subject) => {
     const [info] = await send([['info', 'clients']]);
     const clients = numberOrZero(parseInfoReply(String(info)).get('connected_clients'));
     if (clients > maxClients) {
-      throw new StackError(
-        'rejected.too-many-clients',
-        `${subject} has ${clients} clients; the limit for listing them is ${maxClients}`,
-      );
+      const message = `${subject} has ${clients} clients; the limit for listing them is ${maxClients}`;
+      throw new StackError('rejected.too-many-clients', message);
     }
     return parseRedisClientList(String((await send([['client', 'list']]))[0]));
   });
@@ -28,21 +26,21 @@ export const openRedisSessionsProbe: OpenProbe<readonly Session[]> = (access, de
 export const parseRedisClientList = (text: string): readonly Session[] =>
   text.split('\n').flatMap((line) => {
     const fields = parseKeyValuePairs(line.split(' '), '=');
-    const of = (name: string): string => fields.get(name) ?? '';
-    const flags = of('flags');
-    if (of('id') === '' || isInternalClient(of('name'), flags)) return [];
-    const idle = numberOrZero(of('idle'));
-    const address = of('addr');
-    const command = of('cmd').replace('|', ' ');
+    const field = (name: string): string => fields.get(name) ?? '';
+    const flags = field('flags');
+    if (field('id') === '' || isInternalClient(field('name'), flags)) return [];
+    const idle = numberOrZero(field('idle'));
+    const address = field('addr');
+    const command = field('cmd').replace('|', ' ');
     return [
       {
-        id: of('id'),
-        user: of('user'),
-        database: `db${of('db')}`,
-        application: of('name').slice(0, 200),
+        id: field('id'),
+        user: field('user'),
+        database: `db${field('db')}`,
+        application: field('name').slice(0, 200),
         address: address.startsWith('/') ? null : address.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''),
         port: numberOrZero(address.split(':').at(-1)),
-        ageMs: Math.max(0, numberOrZero(of('age')) - 1) * 1_000,
+        ageMs: Math.max(0, numberOrZero(field('age')) - 1) * 1_000,
         state: flags.includes('x') ? 'idle in transaction' : flags.includes('b') || idle === 0 ? 'active' : 'idle',
         sinceMs: idle * 1_000,
         waits: flags.includes('b') ? command : null,
@@ -56,8 +54,8 @@ export const parseRedisClientList = (text: string): readonly Session[] =>
 const isInternalClient = (name: string, flags: string): boolean =>
   /[SM]/.test(flags) || /^(sentinel-|paws-top$)/.test(name);
 
-export const openSlowLogProbe: OpenProbe<readonly SlowCommand[]> = (access, deadlineMs) =>
-  createRedisProbe(access, deadlineMs, async (send) => parseSlowLog((await send([['slowlog', 'get', '128']]))[0]));
+export const openSlowLogProbe: OpenProbe<readonly SlowCommand[]> = (access, timeoutMs) =>
+  createRedisProbe(access, timeoutMs, async (send) => parseSlowLog((await send([['slowlog', 'get', '128']]))[0]));
 
 /** A SLOWLOG entry holds: ID, time (epoch seconds), duration (microseconds), arguments, client address, client name. */
 export const parseSlowLog = (reply: unknown): readonly SlowCommand[] =>

@@ -78,10 +78,8 @@ function findChangedPasswords({ stackState }: DoctorFacts): readonly CheckProble
     if (problem?.kind !== 'unauthorized' || !/WRONGPASS|invalid password/.test(problem.message)) return [];
     // A node that has never answered may also have been the master.
     const replaced = master !== null && master !== name && value?.role !== 'slave';
-    const dataLossWarning = replaced
-      ? `; if it was master before ${master}, writes that it still accepts will be lost`
-      : '';
-    const text = `the node rejects the password that its container was started with${dataLossWarning}`;
+    const warning = replaced ? `; if it was master before ${master}, writes that it still accepts will be lost` : '';
+    const text = `the node rejects the password that its container was started with${warning}`;
     const fix = `${passwordFix}\ndocker restart ${container}`;
     return [{ level: 'bad', subject: name, text, how: `AUTH: ${problem.message}`, fix }];
   });

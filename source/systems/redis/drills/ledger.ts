@@ -34,11 +34,7 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
   const key = `paws-top:ledger:${run}`;
 
   /** Sends commands to a member over a new connection. Returns null if the member is not a master. */
-  const onMaster = async (
-    target: MemberAccess,
-    commands: readonly RedisCommand[],
-    timeoutMs = ledgerRequestTimeoutMs,
-  ) => {
+  async function onMaster(target: MemberAccess, commands: readonly RedisCommand[], timeoutMs = ledgerRequestTimeoutMs) {
     const subject = formatMemberLabel(target.member.name, target.endpoint);
     const client = openRedisMemberClient(target, timeoutMs);
     try {
@@ -48,8 +44,7 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
     } finally {
       client.close();
     }
-  };
-  /** Runs the commands on the first master that answers, trying the members in order. */
+  }
   const onAnyMaster = async (...commands: RedisCommand[]): Promise<readonly unknown[]> => {
     let last: unknown = null;
     for (const target of access) {
@@ -79,9 +74,9 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
 
   /** Deletes the key on every master, because during a split brain it is unknown which one will remain master. */
   const unlinkOnMasters = async (): Promise<void> => {
-    const pending = await Promise.allSettled(access.map((target) => onMaster(target, [['unlink', key]])));
-    if (pending.some((one) => one.status === 'fulfilled' && one.value !== null)) return;
-    const refused = pending.find((one) => one.status === 'rejected');
+    const results = await Promise.allSettled(access.map((target) => onMaster(target, [['unlink', key]])));
+    if (results.some((result) => result.status === 'fulfilled' && result.value !== null)) return;
+    const refused = results.find((result) => result.status === 'rejected');
     throw refused?.reason ?? noMasterError();
   };
 

@@ -22,32 +22,24 @@ const timerMs = 200;
 /** Predicts the write downtime of Redis with Sentinel during a drill (based on redis src/sentinel.c). */
 export function predictRedisDowntime(input: PredictionInput): DowntimePrediction {
   const { faultedMembers, stackState } = input;
-  const master = faultedMembers.filter(
-    ({ system, name }) => system === 'redis' && name === stackState.report.redis?.master,
-  );
-  const kinds = master.map(({ fault }) => fault.kind);
+  const faulted = faultedMembers.filter(({ system }) => system === 'redis');
+  const masterFaults = faulted.filter(({ name }) => name === stackState.report.redis?.master).map(({ fault }) => fault);
+  const kinds = masterFaults.map(({ kind }) => kind);
   if (kinds.includes('redis-switchover')) {
     const wait = `writes continue for up to ${formatSecondsRange(infoMs)}, until a Sentinel prefers the candidate`;
-    return sumPredictionSteps([
-      predictionStep(0, 2000, `${wait}; then they pause for at most 2 s while it is promoted`),
-    ]);
+    const text = `${wait}; then they pause for at most 2 s while it is promoted`;
+    return sumPredictionSteps([predictionStep(0, 2000, text)]);
   }
   if (kinds.includes('sentinel-failover')) {
     const text = 'a replica is promoted within 2 s without a vote; both masters accept writes for about 10 s';
     return sumPredictionSteps([predictionStep(0, 2000, `${text}, until the old one is demoted`)]);
   }
-  const fault = master.map((one) => one.fault).find(triggersFailover);
-  if (fault === undefined) {
-    const faulted = faultedMembers.filter(({ system }) => system === 'redis');
+  const fault = masterFaults.find(triggersFailover);
+  if (fault === undefined)
     return predictNetworkFaults(faulted, 'answers') ?? predictNoDowntime(noDowntimeReason(input));
-  }
-  if (!canElect(input)) {
-    return sumPredictionSteps([
-      predictionStep(0, 0, 'too few Sentinels or replicas remain to fail over'),
-      healingPredictionStep(input),
-    ]);
-  }
-  return predictFailover(fault, input);
+  if (canElect(input)) return predictFailover(fault, input);
+  const noFailover = predictionStep(0, 0, 'too few Sentinels or replicas remain to fail over');
+  return sumPredictionSteps([noFailover, healingPredictionStep(input)]);
 }
 
 /** Whether the fault hides the master from the Sentinels. A master cut off only from its replicas remains master. */
@@ -76,7 +68,7 @@ function predictFailover(fault: Fault, { stackState }: PredictionInput): Downtim
 /** Whether at least one replica and a majority of the Sentinels survive the faults. */
 function canElect({ faultedMembers, stackState: { report } }: PredictionInput): boolean {
   const lostOf = (system: 'redis' | 'sentinel') =>
-    faultedMembers.filter((one) => one.system === system && makesMemberUnavailable(one.fault)).length;
+    faultedMembers.filter((member) => member.system === system && makesMemberUnavailable(member.fault)).length;
   const { sentinel, redis } = report;
   if (sentinel === null || redis === null) return false;
   const left = sentinel.quorum.healthy - lostOf('sentinel');

@@ -20,11 +20,8 @@ export type RedisClient = ProbeConnection & {
  * Opens one connection to a Redis server or Sentinel. The ioredis features that would hide an outage (queueing,
  * resending, retrying, reconnecting) are disabled. RESP2 is sufficient here and saves the HELLO command.
  */
-export function openRedisClient(
-  endpoint: Endpoint,
-  { tls, credentials }: MemberAccess,
-  timeoutMs: number,
-): RedisClient {
+export function openRedisClient(endpoint: Endpoint, access: MemberAccess, timeoutMs: number): RedisClient {
+  const { tls, credentials } = access;
   let lastError: Error | null = null;
   let connected: Promise<void> | null = null;
   const redis = new Redis({
@@ -119,7 +116,6 @@ export function translateRedisError(error: unknown, subject: string): StackError
   return socketFailure(subject, error);
 }
 
-/** Parses an INFO reply into its keys and values. */
 export function parseInfoReply(text: string): ReadonlyMap<string, string> {
   const lines = text.split('\r\n').filter((line) => line !== '' && !line.startsWith('#'));
   return parseKeyValuePairs(lines, ':');

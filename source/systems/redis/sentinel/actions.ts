@@ -15,8 +15,8 @@ const noMasterName = 'no Sentinel reports a monitored master';
 const masterNameOf = ({ report }: StackState): string | null => report.redis?.masterName ?? null;
 
 /** Returns the Sentinel's CKQUORUM reply. @throws StackError with the Sentinel's message if a failover is not possible */
-async function checkQuorum(means: ActionDependencies, name: string, masterName: string): Promise<string> {
-  const session = openRedisSession(await findMemberAccess(means, 'sentinel', name), queryTimeoutMs);
+async function checkQuorum(dependencies: ActionDependencies, name: string, masterName: string): Promise<string> {
+  const session = openRedisSession(await findMemberAccess(dependencies, 'sentinel', name), queryTimeoutMs);
   return stringOrEmpty((await session.send(['sentinel', 'ckquorum', masterName]).finally(session.close))[0]);
 }
 
@@ -27,12 +27,11 @@ const reset: Action = {
   description:
     'Makes each Sentinel in turn rediscover the replicas and the other Sentinels, which removes those that no longer exist.',
   danger: 'disrupts',
-  unavailable(_target, seen) {
-    if (masterNameOf(seen) === null) return noMasterName;
-    if (seen.report.sentinel?.tilt) return 'a Sentinel is in TILT mode: wait 30 s';
-    return seen.report.redis?.master == null
-      ? 'Redis has no master, so a reset Sentinel could not find the replicas'
-      : null;
+  unavailable(_target, state) {
+    if (masterNameOf(state) === null) return noMasterName;
+    if (state.report.sentinel?.tilt) return 'a Sentinel is in TILT mode: wait 30 s';
+    const hasMaster = state.report.redis?.master != null;
+    return hasMaster ? null : 'Redis has no master, so a reset Sentinel could not find the replicas';
   },
   async preview({ stackState }) {
     const name = masterNameOf(stackState);
@@ -58,7 +57,7 @@ const ckquorum: Action = {
   label: 'Check quorum',
   description: 'Asks each Sentinel whether it can reach enough Sentinels to fail over.',
   danger: 'safe',
-  unavailable: (_target, seen) => (masterNameOf(seen) === null ? noMasterName : null),
+  unavailable: (_target, state) => (masterNameOf(state) === null ? noMasterName : null),
   preview: async ({ stackState }) =>
     createActionPreview({
       effects: ['Nothing is changed.'],
@@ -79,12 +78,9 @@ const ckquorum: Action = {
       });
       log(`${name}: ${reply}`);
     }
-    if (failed.length > 0)
-      throw new StackError(
-        'rejected.no-quorum',
-        `quorum check failed on ${formatList(failed)}: a failover would not be possible`,
-      );
-    return `${formatList(names)} can fail over: enough Sentinels are reachable`;
+    if (failed.length === 0) return `${formatList(names)} can fail over: enough Sentinels are reachable`;
+    const message = `quorum check failed on ${formatList(failed)}: a failover would not be possible`;
+    throw new StackError('rejected.no-quorum', message);
   },
 };
 

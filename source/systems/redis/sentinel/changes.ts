@@ -12,7 +12,8 @@ import {
 
 /** Lists changes in the Sentinels' view of the master (identity, s_down, o_down) and in their ability to fail over. */
 export function diffSentinelReports(old: SentinelReport, now: SentinelReport): ChangeEvent[] {
-  const changed = pairRowsByName(old.members, now.members).filter(({ is }) => is.reading === 'ok');
+  const responding = pairRowsByName(old.members, now.members).filter(({ is }) => is.reading === 'ok');
+  const sameMaster = responding.filter(({ was, is }) => was.masterSeen === is.masterSeen);
   const viewsOf = (report: SentinelReport) =>
     report.members.flatMap((row) =>
       row.reading === 'ok' && row.masterSeen !== null ? [[row.name, row.masterSeen] as const] : [],
@@ -20,9 +21,7 @@ export function diffSentinelReports(old: SentinelReport, now: SentinelReport): C
   const events: ChangeEvent[] = [];
   for (const flag of ['sdown', 'odown'] as const) {
     for (const isSet of [true, false]) {
-      const rows = changed.filter(
-        ({ was, is }) => is[flag] === isSet && was[flag] === !isSet && was.masterSeen === is.masterSeen,
-      );
+      const rows = sameMaster.filter(({ was, is }) => is[flag] === isSet && was[flag] === !isSet);
       const [master, names] = [rows[0]?.is.masterSeen, rows.map(({ is }) => is.name)];
       if (master != null) events.push(masterDownFlagEvent(flag, isSet, master, names));
     }
@@ -31,7 +30,7 @@ export function diffSentinelReports(old: SentinelReport, now: SentinelReport): C
   const disagreement = describeSentinelDisagreement(viewsOf(now));
   if (first !== undefined && disagreement !== describeSentinelDisagreement(viewsOf(old)))
     events.push(masterAgreementEvent(disagreement, first[1]));
-  for (const { was, is } of changed)
+  for (const { was, is } of responding)
     if (was.tilt !== is.tilt && was.tilt !== null) events.push(sentinelTiltEvent(is.name, is.tilt === true));
   const lostText = `too few Sentinels to fail over · ${now.quorum.healthy}/${now.quorum.size}`;
   if (old.verdict !== 'down' && now.verdict === 'down')

@@ -57,13 +57,12 @@ export const sentinelVoteChecks: readonly DoctorCheck[] = [
   },
 ];
 
-type Monitored = SentinelFacts['monitors'][number];
-type MonitorView = Monitored & { readonly member: string };
+type MonitorView = SentinelFacts['monitors'][number] & { readonly member: string };
 
 /** Groups the Sentinels' views by the name of the monitored master. */
 function byMaster(sentinel: readonly SentinelFacts[]): readonly (readonly [string, readonly MonitorView[]])[] {
   const views = sentinel.flatMap(({ member, monitors }) => monitors.map((monitored) => ({ ...monitored, member })));
-  return Object.entries(Object.groupBy(views, ({ name }) => name)).map(([name, of]) => [name, of ?? []] as const);
+  return Object.entries(Object.groupBy(views, ({ name }) => name)).map(([name, group = []]) => [name, group] as const);
 }
 
 const maxVoters = (views: readonly MonitorView[]): number => Math.max(...views.map(({ voters }) => voters));

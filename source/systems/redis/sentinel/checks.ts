@@ -110,12 +110,8 @@ function findHostnameUse(sentinel: SentinelFacts): readonly CheckProblem[] {
   return [{ level: 'warning', subject: member, text, how: `SENTINEL CONFIG GET ${setting} returns yes` }];
 }
 
-function findEphemeralConfig({
-  member,
-  configFile,
-  isConfigPersistent,
-  isConfigSingleFileMount,
-}: SentinelFacts): CheckProblem[] {
+function findEphemeralConfig(sentinel: SentinelFacts): readonly CheckProblem[] {
+  const { member, configFile, isConfigPersistent, isConfigSingleFileMount } = sentinel;
   if (isConfigPersistent !== false || isConfigSingleFileMount) return [];
   const text = `the configuration file ${configFile} is lost when the container is recreated`;
   return [{ level: 'bad', subject: member, text, how: 'INFO server: config_file, and the mounts of its container' }];
@@ -180,9 +176,9 @@ function findMasterDisagreement(facts: DoctorFacts): readonly CheckProblem[] {
   const views = probeResultsOf(facts, 'sentinel').flatMap(({ member, status }) =>
     status.masters.map(({ name, address }) => ({ member, name, master: memberNameAt(address) })),
   );
-  return Object.entries(Object.groupBy(views, ({ name }) => name)).flatMap(([name, of = []]) => {
-    const common = mostFrequent(of.map(({ master }) => master))?.value;
-    const others = of.filter(({ master }) => master !== common);
+  return Object.entries(Object.groupBy(views, ({ name }) => name)).flatMap(([name, group = []]) => {
+    const common = mostFrequent(group.map(({ master }) => master))?.value;
+    const others = group.filter(({ master }) => master !== common);
     if (others.length === 0) return [];
     const each = others.map(({ member, master }) => `${member} reports ${master}`);
     const text = `the Sentinels disagree about the master of ${name}: ${formatList(each)}, the others report ${common}`;

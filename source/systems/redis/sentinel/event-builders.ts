@@ -14,10 +14,8 @@ export function describeSentinelDisagreement(
 ): string | null {
   const groupsByMaster = Map.groupBy(views, ([, master]) => master);
   if (groupsByMaster.size < 2) return null;
-  const majority = mostFrequent(views.map(([, master]) => master));
-  const [best, ...others] = [...groupsByMaster].toSorted(
-    ([a], [b]) => Number(b === majority?.value) - Number(a === majority?.value),
-  );
+  const majority = mostFrequent(views.map(([, master]) => master))?.value;
+  const [best, ...others] = [...groupsByMaster].toSorted(([a], [b]) => Number(b === majority) - Number(a === majority));
   const dissents = others.map(([master, group]) => {
     const names = group.map(([sentinel]) => sentinel);
     return `${formatList(names)} ${names.length > 1 ? 'say' : 'says'} ${master}`;
@@ -38,15 +36,10 @@ export const newMasterEvent = (master: string, previous: string | null): ChangeE
   implies: ['sdown', 'odown'].map((flag) => ({ topic: `sentinel.${flag}.${master}`, value: 'no' })),
 });
 
-export function masterDownFlagEvent(
-  flag: SentinelDownFlag,
-  isSet: boolean,
-  master: string,
-  sentinels: readonly string[],
-) {
-  const text = `${master} ${isSet ? '' : 'no longer '}marked down (${flag[0]}_down) by ${formatList(sentinels)}`;
+export function masterDownFlagEvent(flag: SentinelDownFlag, isSet: boolean, master: string, by: readonly string[]) {
+  const text = `${master} ${isSet ? '' : 'no longer '}marked down (${flag[0]}_down) by ${formatList(by)}`;
   const event = createDifference(`sentinel.${flag}${isSet ? '' : '-cleared'}`, isSet ? 'bad' : 'good', text, master);
-  return { ...event, by: sentinels[0] ?? null, ...eventFactFields(`sentinel.${flag}.${master}`, isSet ? 'yes' : 'no') };
+  return { ...event, by: by[0] ?? null, ...eventFactFields(`sentinel.${flag}.${master}`, isSet ? 'yes' : 'no') };
 }
 
 export const sentinelTiltEvent = (name: string, isTilted: boolean): ChangeEvent => ({

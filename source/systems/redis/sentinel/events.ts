@@ -17,12 +17,13 @@ export type SentinelEvent = NonNullable<PushNotification['event']>;
 
 /** The Sentinels' combined view of one monitored master. */
 type MasterGroup = {
-  /** By Sentinel: the master it has reported since the last master change, and (`epochs`) its configuration epoch. */
+  /** The master that each Sentinel has reported since the last master change. */
   readonly views: Map<string, string>;
+  /** Each Sentinel's configuration epoch. */
   readonly epochs: Map<string, number>;
   /** The master named in the last emitted event. */
   agreed: string | null;
-  split: string | null;
+  disagreement: string | null;
 };
 
 /**
@@ -38,22 +39,22 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
   const topicOf = (flag: SentinelDownFlag, master: string) => `sentinel.${flag}.${master}`;
 
   function groupOf(name: string): MasterGroup {
-    const group = groups.get(name) ?? { views: new Map(), epochs: new Map(), agreed: null, split: null };
+    const group = groups.get(name) ?? { views: new Map(), epochs: new Map(), agreed: null, disagreement: null };
     groups.set(name, group);
     return group;
   }
 
   const memberNameAt = (address: string): string | null => findMemberByAddress(redis(), address)?.name ?? null;
-  const eventFrom = (by: string, ...parts: Parameters<typeof createDifference>) => ({
-    ...createDifference(...parts),
+  const eventFrom = (by: string, ...args: Parameters<typeof createDifference>) => ({
+    ...createDifference(...args),
     by,
   });
 
   /** Returns an event if the Sentinels started or stopped disagreeing, or now disagree differently. */
   function agreementEvents(group: MasterGroup, by: string): readonly SentinelEvent[] {
     const now = describeSentinelDisagreement([...group.views]);
-    if (now === group.split) return [];
-    group.split = now;
+    if (now === group.disagreement) return [];
+    group.disagreement = now;
     return [{ ...masterAgreementEvent(now, group.agreed), by }];
   }
 
@@ -71,7 +72,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
   function switched(group: MasterGroup, by: string, from: string, to: string): readonly SentinelEvent[] {
     const { agreed } = group;
     group.views.set(by, to);
-    if (to === agreed) return group.split === null ? [] : agreementEvents(group, by);
+    if (to === agreed) return group.disagreement === null ? [] : agreementEvents(group, by);
     // A switch from a master other than the agreed one is a disagreement, not the next failover.
     if (agreed !== null && from !== agreed) return agreementEvents(group, by);
     return [becomesMaster(group, by, from, to)];

@@ -8,9 +8,10 @@ import { openRedisSession, type RedisSession } from '../probes/session.ts';
 import { redisReplyToObject } from './probe.ts';
 
 type Monitored = SentinelFacts['monitors'][number];
+type DownPeer = { readonly kind: 'replica' | 'sentinel'; readonly address: string; readonly ms: number };
 
 /** Reads a Sentinel's settings, and its config file, which is the only place that shows auth-pass. @throws StackError */
-export async function readSentinelFacts(examined: ExaminedMember, unread: ReadFailures): Promise<SentinelFacts> {
+export async function readSentinelFacts(examined: ExaminedMember, readFailures: ReadFailures): Promise<SentinelFacts> {
   const { access, details, engine } = examined;
   const { name } = access.member;
   const session = openRedisSession(access, doctorQueryTimeoutMs);
@@ -21,7 +22,9 @@ export async function readSentinelFacts(examined: ExaminedMember, unread: ReadFa
       readHostnames(session),
       configFile === null || details === null
         ? null
-        : unread.attempt(`Configuration file of ${name}`, () => engine.readFile(details.container.id, configFile)),
+        : readFailures.attempt(`Configuration file of ${name}`, () =>
+            engine.readFile(details.container.id, configFile),
+          ),
       Promise.all(arrayOrEmpty(masters).map((reply) => readMonitored(session, redisReplyToObject(reply)))),
     ]);
     return {
@@ -62,7 +65,7 @@ async function readMonitored(session: RedisSession, master: UnknownRecord): Prom
   };
 }
 
-function downPeersOf(kind: 'replica' | 'sentinel', reply: unknown): Monitored['downPeers'] {
+function downPeersOf(kind: DownPeer['kind'], reply: unknown): readonly DownPeer[] {
   return arrayOrEmpty(reply).flatMap((peer) => {
     const { flags, ip, port, 's-down-time': since } = redisReplyToObject(peer);
     if (!stringOrEmpty(flags).split(',').includes('s_down')) return [];
@@ -110,11 +113,7 @@ export type SentinelFacts = {
     readonly failoverTimeoutMs: number;
     readonly authPassSet: boolean | null;
     /** Known replicas and Sentinels that this Sentinel has flagged as s_down, with the duration. */
-    readonly downPeers: readonly {
-      readonly kind: 'replica' | 'sentinel';
-      readonly address: string;
-      readonly ms: number;
-    }[];
+    readonly downPeers: readonly DownPeer[];
   }[];
   /** The announce-hostnames and resolve-hostnames settings; null if they could not be read. */
   readonly announceHostnames: boolean | null;

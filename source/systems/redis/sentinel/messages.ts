@@ -41,9 +41,8 @@ export function interpretSentinelMessage(
   if (channel === '+switch-master') {
     return noteIfForeign({ kind: 'elected', text: `${subject} is now master (was ${nameAt(from)})`, leader: subject });
   }
-  if (channel === '+vote-for-leader') {
-    return note(`voted for ${known.sentinels.get(kind) ?? 'another Sentinel'} in epoch ${first}`);
-  }
+  const sentinelName = (id: string) => known.sentinels.get(id) ?? 'another Sentinel';
+  if (channel === '+vote-for-leader') return note(`voted for ${sentinelName(kind)} in epoch ${first}`);
   if (channel === '+tilt') return note('entered TILT mode after a clock jump: no failovers for 30 s');
   if (channel === '-tilt') return note('left TILT mode');
 
@@ -62,7 +61,7 @@ export function interpretSentinelMessage(
     return describe === undefined ? null : note(describe(subject));
   }
   if (kind === 'sentinel') {
-    const peer = known.sentinels.get(first) ?? 'another Sentinel';
+    const peer = sentinelName(first);
     if (channel === '+sdown') return note(`${peer} is not responding`);
     if (channel === '-sdown') return note(`${peer} is responding again`);
     if (channel === '+config-update-from') return note(`learned of the failover from ${peer}`);

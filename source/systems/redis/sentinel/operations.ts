@@ -8,33 +8,29 @@ import { sentinelActions } from './actions.ts';
 /** When Redis nodes or Sentinels are removed, the remaining Sentinels must be reset, or they count them as down forever. */
 export const sentinelScaleDownRules: ScaleDownRules = {
   /** Clients that find the master through Sentinel must be reconfigured when the Sentinels are removed. */
-  effects(_seen, { removesMembers, addsMembers, remaining }) {
+  effects(_state, { removesMembers, addsMembers, remaining }) {
     if (removesMembers && remaining === 0) return ['no Sentinel remains: clients must connect to Redis directly'];
     return addsMembers ? ['Sentinels direct clients to the master again and fail over automatically'] : [];
   },
   forget: {
     kind: 'sentinel-reset',
-    step(names, gone, seen) {
+    step(names, gone, state) {
       if (names.length === 0 || !(gone.has('redis') || gone.has('sentinel'))) return null;
-      const literal = `SENTINEL RESET ${seen?.report.redis?.masterName ?? 'NAME'}`;
-      return {
-        kind: 'sentinel-reset',
-        names,
-        text: `reset ${formatList(names)} to forget the removed members`,
-        literal,
-      };
+      const literal = `SENTINEL RESET ${state?.report.redis?.masterName ?? 'NAME'}`;
+      const text = `reset ${formatList(names)} to forget the removed members`;
+      return { kind: 'sentinel-reset', names, text, literal };
     },
     resolves: (reasons) =>
       reasons.every(({ system, code }) => system === 'sentinel' && code !== 'sentinel.undiscovered-replica')
         ? 'running SENTINEL RESET NAME on each Sentinel in turn'
         : null,
-    run: async (means, options) => (await import('./reset.ts')).resetSentinels(means, options),
+    run: async (dependencies, options) => (await import('./reset.ts')).resetSentinels(dependencies, options),
   },
 };
 
 export const sentinelOperations: SystemOperations = {
   actions: { below: sentinelActions },
-  describeImpact: (names, away) => describeToleratedLoss(names, 'the other Sentinels keep their majority', away),
+  describeImpact: (names, outage) => describeToleratedLoss(names, 'the other Sentinels keep their majority', outage),
   describeOutage(left, { isTemporary }, { report }) {
     const majority = majorityOf(report.sentinel?.quorum.size ?? 0);
     if (left >= majority) return null;

@@ -61,14 +61,8 @@ export function openSentinelProbe(access: MemberAccess, timeoutMs: number): Prob
     }
     known = status.masters.map((master) => master.name);
     if (due) quorumCheckedAt = performance.now();
-    return {
-      ...status,
-      masters: status.masters.map((master) => ({
-        ...master,
-        ...found.get(master.name),
-        usable: usable.get(master.name) ?? null,
-      })),
-    };
+    const detailsOf = (name: string) => ({ ...found.get(name), usable: usable.get(name) ?? null });
+    return { ...status, masters: status.masters.map((master) => ({ ...master, ...detailsOf(master.name) })) };
   };
 
   return createPersistentProbe({
@@ -128,11 +122,8 @@ export const parseSentinelPeers = (reply: unknown): readonly SentinelPeer[] => a
 function parsePeer(reply: unknown): SentinelPeer {
   const fields = redisReplyToObject(reply);
   const flags = stringOrEmpty(fields.flags).split(',');
-  return {
-    address: `${stringOrEmpty(fields.ip)}:${stringOrEmpty(fields.port)}`,
-    flags,
-    sdown: flags.includes('s_down'),
-  };
+  const address = `${stringOrEmpty(fields.ip)}:${stringOrEmpty(fields.port)}`;
+  return { address, flags, sdown: flags.includes('s_down') };
 }
 
 /** CKQUORUM replies `OK 3 usable Sentinels. …`, or with the error `NOQUORUM 1 usable Sentinels. …`. */

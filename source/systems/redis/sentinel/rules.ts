@@ -9,7 +9,7 @@ import {
   rowReading,
   withPresence,
 } from '../../../base/presence.ts';
-import type { RedisProbeResult, SentinelProbeResult } from '../../../base/probe-results.ts';
+import type { RedisProbeResult, SentinelPeer, SentinelProbeResult } from '../../../base/probe-results.ts';
 import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
 import type { Reason, ReasonCode, SentinelReport, SentinelRow } from '../../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../../stack/snapshot.ts';
@@ -47,17 +47,15 @@ export function assessSentinel(
   const size = Math.max(nodes.length, ...known);
   const majority = majorityOf(size);
   const needed = mostFrequent(usableViews.map((view) => view.master?.quorum ?? null))?.value ?? majority;
-  const able = current.filter(
-    (view) => !view.node.status?.tilt && view.master !== null && view.reportedMaster === master,
-  );
+  const agreeing = current.filter((view) => view.master !== null && view.reportedMaster === master);
+  const able = agreeing.filter((view) => !view.node.status?.tilt);
   const enough = Math.max(needed, majority);
   const canLose = spareVotes(able.length, enough);
   const lost = isQuorumLost(nodes, able.length, size, enough);
   const votes = `${able.length} of ${size} available, ${enough} required`;
+  const lostText = `Sentinels cannot fail over: ${votes}; Redis keeps its current master`;
   const reasons = [
-    ...(lost
-      ? [degraded('sentinel.no-quorum', `Sentinels cannot fail over: ${votes}; Redis keeps its current master`)]
-      : []),
+    ...(lost ? [degraded('sentinel.no-quorum', lostText)] : []),
     ...(current.length === 0 && !lost && !nodes.every(isStartingOrPending)
       ? [createReason('sentinel.state-unknown', 'unknown', null, 'no Sentinel is responding, so the quorum is unknown')]
       : []),
@@ -79,7 +77,7 @@ export function assessSentinel(
     tilt: current.some((view) => view.node.status?.tilt === true),
     members: views.map((view) => row(view, snapshot.at)),
   };
-  const odown = current.some((view) => view.reportedMaster === master && view.master?.odown === true);
+  const odown = agreeing.some((view) => view.master?.odown === true);
   const failing = current.some((view) => view.master?.failoverInProgress === true);
   const timeouts = current.flatMap((view) => view.master?.failoverTimeoutMs ?? []);
   // After a failed failover, Sentinels wait for twice the timeout (sentinel.c, sentinelStartFailoverIfNeeded).
@@ -158,11 +156,9 @@ function peerReasons(current: readonly MasterView[], size: number, redis: readon
   });
   const unreachable = redis.flatMap((member) => {
     if (member.reading.status !== 'ok') return [];
-    const by = current
-      .filter(({ master }) =>
-        master?.replicas.some((peer) => peer.sdown && findMemberByAddress(redis, peer.address)?.name === member.name),
-      )
-      .map(({ node }) => node.name);
+    const isFlagged = (peer: SentinelPeer) =>
+      peer.sdown && findMemberByAddress(redis, peer.address)?.name === member.name;
+    const by = current.filter(({ master }) => master?.replicas.some(isFlagged)).map(nameOf);
     if (by.length === 0) return [];
     const text = `${formatList(by)} cannot reach ${member.name} (s_down), although paws-top can`;
     return [degraded('sentinel.replica-unreachable', text, member.name)];

@@ -1,6 +1,6 @@
 import type { SentinelProbeResult } from '../../../base/probe-results.ts';
-import type { SentinelReport, SentinelRow } from '../../../stack/report.ts';
-import { latencyMetric, type RowMetric } from '../../kit/metrics.ts';
+import type { SentinelReport } from '../../../stack/report.ts';
+import { latencyMetric } from '../../kit/metrics.ts';
 import type { System } from '../../system.ts';
 import { splitRedisClusters } from '../clusters.ts';
 import { sentinelDiscovery } from '../discovery.ts';
@@ -8,8 +8,6 @@ import { sentinelPeerReports } from '../pane.ts';
 import { diffSentinelReports, interpretSentinelFact } from './changes.ts';
 import type { SentinelFacts } from './examine.ts';
 import { assessSentinel, type SentinelConsensus } from './rules.ts';
-
-const sentinelMetrics: readonly RowMetric<SentinelRow>[] = [latencyMetric('sentinel')];
 
 type Sentinel = {
   probeResults: { sentinel: SentinelProbeResult };
@@ -23,14 +21,14 @@ export const sentinel: System<Sentinel> = {
   discovery: sentinelDiscovery,
   clusters: splitRedisClusters,
   assess: (snapshot) => {
-    const judged = assessSentinel(snapshot);
-    return judged && { ...judged, shared: judged.consensus };
+    const assessment = assessSentinel(snapshot);
+    return assessment && { ...assessment, shared: assessment.consensus };
   },
   canLose: ({ quorum }) => quorum.canLose,
   changes: diffSentinelReports,
   interpretFact: interpretSentinelFact,
   status: async () => (await import('./status.ts')).sentinelStatusTable,
-  metrics: sentinelMetrics,
+  metrics: [latencyMetric('sentinel')],
   peerReports: sentinelPeerReports,
   probes: { sentinel: async () => (await import('./probe.ts')).openSentinelProbe },
   subscribe: async (emit) => (await import('./subscriptions.ts')).subscribeToSentinels(emit),
@@ -44,11 +42,10 @@ export const sentinel: System<Sentinel> = {
         `Asks a Sentinel to fail over from ${memberNames}, without protection against data loss.`,
       movesLeader: true,
       leavesOldPrimary: true,
-      run: async (_, { access, stackState: { report } }) =>
-        (await import('./failover.ts')).requestSentinelFailover({
-          access,
-          masterName: report.redis?.masterName ?? null,
-        }),
+      async run(_, { access, stackState }) {
+        const masterName = stackState.report.redis?.masterName ?? null;
+        return (await import('./failover.ts')).requestSentinelFailover({ access, masterName });
+      },
     },
     'redis-switchover': {
       describe: (memberNames) => `Switches the master role away from ${memberNames}: writes pause, with no data loss.`,

@@ -1,7 +1,10 @@
 import * as format from '../../../base/format.ts';
-import type { SentinelReport } from '../../../stack/report.ts';
+import type { SentinelReport, SentinelRow } from '../../../stack/report.ts';
 import { cell, rightCell } from '../../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../../kit/status.ts';
+
+const masterStatusOf = ({ odown, sdown }: SentinelRow) =>
+  odown ? 'o_down' : sdown ? 's_down' : sdown === null ? null : 'up';
 
 export const sentinelStatusTable: StatusTableSpec<SentinelReport> = {
   facts(report) {
@@ -12,10 +15,7 @@ export const sentinelStatusTable: StatusTableSpec<SentinelReport> = {
   cells: (row) => [
     nameCell(row, false),
     cell(valueIfCurrent(row, row.masterSeen) ?? format.missingValue),
-    cell(
-      valueIfCurrent(row, row.odown ? 'o_down' : row.sdown ? 's_down' : row.sdown === null ? null : 'up') ??
-        format.missingValue,
-    ),
+    cell(valueIfCurrent(row, masterStatusOf(row)) ?? format.missingValue),
     rightCell(format.formatCount(valueIfCurrent(row, row.epoch))),
     rightCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
     noteCell(row, row.tilt ? 'TILT' : ''),

@@ -35,7 +35,7 @@ async function cluster({ listed }: { readonly listed: boolean }) {
     withProfiles: () => async (args: readonly string[]) => {
       ran.push(args.join(' '));
       if (args.includes('--detach')) {
-        members = members.map((one) => (one.name === '' ? { ...one, name: 'etcd3' } : one));
+        members = members.map((member) => (member.name === '' ? { ...member, name: 'etcd3' } : member));
         fake.change(healthySnapshot());
       }
       return { exitCode: 0, stdout: '', stderr: '' };
@@ -82,7 +82,9 @@ test.each([
 
 test('rejoin is unavailable for a healthy member, for the leader and without a quorum', () => {
   const why = (name: string, ...gone: string[]) => {
-    const { runContext } = fakeActionDependencies(withChanges(healthySnapshot(), ...gone.map((one) => stopped(one))));
+    const { runContext } = fakeActionDependencies(
+      withChanges(healthySnapshot(), ...gone.map((member) => stopped(member))),
+    );
     return etcdRejoinAction.unavailable(serviceTarget(name), runContext([]).stackState);
   };
   expect(why('etcd3')).toContain('healthy');

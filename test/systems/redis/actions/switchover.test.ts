@@ -41,7 +41,8 @@ test('does not change priorities if the candidate is already preferred', async (
 
 test('does not rely on an outdated priority that a Sentinel reports', async () => {
   const { access, log, node } = await startFakeSentinelCluster();
-  Object.assign(node('redis2'), { priority: 100, seenPriority: 1 });
+  node('redis2').priority = 100;
+  node('redis2').reportedPriority = 1;
   await switchOverRedis({ access, candidate: 'redis2' });
   expect(log[0]).toBe('redis2 config set replica-priority 1');
   expect(node('redis2')).toMatchObject({ role: 'master', priority: 100 });
@@ -60,7 +61,7 @@ test('awaits the before hook before pausing writes, and only restores the priori
 
 test('restores the priorities if aborted while waiting for a Sentinel', async () => {
   const { access, log, node } = await startFakeSentinelCluster();
-  Object.assign(node('redis3'), { seenPriority: 100 }); // the Sentinel never sees the new priority
+  node('redis3').reportedPriority = 100; // the Sentinel never sees the new priority
   const stop = new AbortController();
   const onStep = () => stop.abort(new Error('enough'));
   await expect(switchOverRedis({ access, candidate: 'redis3', signal: stop.signal, onStep })).rejects.toThrow('enough');

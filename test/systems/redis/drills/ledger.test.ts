@@ -100,7 +100,9 @@ const afterRole = (then: (socket: Parameters<Parameters<typeof startServer>[0]>[
     socket.on('data', (chunk) => {
       if (/sadd/i.test(chunk.toString())) return then(socket);
       const replies = chunk.toString().match(/\$\d+\r\n(client|role)\r\n/gi) ?? [];
-      socket.write(replies.map((one) => (/role/i.test(one) ? '*2\r\n$6\r\nmaster\r\n:1\r\n' : '+OK\r\n')).join(''));
+      socket.write(
+        replies.map((command) => (/role/i.test(command) ? '*2\r\n$6\r\nmaster\r\n:1\r\n' : '+OK\r\n')).join(''),
+      );
     });
   });
 

@@ -67,11 +67,11 @@ test('three Sentinels reporting the same failover produce one event per step', a
   const sentinels = [await startSentinel(), await startSentinel(), await startSentinel()];
   const { signals, next } = await subscribeTo(...sentinels.map(({ port }, index) => sentinel(port, index + 1)));
   await expect.poll(() => sentinels.map(({ queries }) => queries())).toEqual([1, 1, 1]);
-  for (const one of sentinels) one.publish('+sdown', 'master paws 10.0.0.1 6379');
+  for (const server of sentinels) server.publish('+sdown', 'master paws 10.0.0.1 6379');
   await next(/s_down/);
-  for (const one of sentinels) one.publish('+switch-master', 'paws 10.0.0.1 6379 10.0.0.2 6379');
+  for (const server of sentinels) server.publish('+switch-master', 'paws 10.0.0.1 6379 10.0.0.2 6379');
   await next(/now master/);
-  for (const one of sentinels) one.publish('+sdown', 'master paws 10.0.0.2 6379');
+  for (const server of sentinels) server.publish('+sdown', 'master paws 10.0.0.2 6379');
   await next(/redis2.*s_down/);
   expect(signals.map(eventOfSignal)).toEqual([
     matchingCode('sentinel.sdown', 'redis1'),
@@ -95,11 +95,11 @@ test('a closed subscription is reopened, and nothing is missed while another Sen
 });
 
 test('a master change that happened while no Sentinel was subscribed is reported after reconnecting', async () => {
-  const one = await startSentinel();
-  const { signals, next } = await subscribeTo(sentinel(one.port, 1));
-  await expect.poll(one.queries).toBe(1);
-  one.setView({ master: 3, epoch: 6 });
-  one.drop();
+  const server = await startSentinel();
+  const { signals, next } = await subscribeTo(sentinel(server.port, 1));
+  await expect.poll(server.queries).toBe(1);
+  server.setView({ master: 3, epoch: 6 });
+  server.drop();
   await next(/reconnected/);
   expect(signals.map(eventOfSignal)).toEqual([
     matchingCode('redis.leader-changed', 'redis3', 'redis1'),

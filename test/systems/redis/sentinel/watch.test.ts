@@ -63,24 +63,28 @@ test('each failover step from two Sentinels is reported once and attributed to t
 });
 
 test('a lost subscription is reopened, with a note that events may be missing', async () => {
-  const one = await startSentinel('aaaa');
-  const { next, signals } = await listening(sentinel(one.port, 1));
-  one.drop();
+  const server = await startSentinel('aaaa');
+  const { next, signals } = await listening(sentinel(server.port, 1));
+  server.drop();
   await next(/note sentinel1 .*lost.*closed/);
   await next(/note sentinel1 reconnected.* \d+(\.\d)? s /);
-  one.publish('+sdown', 'master paws 10.0.0.1 6379');
+  server.publish('+sdown', 'master paws 10.0.0.1 6379');
   await next(/detected sentinel1/);
   expect(signals).toHaveLength(3);
 });
 
 test('a Sentinel that is down or unresponsive does not block startup', async () => {
-  const one = await startSentinel('aaaa');
+  const server = await startSentinel('aaaa');
   const silent = await startServer(() => undefined);
   let late = false;
   const stop = countdown(1_500, () => {
     late = true;
   });
-  const { lines } = await listening(sentinel(one.port, 1), sentinel(await closedPort(), 2), sentinel(silent.port, 3));
+  const { lines } = await listening(
+    sentinel(server.port, 1),
+    sentinel(await closedPort(), 2),
+    sentinel(silent.port, 3),
+  );
   stop();
   expect(late).toBe(false);
   expect(lines().toSorted()).toEqual([
@@ -90,11 +94,11 @@ test('a Sentinel that is down or unresponsive does not block startup', async () 
 });
 
 test('after close, no events are emitted and no connections stay open', async () => {
-  const one = await startSentinel('aaaa');
-  const { close, signals } = await listening(sentinel(one.port, 1));
-  expect(one.open()).toBe(1);
-  one.publish('+tilt', '#tilt mode entered');
+  const server = await startSentinel('aaaa');
+  const { close, signals } = await listening(sentinel(server.port, 1));
+  expect(server.open()).toBe(1);
+  server.publish('+tilt', '#tilt mode entered');
   close();
-  await expect.poll(one.open).toBe(0);
+  await expect.poll(server.open).toBe(0);
   expect(signals).toEqual([]);
 });
