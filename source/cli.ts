@@ -44,8 +44,8 @@ async function main(argv: readonly string[]): Promise<number> {
     await (await import('./commands/ssl-flags.ts')).applySslFlags(parsed.flags, env);
   const loadScreen = async () => (await import('./ui/run.tsx')).loadScreen();
   const flags = await (await import('./commands/hosts.ts')).resolveEngineHosts(parsed.flags, command, env, loadScreen);
-  const left = command === 'heal' ? [] : await findLeftoverFaults(flags, command !== null || !isInteractive);
-  if (command === null) return isInteractive ? screen(flags, left) : report(flags, []);
+  const leftoverFaults = command === 'heal' ? [] : await findLeftoverFaults(flags, command !== null || !isInteractive);
+  if (command === null) return isInteractive ? screen(flags, leftoverFaults) : report(flags, []);
   const run = handlers[command];
   if (run === undefined) throw new StackError('usage.unknown-command', `command "${command}" is not implemented`);
   return run(flags, args);
@@ -58,22 +58,14 @@ async function screen(flags: Flags, leftoverFaults: readonly JournalEntry[]): Pr
     import('./commands/screen-dependencies.ts'),
     loadMonitor(flags, { isContinuous: true, keepsPast: true }),
   ]);
-  const options = {
-    flags,
-    env,
-    program,
-    version: version(),
-    monitor,
-    leftoverFaults,
-    openDrillMonitor: openDrillWatch,
-  };
-  const given = await createScreenDependencies(options);
+  const options = { flags, env, program, version: version(), monitor, leftoverFaults, openDrillMonitor };
+  const { close, ...features } = await createScreenDependencies(options);
   const onFirstFrame = (): void => {
     limitYoungGenerationSize();
     monitor.start();
   };
-  const code = await runScreen({ monitor, ...given, readOnly: flags.readOnly, color: flags.color, onFirstFrame });
-  await given.close(printNotice);
+  const code = await runScreen({ monitor, ...features, readOnly: flags.readOnly, color: flags.color, onFirstFrame });
+  await close(printNotice);
   await monitor.stop();
   return code;
 }
@@ -88,13 +80,8 @@ async function replay(flags: Flags, [name]: readonly string[]): Promise<number> 
     import('./ui/frame/use-view.ts'),
   ]);
   const { notes, close, monitor, ...dependencies } = openReplay(name, flags, systemClock);
-  const code = await runScreen({
-    monitor,
-    dependencies,
-    readOnly: flags.readOnly,
-    color: flags.color,
-    mouse: flags.mouse,
-  });
+  const { readOnly, color, mouse } = flags;
+  const code = await runScreen({ monitor, dependencies, readOnly, color, mouse });
   close();
   for (const note of notes) printNotice(note);
   return code;
@@ -126,20 +113,17 @@ async function offerDemoWithoutEngine(error: unknown, flags: Flags): Promise<num
 
 async function down(flags: Flags): Promise<number> {
   const { down } = await (flags.swarm ? import('./commands/swarm/down.ts') : import('./commands/stack/down.ts'));
-  return down({
-    ...mutatingCommandOptions(flags),
-    volumes: flags.volumes,
-    openDependencies: switchoverDependencies(flags),
-  });
+  const openDependencies = switchoverDependencies(flags);
+  return down({ ...mutatingCommandOptions(flags), volumes: flags.volumes, openDependencies });
 }
 
 /** Returns a function that opens the dependencies for a switchover; it is called only if a leader has to move. */
 function switchoverDependencies(flags: Flags) {
   return async (project: string) => {
     const { openActionDependencies } = await import('./commands/action-dependencies.ts');
-    const openDrillMonitor = () => openDrillWatch({ ...flags, project });
     const { host = null, composeFile = null, cluster = null } = flags;
-    return openActionDependencies({ host, env, project, cluster, composeFile, program, openDrillMonitor });
+    const options = { host, env, project, cluster, composeFile, program };
+    return openActionDependencies({ ...options, openDrillMonitor: () => openDrillMonitor({ ...flags, project }) });
   };
 }
 
@@ -156,7 +140,7 @@ const withCommandDependencies =
       version,
       openMonitor: (isContinuous) =>
         loadMonitor(flags, isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }),
-      openDrillMonitor: (project) => openDrillWatch({ ...flags, project: project ?? flags.project }),
+      openDrillMonitor: (project) => openDrillMonitor({ ...flags, project: project ?? flags.project }),
       stdout: {
         color: supportsColor(process.stdout, flags, env),
         width: process.stdout.columns ?? 100,
@@ -168,7 +152,7 @@ const withCommandDependencies =
       printError,
       color: supportsColor(process.stderr, flags, env),
       createMutationSignal: () => mutatingCommandOptions(flags).signal,
-      createInterruptSignal: createInterruptSignal,
+      createInterruptSignal,
     });
   };
 const report = withCommandDependencies(async () => (await import('./commands/status/status-command.ts')).statusCommand);
@@ -192,7 +176,7 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
 };
 
 /** Opens a monitor for drills. It polls twice as often as the UI, with a timeout that a busy machine can meet. */
-async function openDrillWatch(flags: Flags): Promise<DrillMonitor> {
+async function openDrillMonitor(flags: Flags): Promise<DrillMonitor> {
   const { startDrillMonitor } = await import('./commands/drill/drill-context.ts');
   const interval = Math.min(flags.interval, 500);
   return startDrillMonitor(await loadMonitor({ ...flags, interval }, { timeoutMs: 900, ignoresJournal: true }));
@@ -217,10 +201,10 @@ async function findLeftoverFaults(flags: Flags, headless: boolean): Promise<read
   return healLeftoverFaults(flags, env, headless, (line) => void process.stderr.write(`${line}\n`));
 }
 
-async function logs(flags: Flags, words: readonly string[]): Promise<number> {
+async function logs(flags: Flags, services: readonly string[]): Promise<number> {
   const options = {
     flags,
-    services: words,
+    services,
     connect: async () => (await import('./engine/connect.ts')).connectEngine({ host: flags.host ?? null, env }),
     stdout: process.stdout,
     color: supportsColor(process.stdout, flags, env),

@@ -37,7 +37,7 @@ export async function openActionDependencies(
 ): Promise<{ readonly dependencies: ActionDependencies; readonly close: () => Promise<void> }> {
   const { host, env, project, cluster, openDrillMonitor, program } = options;
   const engine = await connectEngine({ host, env });
-  const watch = await openDrillMonitor();
+  const monitor = await openDrillMonitor();
   const { cli, run } = createEngineCliRunners(engine, { env });
   const containers = async () => (await engine.list()).filter(({ container }) => container.project === project);
 
@@ -48,12 +48,12 @@ export async function openActionDependencies(
     cli,
     async access() {
       const { access } = await runStackDiscovery(engine, await engine.list(), { project });
-      return filterConnectionsByCluster(cluster, access, watch.latest());
+      return filterConnectionsByCluster(cluster, access, monitor.latest());
     },
     containers,
-    stackState: () => watch.latest(),
-    async waitUntil(fulfilled, { timeoutMs, what, signal }) {
-      const state = await watch.until(fulfilled, timeoutMs, signal);
+    stackState: () => monitor.latest(),
+    async waitUntil(predicate, { timeoutMs, what, signal }) {
+      const state = await monitor.until(predicate, timeoutMs, signal);
       if (state !== null) return state;
       throw new StackError('timeout.condition', `timed out after ${timeoutMs / 1_000} s waiting until ${what}`);
     },
@@ -70,10 +70,10 @@ export async function openActionDependencies(
     ...openActionJournal({ env, project, host, engine: engine.address, program, ...createHealDependencies(env) }),
   };
   return {
-    dependencies: dependencies,
+    dependencies,
     async close() {
       engine.close();
-      await watch.stop();
+      await monitor.stop();
     },
   };
 }

@@ -60,18 +60,11 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
       ];
     },
     async undoLeftovers() {
-      if (users === 0 && (await lockHolderOf(folder)) !== null) return; // `keep` reports the process that holds the lock
+      if (users === 0 && (await lockHolderOf(folder)) !== null) return; // `journalUndo` reports the lock's holder
       const isLeftover = (entry: JournalEntry): boolean =>
         entry.drill === action && !ownEntryIds.has(entry.id) && isEntryOnEngine(env, entry, engine);
-      await healJournals({
-        ...healing,
-        env,
-        journals: [journal],
-        selection: isLeftover,
-        now: Date.now,
-        print: () => {},
-        noWait: true,
-      }).catch(async (error: unknown) => {
+      const healOptions = { ...healing, env, journals: [journal], now: Date.now, print: () => {}, noWait: true };
+      await healJournals({ ...healOptions, selection: isLeftover }).catch(async (error: unknown) => {
         const left = (await journal.list()).entries.filter(isLeftover).flatMap(({ undo }) => undo);
         if (left.length > 0 && left.every(({ op }) => op === 'system')) return;
         // Use the error kind of a member that does not respond yet, so that callers may retry.
@@ -121,6 +114,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
   };
 }
 
+/** The `drill` field of the journal entries that actions write. */
 const action = 'action';
 /** Far longer than any action takes. Until then, this process is responsible for the undo as long as it is alive. */
 const defaultMaxMs = 3_600_000;

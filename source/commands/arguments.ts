@@ -55,18 +55,13 @@ export function parseArguments(argv: readonly string[], version: () => string): 
     throw invalidValueError(`--notify must be one of: ${allowedChannels.join(', ')}`);
   if (terminalNotificationKinds.filter((notice) => notify.includes(notice)).length > 1)
     throw conflictingFlagsError(`--notify accepts only one of: ${terminalNotificationKinds.join(', ')}`);
-  const named = flags.host?.length ? joinEngineAddresses(flags.host) : undefined;
-  if (flags.config !== undefined && named !== undefined)
-    throw conflictingFlagsError(
-      'cannot use --host with --config, which connects to members without a container engine',
-    );
-  const host = flags.config === undefined ? named : toMembersFileAddress(resolve(flags.config));
+  const hostFlag = flags.host?.length ? joinEngineAddresses(flags.host) : undefined;
+  const conflict = 'cannot use --host with --config, which connects to members without a container engine';
+  if (flags.config !== undefined && hostFlag !== undefined) throw conflictingFlagsError(conflict);
+  const host = flags.config === undefined ? hostFlag : toMembersFileAddress(resolve(flags.config));
   const { app = [], appHeader = [] } = flags;
-  return {
-    command,
-    args,
-    flags: { ...flags, app, appHeader, host, ...checkLogFlags(command, flags), notify, interval, timeout },
-  };
+  const logFlags = checkLogFlags(command, flags);
+  return { command, args, flags: { ...flags, app, appHeader, host, ...logFlags, notify, interval, timeout } };
 }
 
 const integerFlags = [
@@ -81,20 +76,16 @@ const integerFlags = [
 /** The longest delay that setTimeout supports (31 bits, about 24 days); a longer one fires immediately. */
 const maxTimerMs = 2 ** 31 - 1;
 
-function checkCommand(command: string | null, words: readonly string[]): void {
+function checkCommand(command: string | null, args: readonly string[]): void {
   if (command === null) return;
   const known = findCommand(command);
   if (known === null) {
     const names = Object.keys(commands).join(', ');
     throw new StackError('usage.unknown-command', `unknown command "${command}"; available commands: ${names}`);
   }
-  if (words.length > known.maxArgs) {
-    const takes = known.maxArgs === 0 ? 'takes no arguments' : `takes only ${known.argsUsage}`;
-    throw new StackError(
-      'usage.unexpected-argument',
-      `unexpected argument "${words[known.maxArgs]}": ${command} ${takes}`,
-    );
-  }
+  if (args.length <= known.maxArgs) return;
+  const hint = `${command} takes ${known.maxArgs === 0 ? 'no arguments' : `only ${known.argsUsage}`}`;
+  throw new StackError('usage.unexpected-argument', `unexpected argument "${args[known.maxArgs]}": ${hint}`);
 }
 
 /** Joins a flag with a value that starts with a dash (`--grep -x`, `--since -5m`), which meow would parse as flags. */
@@ -102,7 +93,7 @@ function joinValues(argv: readonly string[]): readonly string[] {
   const joined: string[] = [];
   for (const arg of argv) {
     const last = joined.at(-1) ?? '';
-    if (wantsValue.test(last) && /^-[^-]/.test(arg) && !joined.includes('--')) joined.push(`${joined.pop()}=${arg}`);
+    if (valueFlags.has(last) && /^-[^-]/.test(arg) && !joined.includes('--')) joined.push(`${joined.pop()}=${arg}`);
     else joined.push(arg);
   }
   return joined;
@@ -138,7 +129,7 @@ function checkFlags(command: string | null, argv: readonly string[]): void {
     throw new StackError('usage.unknown-flag', `unknown flag ${name}; ${hint}`);
   }
   const lacksValue = (arg: string, index: number): boolean =>
-    wantsValue.test(arg) && (argv[index + 1]?.startsWith('--') ?? true);
+    valueFlags.has(arg) && (argv[index + 1]?.startsWith('--') ?? true);
   const flagWithoutValue = argv.find(lacksValue);
   if (flagWithoutValue !== undefined)
     throw new StackError('usage.missing-value', `${flagWithoutValue} requires a value`);
@@ -149,9 +140,7 @@ function isUnlistedFlag(flag: string, own: readonly (keyof Flags)[]): boolean {
   if (/^--(no-)?follow$/.test(flag)) return own.includes('follow');
   return /^--(heal|color|mouse|dead-man)$/.test(flag);
 }
-const wantsValue = new RegExp(
-  `^--(${Object.entries(flagTable)
-    .filter(([, { type }]) => type !== 'boolean')
-    .map(([name]) => toKebabCase(name))
-    .join('|')})$`,
+
+const valueFlags = new Set(
+  Object.entries(flagTable).flatMap(([name, { type }]) => (type === 'boolean' ? [] : `--${toKebabCase(name)}`)),
 );

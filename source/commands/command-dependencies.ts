@@ -11,8 +11,8 @@ export type CommandDependencies = {
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
   readonly version: () => string;
-  /** Opens an unstarted monitor of the stack. With `pushes`, it also subscribes to the systems' notifications. */
-  readonly openMonitor: (pushes: boolean) => Promise<Monitor>;
+  /** Opens an unstarted monitor of the stack. A continuous one also subscribes to the systems' notifications. */
+  readonly openMonitor: (isContinuous: boolean) => Promise<Monitor>;
   /** Opens a started monitor of a project (default: from the flags) that polls twice as often as the UI. */
   readonly openDrillMonitor: (project?: string) => Promise<DrillMonitor>;
   readonly stdout: TextOptions & {

@@ -2,18 +2,15 @@ import { StackError } from '../base/errors.ts';
 import { listTopics } from '../manual/manual.ts';
 import { commands, findCommand } from './command-table.ts';
 import { flagHelpLine, flagSpecOf, formatFlagName, toKebabCase } from './flag-line.ts';
-import { type CompletionSource, flagTable } from './flag-table.ts';
+import { type CompletionSource, flagTable, type LookupKind } from './flag-table.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
 
 type FlagName = keyof typeof flagTable;
-type Candidate = readonly [word: string, about: string];
+type Candidate = readonly [value: string, description: string];
 /** The flags typed so far; they determine where names are looked up. */
 type TypedFlags = Partial<Record<FlagName, string>>;
 /** Looks up names that depend on the stack, such as services and profiles. */
-export type CompletionLookup = (
-  what: 'service' | 'project' | 'profile' | 'drill',
-  typedFlags: TypedFlags,
-) => Promise<readonly string[]>;
+export type CompletionLookup = (what: LookupKind, typedFlags: TypedFlags) => Promise<readonly string[]>;
 
 /**
  * Returns the completions for the last argument, one `candidate<TAB>description` per line; or `:file` or `:directory`
@@ -23,15 +20,15 @@ export async function completeArguments(typed: readonly string[], lookup: Comple
   const { command, args, typedFlags, pending, current } = parseTyped(typed);
   const candidates = await (async (): Promise<readonly Candidate[] | string> => {
     if (pending !== null) return candidatesFor(flagSpecOf(pending, command).completion, typedFlags, lookup);
-    if (current.startsWith('-')) return flagsOf(command, typedFlags);
+    if (current.startsWith('-')) return flagCandidates(command, typedFlags);
     if (command === null) return candidatesFor('command', typedFlags, lookup);
     const known = findCommand(command);
     return known !== null && args.length < known.maxArgs ? candidatesFor(known.completion, typedFlags, lookup) : [];
   })();
   if (typeof candidates === 'string') return `:${candidates}\n`;
   return candidates
-    .filter(([word]) => word.startsWith(current) && !args.includes(word))
-    .map(([word, about]) => `${word}\t${about}\n`)
+    .filter(([value]) => value.startsWith(current) && !args.includes(value))
+    .map(([value, description]) => `${value}\t${description}\n`)
     .join('');
 }
 
@@ -44,28 +41,28 @@ const flagsBySpelling = new Map(
 
 /** Parses the typed arguments. Bash splits `--level=error` into three tokens; other shells pass it as one. */
 function parseTyped(typed: readonly string[]) {
-  const words = typed
-    .filter((word) => word !== '=')
-    .flatMap((word) => /^(--[^=]+)=(.*)$/s.exec(word)?.slice(1) ?? [word]);
-  const current = words.pop() ?? '';
+  const tokens = typed
+    .filter((token) => token !== '=')
+    .flatMap((token) => /^(--[^=]+)=(.*)$/s.exec(token)?.slice(1) ?? [token]);
+  const current = tokens.pop() ?? '';
   const typedFlags: TypedFlags = {};
   const positionals: string[] = [];
   let pending: FlagName | null = null;
-  for (const word of words) {
-    const flag = flagsBySpelling.get(word);
+  for (const token of tokens) {
+    const flag = flagsBySpelling.get(token);
     if (pending !== null) {
-      typedFlags[pending] = word;
+      typedFlags[pending] = token;
       pending = null;
     } else if (flag !== undefined) {
       typedFlags[flag] = '';
       pending = flagTable[flag].type === 'boolean' ? null : flag;
-    } else if (!word.startsWith('-')) positionals.push(word);
+    } else if (!token.startsWith('-')) positionals.push(token);
   }
-  const [command = null, ...rest] = positionals;
-  return { command, args: rest, typedFlags, pending, current };
+  const [command = null, ...args] = positionals;
+  return { command, args, typedFlags, pending, current };
 }
 
-function flagsOf(command: string | null, typedFlags: TypedFlags): readonly Candidate[] {
+function flagCandidates(command: string | null, typedFlags: TypedFlags): readonly Candidate[] {
   const own: readonly (keyof Flags)[] = command === null ? screenFlags : (findCommand(command)?.flags ?? []);
   return [...own, ...globalFlags, 'version' as const, 'help' as const]
     .filter((name) => typedFlags[name] === undefined)
@@ -73,16 +70,16 @@ function flagsOf(command: string | null, typedFlags: TypedFlags): readonly Candi
 }
 
 async function candidatesFor(
-  fill: CompletionSource | undefined,
+  source: CompletionSource | undefined,
   typedFlags: TypedFlags,
   lookup: CompletionLookup,
 ): Promise<readonly Candidate[] | string> {
-  if (fill === undefined) return [];
-  if (fill === 'file' || fill === 'directory') return fill;
+  if (source === undefined) return [];
+  if (source === 'file' || source === 'directory') return source;
   const commandCandidates = Object.entries(commands).map(([name, { description }]): Candidate => [name, description]);
-  if (fill === 'command') return commandCandidates;
-  if (fill === 'topic') return [...commandCandidates, ...listTopics().map((name): Candidate => [name, ''])];
-  const names = typeof fill === 'string' ? await lookup(fill, typedFlags) : fill;
+  if (source === 'command') return commandCandidates;
+  if (source === 'topic') return [...commandCandidates, ...listTopics().map((name): Candidate => [name, ''])];
+  const names = typeof source === 'string' ? await lookup(source, typedFlags) : source;
   return names.map((name) => [name, '']);
 }
 
@@ -102,13 +99,10 @@ export function createCompletionLookup(env: NodeJS.ProcessEnv): CompletionLookup
   };
 }
 
-const lookups: Record<
-  Parameters<CompletionLookup>[0],
-  (typedFlags: TypedFlags, env: NodeJS.ProcessEnv) => Promise<readonly string[]>
-> = {
+const lookups: Record<LookupKind, (typedFlags: TypedFlags, env: NodeJS.ProcessEnv) => Promise<readonly string[]>> = {
   async service(typedFlags, env) {
     const { chooseStack } = await import('../systems/find/choose-stack.ts');
-    const { containers } = chooseStack(await containersOf(typedFlags, env), typedFlags.project ?? null);
+    const { containers } = chooseStack(await listContainers(typedFlags, env), typedFlags.project ?? null);
     const { withReplicaNames } = await import('../engine/replicas.ts');
     return withReplicaNames(containers.map(({ details }) => details)).flatMap(({ container }) => [
       container.service ?? container.name,
@@ -116,7 +110,7 @@ const lookups: Record<
     ]);
   },
   async project(typedFlags, env) {
-    return (await containersOf(typedFlags, env)).flatMap(({ container }) => container.project ?? []);
+    return (await listContainers(typedFlags, env)).flatMap(({ container }) => container.project ?? []);
   },
   async profile(typedFlags, env) {
     const [{ openComposeProject }, { profilesOf }] = await Promise.all([
@@ -132,7 +126,7 @@ const lookups: Record<
   },
 };
 
-async function containersOf({ host }: TypedFlags, env: NodeJS.ProcessEnv) {
+async function listContainers({ host }: TypedFlags, env: NodeJS.ProcessEnv) {
   const { connectEngine } = await import('../engine/connect.ts');
   return (await connectEngine({ host: host ?? null, env })).list();
 }

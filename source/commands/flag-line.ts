@@ -10,10 +10,8 @@ export type FlagHelpLine = { readonly usage: string; readonly description: strin
 export function flagHelpLine(name: FlagName, command: string | null): FlagHelpLine {
   const spec = flagSpecOf(name, command);
   const defaultNote = spec.type === 'boolean' || spec.default === undefined ? '' : ` (default ${spec.default})`;
-  return {
-    usage: [formatFlagName(name, command), spec.placeholder].filter(Boolean).join(' '),
-    description: `${spec.description}${defaultNote}`,
-  };
+  const usage = [formatFlagName(name, command), spec.placeholder].filter(Boolean).join(' ');
+  return { usage, description: `${spec.description}${defaultNote}` };
 }
 
 /** Returns a flag's definition, with this command's overrides applied. */

@@ -6,16 +6,9 @@ export type ReceiverKind = (typeof receiverKinds)[number];
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
 /** How an argument is completed: with a kind of name that is looked up, or from a fixed list. */
-export type CompletionSource =
-  | 'file'
-  | 'directory'
-  | 'service'
-  | 'drill'
-  | 'profile'
-  | 'project'
-  | 'command'
-  | 'topic'
-  | readonly string[];
+export type CompletionSource = 'file' | 'directory' | 'command' | 'topic' | LookupKind | readonly string[];
+/** The kinds of names that have to be looked up in the stack or the drill catalogue. */
+export type LookupKind = 'service' | 'project' | 'profile' | 'drill';
 
 export type FlagSpec = {
   readonly type: 'boolean' | 'number' | 'string';

@@ -55,9 +55,7 @@ export const globalFlags = [
 /** Flags that the bare command accepts in addition to the global ones. */
 export const screenFlags = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
 
-/** Creates the usage error for a flag or argument whose value is not allowed. */
 export const invalidValueError = (message: string): StackError => new StackError('usage.invalid-value', message);
-/** Creates the usage error for flags that cannot be used together. */
 export const conflictingFlagsError = (message: string): StackError =>
   new StackError('usage.conflicting-flags', message);
 

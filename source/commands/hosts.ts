@@ -31,17 +31,14 @@ export async function resolveEngineHosts(
   if (flags.config !== undefined) env[selectedEngineEnvVar] = flags.host;
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
   const isLive = flags.from === undefined && !offlineCommands.includes(command);
-  const host =
-    flags.host ??
-    (isLive && (flags.swarm || !singleHostCommands.includes(command)) ? await hostsFor(command, env) : undefined);
+  const allowsSeveralHosts = flags.swarm || !singleHostCommands.includes(command);
+  const host = flags.host ?? (isLive && allowsSeveralHosts ? await loadProjectHosts(command, env) : undefined);
   const named = host === undefined ? [] : splitEngineAddresses(host);
-  if (named.length > 1 && singleHostCommands.includes(command) && !flags.swarm) {
+  if (named.length > 1 && !allowsSeveralHosts) {
     throw new StackError('usage.multiple-hosts', `${command} works on one host at a time: pass only one --host`);
   }
-  const endpoints =
-    host === undefined
-      ? defaultCandidates(env)
-      : named.flatMap((one) => engineCandidates(one, engineSearchContext(env)));
+  const candidatesOf = (address: string) => engineCandidates(address, engineSearchContext(env));
+  const endpoints = host === undefined ? defaultCandidates(env) : named.flatMap(candidatesOf);
   const selected = host === undefined ? await firstUsable(endpoints) : endpoints;
   env[selectedEngineEnvVar] = joinEngineAddresses(selected.map(({ address }) => address));
   const remote = endpoints.filter(({ address }) => address.startsWith('ssh://'));
@@ -90,10 +87,10 @@ function ignoreStackError(error: unknown): void {
   if (!(error instanceof StackError)) throw error;
 }
 
-/** Each journal entry names its own engine, so an invalid file does not stop `heal`. */
-async function hostsFor(command: string | null, env: NodeJS.ProcessEnv): Promise<string | undefined> {
+/** Reads the project file's hosts. An invalid file does not stop `heal`: each journal entry names its own engine. */
+async function loadProjectHosts(command: string | null, env: NodeJS.ProcessEnv): Promise<string | undefined> {
   try {
-    return await hostsOfProject(env);
+    return await readProjectFileHosts(env);
   } catch (error) {
     if (command !== 'heal' || !(error instanceof StackError)) throw error;
     (await import('../base/warnings.ts')).warnOnce(`${error.message}; healing without this file`);
@@ -101,7 +98,7 @@ async function hostsFor(command: string | null, env: NodeJS.ProcessEnv): Promise
   }
 }
 
-async function hostsOfProject(env: NodeJS.ProcessEnv): Promise<string | undefined> {
+async function readProjectFileHosts(env: NodeJS.ProcessEnv): Promise<string | undefined> {
   const path = projectFileNames.map((name) => resolve(name)).find(existsSync);
   if (path === undefined) return undefined;
   const text = await (await import('../engine/text-file.ts')).readText(path);

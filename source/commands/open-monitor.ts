@@ -32,7 +32,7 @@ export function openMonitor({
   readonly flags: Pick<Flags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly' | 'heartbeat'>;
   readonly env: NodeJS.ProcessEnv;
 }): Monitor {
-  let whoDid: NonNullable<MonitorOptions['findInitiator']> = () => null;
+  let findInitiator: NonNullable<MonitorOptions['findInitiator']> = () => null;
   const monitor = createMonitor({
     connect: async () => (await import('../engine/connect.ts')).connectEngine({ host: flags.host ?? null, env }),
     discover: async (engine, details, stack) =>
@@ -61,12 +61,12 @@ export function openMonitor({
     intervalMs: flags.interval,
     timeoutMs,
     now: Date.now,
-    findInitiator: (container, at) => whoDid(container, at),
+    findInitiator: (container, at) => findInitiator(container, at),
   });
   // Loaded in the background, so that it does not delay the first frame.
   if (isContinuous) {
     void import('./drill/track-drills.ts').then(({ trackDrillsOnTimeline }) => {
-      whoDid = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null });
+      findInitiator = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null });
     });
   }
   return monitor;

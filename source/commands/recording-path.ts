@@ -4,7 +4,6 @@ import { StackError } from '../base/errors.ts';
 /** The name of the bundled demo recording; use `./demo` for a file of that name. */
 const demo = 'demo';
 
-/** Resolves a recording name from the command line to a file path. */
 export const recordingPath = (name: string): string =>
   name === demo ? fileURLToPath(new URL('../../dist/demo.paws', import.meta.url)) : name;
 

@@ -30,18 +30,13 @@ export type ScreenDependencies = {
   readonly close: (print: (line: string) => void) => Promise<void>;
 };
 
+const warningEvent = { source: 'paws-top', subject: null, level: 'warning', code: 'monitor.warning' } as const;
+
 /** Creates the TUI's features other than monitoring. Each loads its modules and connects on first use. */
 export async function createScreenDependencies(options: ScreenDependenciesOptions): Promise<ScreenDependencies> {
   const { flags, env, monitor, version } = options;
   (await import('../base/warnings.ts')).redirectWarnings((text) =>
-    monitor.addEvent({
-      at: Date.now(),
-      source: 'paws-top',
-      subject: null,
-      level: 'warning',
-      code: 'monitor.warning',
-      text,
-    }),
+    monitor.addEvent({ ...warningEvent, at: Date.now(), text }),
   );
   const project = () => projectNameOf(options);
   const drills = flags.readOnly ? null : await createScreenDrills(options);
@@ -84,9 +79,9 @@ function stackOptionsOf(options: ScreenDependenciesOptions) {
   const { flags, env, program } = options;
   const project = projectNameOf(options);
   const openDrillMonitor = async () => {
-    const watch = await options.openDrillMonitor({ ...flags, project });
-    await watch.refresh();
-    return watch;
+    const drillMonitor = await options.openDrillMonitor({ ...flags, project });
+    await drillMonitor.refresh();
+    return drillMonitor;
   };
   return { host: flags.host ?? null, env, project, cluster: flags.cluster ?? null, program, openDrillMonitor };
 }

@@ -57,11 +57,11 @@ function applyNextAttribute(style: Style, parts: string[]): Style {
     if (colour === null || code === 58) return style;
     return code === 38 ? { ...style, foreground: `38;${colour}` } : { ...style, background: `48;${colour}` };
   }
-  if (code === 4 && sub[0] === '0') return without(style, [4]);
-  if (code === 21) return withOn(style, 4);
-  if (supportedAttributes.has(code)) return withOn(style, code);
+  if (code === 4 && sub[0] === '0') return removeAttributes(style, [4]);
+  if (code === 21) return addAttribute(style, 4);
+  if (supportedAttributes.has(code)) return addAttribute(style, code);
   const off = resetCodes.get(code);
-  if (off !== undefined) return without(style, off);
+  if (off !== undefined) return removeAttributes(style, off);
   if (code === 39) return { ...style, foreground: '' };
   if (code === 49) return { ...style, background: '' };
   if ((code >= 30 && code <= 37) || (code >= 90 && code <= 97)) return { ...style, foreground: String(code) };
@@ -69,20 +69,19 @@ function applyNextAttribute(style: Style, parts: string[]): Style {
   return style;
 }
 
-const withOn = (style: Style, code: number): Style =>
+const addAttribute = (style: Style, code: number): Style =>
   style.on.includes(code) ? style : { ...style, on: [...style.on, code].sort((a, b) => a - b) };
-const without = (style: Style, codes: readonly number[]): Style => ({
+const removeAttributes = (style: Style, codes: readonly number[]): Style => ({
   ...style,
   on: style.on.filter((code) => !codes.includes(code)),
 });
 
 /** Consumes a colour (`5;208` or `2;255;128;0`) from `parts`; null if invalid. The colon form may include a colour space. */
 function takeExtendedColour(parts: string[], colons: boolean): string | null {
-  const how = parts.shift();
-  const count = how === '5' ? 1 : how === '2' ? 3 : 0;
+  const colourMode = parts.shift();
+  const count = colourMode === '5' ? 1 : colourMode === '2' ? 3 : 0;
   if (colons && count === 3 && parts.length > 3) parts.shift();
   const values = parts.splice(0, count).map((part) => (part === '' ? 0 : Number(part)));
-  return values.length === count && count > 0 && values.every((value) => value <= 255)
-    ? [how, ...values].join(';')
-    : null;
+  const isValid = values.length === count && count > 0 && values.every((value) => value <= 255);
+  return isValid ? [colourMode, ...values].join(';') : null;
 }

@@ -64,9 +64,8 @@ function sequenceEnd(text: string, from: number): number {
     return within(text, at, 0x40, 0x7e) ? at + 1 : at;
   }
   // OSC, DCS, SOS, PM and APC carry a string terminated by ST or (OSC only) BEL. Skip all of it, as a terminal does.
-  return code === 0x9d || code === 0x90 || code === 0x98 || code === 0x9e || code === 0x9f
-    ? stringEnd(text, at, code === 0x9d)
-    : at;
+  const hasString = code === 0x9d || code === 0x90 || code === 0x98 || code === 0x9e || code === 0x9f;
+  return hasString ? stringEnd(text, at, code === 0x9d) : at;
 }
 
 function stringEnd(text: string, from: number, withBell: boolean): number {

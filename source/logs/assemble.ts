@@ -44,25 +44,25 @@ export function createLineAssembler({ framed, timestampsEachPart, onLine, now }:
   const stamp = createTimestampReader();
   const open = { out: createPartialLine(), err: createPartialLine() };
   let last: LogTimestamp = { ms: now(), ns: 0 };
-  let plain: ReturnType<typeof createTtyStreamReader> | null = framed ? null : createTtyStreamReader(message);
-  const frames = createFrameReader(message);
+  let plain: ReturnType<typeof createTtyStreamReader> | null = framed ? null : createTtyStreamReader(onMessage);
+  const frames = createFrameReader(onMessage);
 
-  function message(...[kind, bytes, from, to, skipped]: Parameters<EngineMessageCallback>): void {
+  function onMessage(...[kind, bytes, from, to, skipped]: Parameters<EngineMessageCallback>): void {
     const text = stamp.read(bytes, from, to);
     if (text >= 0 && (stamp.ms !== last.ms || stamp.ns !== last.ns)) last = { ms: stamp.ms, ns: stamp.ns };
-    const begun = open[kind];
-    if (begun.at !== null) {
-      const continues = timestampsEachPart || text < 0 || (begun.at.ms === stamp.ms && begun.at.ns === stamp.ns);
+    const partial = open[kind];
+    if (partial.at !== null) {
+      const continues = timestampsEachPart || text < 0 || (partial.at.ms === stamp.ms && partial.at.ns === stamp.ns);
       if (!continues) close(kind);
     }
     let start = text < 0 ? from : text;
     if (skipped === 0) {
       let newline = bytes.indexOf(10, start);
       while (newline >= 0 && newline < to) {
-        if (begun.at === null) {
+        if (partial.at === null) {
           onLine(kind, last, bytes.subarray(start, withoutReturns(bytes, start, newline)), 0);
         } else {
-          append(begun, bytes, start, newline);
+          append(partial, bytes, start, newline);
           close(kind);
         }
         start = newline + 1;
@@ -70,9 +70,9 @@ export function createLineAssembler({ framed, timestampsEachPart, onLine, now }:
         newline = bytes.indexOf(10, start);
       }
     }
-    begun.at ??= last;
-    append(begun, bytes, start, to);
-    begun.cut += skipped;
+    partial.at ??= last;
+    append(partial, bytes, start, to);
+    partial.cut += skipped;
     // Docker sends unterminated text only when it fills a whole part or when the process has died.
     const isLast = !timestampsEachPart && text >= 0 && to - text < dockerLogMessageBytes;
     if (skipped > 0 || isLast) close(kind);
@@ -95,7 +95,7 @@ export function createLineAssembler({ framed, timestampsEachPart, onLine, now }:
       const at = frames.push(chunk);
       if (at < 0) return;
       // The stream is unexpectedly not framed: fall back to plain text rather than lose it.
-      plain = createTtyStreamReader(message);
+      plain = createTtyStreamReader(onMessage);
       plain.push(frames.rest);
       plain.push(chunk.subarray(at));
     },

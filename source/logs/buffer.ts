@@ -1,17 +1,10 @@
 import { createLogColumns, createSlotComparator, readColumn } from './buffer-columns.ts';
 import { createBufferLevels } from './buffer-levels.ts';
 import { chunkBytes, createTextChunks } from './chunks.ts';
-import { parseLogLevel as levelOfText } from './levels.ts';
+import { parseLogLevel } from './levels.ts';
 import { createSlotOrder } from './order.ts';
 import { createSlotSorter } from './order-runs.ts';
-import {
-  type LogBuffer,
-  type LogBufferBounds,
-  type LogLevel,
-  type LogLine,
-  type LogLineId,
-  lineKinds,
-} from './types.ts';
+import { type LogBuffer, type LogBufferBounds, type LogLine, type LogLineId, lineKinds } from './types.ts';
 
 export const defaultLogBufferBounds: LogBufferBounds = { lines: 100_000, bytes: 64_000_000 };
 
@@ -24,10 +17,7 @@ const noSlots = new Int32Array(0);
  * Creates a buffer of the newest log lines. Each line costs its text plus about 70 bytes, all outside the JavaScript
  * heap, so a flood creates no garbage. `levelOf` parses the log level from a single line.
  */
-export function createLogBuffer(
-  bounds: LogBufferBounds,
-  levelOf: (text: string) => LogLevel | null = levelOfText,
-): LogBuffer {
+export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel): LogBuffer {
   const capacity = bounds.lines + batch.lines;
   const columns = createLogColumns(capacity);
   const { ms, ns, entryMs, entryNs, source, kind, continues, cut, level, length, seq } = columns;
@@ -38,7 +28,7 @@ export function createLogBuffer(
   const levels = createBufferLevels(columns, order, before, (slot) => levelOf(chunks.text(slot)));
 
   /** Free list of slots. Slots from `untouched` on have never been used, so they cost no memory yet. */
-  const unused = new Int32Array(capacity);
+  const freeSlots = new Int32Array(capacity);
   let free = 0;
   let untouched = 0;
   /** Slots that are not merged into the sort order yet, in arrival order. */
@@ -50,7 +40,7 @@ export function createLogBuffer(
   let lastReportedSeq = 0;
   let autoMergedCount = 0;
   let added = 0;
-  let lost = 0;
+  let evicted = 0;
   let keptBytes = 0;
   let version = 0;
 
@@ -65,13 +55,13 @@ export function createLogBuffer(
     lastReportedSeq = arrived;
     autoMergedCount = 0;
     added = 0;
-    lost = 0;
+    evicted = 0;
     keptBytes = 0;
     version += 1;
   };
   const add = (line: LogLine) => {
     const text = line.text.length > chunkBytes ? line.text.subarray(0, chunkBytes) : line.text;
-    const slot = free > 0 ? readColumn(unused, --free) : untouched++;
+    const slot = free > 0 ? readColumn(freeSlots, --free) : untouched++;
     ms[slot] = line.at.ms;
     ns[slot] = line.at.ns;
     entryMs[slot] = line.entry.ms;
@@ -90,7 +80,7 @@ export function createLogBuffer(
     if (waiting === batch.lines || waitingBytes >= batch.bytes) autoMergedCount += mergePending().length;
   };
 
-  /** Evicts the oldest lines, merged or pending, before the merge to save moves. Returns how many pending lines it evicted. */
+  /** Evicts the oldest lines, merged or pending; call it before the merge. Returns the number of pending ones evicted. */
   const evict = (): number => {
     let old = 0;
     let fresh = 0;
@@ -105,11 +95,11 @@ export function createLogBuffer(
       bytes -= readColumn(length, slot);
       chunks.free(slot);
       seq[slot] = 0;
-      unused[free++] = slot;
+      freeSlots[free++] = slot;
     }
     if (kept > 0) levels.oldest(isFresh() ? readColumn(pending, fresh) : order.slotAt(old));
     order.drop(old);
-    lost += old + fresh;
+    evicted += old + fresh;
     keptBytes = bytes;
     return fresh;
   };
@@ -162,7 +152,7 @@ export function createLogBuffer(
     bytes: chunks.bytes,
     text: chunks.text,
     get counts() {
-      return { added, lost, keptBytes };
+      return { added, lost: evicted, keptBytes };
     },
     get version() {
       return version;

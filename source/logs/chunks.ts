@@ -35,7 +35,7 @@ export function createTextChunks({ chunk, offset, length, seq }: LogColumns): Te
   let bytesSinceCompaction = 0;
 
   const fits = (size: number) => current !== -1 && filled + size <= chunkBytes;
-  const begin = () => {
+  const startChunk = () => {
     const next = unused.pop();
     current = next ?? all.length;
     filled = 0;
@@ -59,7 +59,7 @@ export function createTextChunks({ chunk, offset, length, seq }: LogColumns): Te
   };
   const move = (slot: number) => {
     const size = readColumn(length, slot);
-    if (!fits(size)) begin();
+    if (!fits(size)) startChunk();
     const from = readColumn(chunk, slot);
     const start = readColumn(offset, slot);
     buffers[from]?.copy(buffers[current] as Buffer, filled, start, start + size);
@@ -85,7 +85,7 @@ export function createTextChunks({ chunk, offset, length, seq }: LogColumns): Te
     put(slot, text) {
       const size = text.length;
       if (!fits(size) && isFragmented()) compact();
-      if (!fits(size)) begin();
+      if (!fits(size)) startChunk();
       buffers[current]?.set(text, filled);
       chunk[slot] = current;
       offset[slot] = filled;

@@ -7,8 +7,8 @@ const maxEntryLines = 10_000;
 /** Number of leading bytes inspected to classify a line. */
 const inspectedBytes = 160;
 
-const [tab, space, digit0, digit9] = [0x09, 0x20, 0x30, 0x39];
-const colon = 0x3a;
+const [tab, space, digit0, digit9, colon] = [0x09, 0x20, 0x30, 0x39, 0x3a];
+const [closeParen, closeBracket, openBrace, closeBrace] = [0x29, 0x5d, 0x7b, 0x7d];
 
 /** The kind of stack trace being read, which determines the unindented lines that may continue the entry. */
 type Mode = 'any' | 'frames' | 'traced' | 'go';
@@ -42,14 +42,8 @@ export function createEntryTracker(): (text: Uint8Array, at: LogTimestamp) => Lo
     const first = text[0];
     if (first === undefined || first === tab || first === space || first === 0x0d) return true;
     if (first >= digit0 && first <= digit9) return isDetail(text);
-    switch (first) {
-      case 0x29: // )
-      case 0x5d: // ]
-      case 0x7d: // }
-        return true;
-      case 0x7b: // {
-        return false;
-    }
+    if (first === closeParen || first === closeBracket || first === closeBrace) return true;
+    if (first === openBrace) return false;
     if (mode === 'frames' && isRaised(text)) {
       mode = 'traced';
       return true;
@@ -117,7 +111,7 @@ function endsWith(text: Uint8Array, end: number, literal: string): boolean {
 
 const isGoPanic = (text: Uint8Array): boolean => startsWith(text, 'panic: ') || startsWith(text, 'fatal error: ');
 const isGoTrace = (text: Uint8Array): boolean =>
-  text[text.length - 1] === 0x29 ||
+  text[text.length - 1] === closeParen ||
   startsWith(text, 'goroutine ') ||
   startsWith(text, 'created by ') ||
   startsWith(text, '[signal ') ||

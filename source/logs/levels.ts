@@ -59,9 +59,9 @@ function levelOfText(head: string): LogLevel | null {
   if (klog !== null) return klogLetters[klog[1] ?? ''] ?? null;
   const pair = logfmt.exec(head);
   if (pair !== null) return levelOfName(pair[1]);
-  const word =
+  const match =
     requireLevelPosition(bracketed.exec(head)) ?? requireLevelPosition(capital.exec(head)) ?? opening.exec(head);
-  if (word !== null) return levelOfName(word[1] ?? word[2]);
+  if (match !== null) return levelOfName(match[1] ?? match[2]);
   if (head.startsWith('Traceback (most recent call last)') || head.startsWith('Exception in ')) return 'error';
   return thrown.test(head) ? 'error' : null;
 }
@@ -72,8 +72,8 @@ function requireLevelPosition(match: RegExpExecArray | null): RegExpExecArray | 
   return allowedPrefix.test(prefix) && !prose.test(prefix) ? match : null;
 }
 
-function levelOfName(word: string | undefined): LogLevel | null {
-  return levelsByName.get(word?.toLowerCase() ?? '') ?? null;
+function levelOfName(name: string | undefined): LogLevel | null {
+  return levelsByName.get(name?.toLowerCase() ?? '') ?? null;
 }
 
 function levelOfJson(text: string): LogLevel | null {
@@ -88,8 +88,8 @@ function levelOfJson(text: string): LogLevel | null {
 
 /** Parses a JSON level value: a name, or a pino/bunyan number from 10 (trace) to 60 (fatal). */
 export function parseJsonLevelValue(value: string): LogLevel | null {
-  const word = levelOfName(value);
-  if (word !== null) return word;
+  const level = levelOfName(value);
+  if (level !== null) return level;
   const number = /^\d{2,3}$/.test(value) ? Number(value) : 0;
   if (number < 10 || number > 100) return null;
   if (number < 30) return 'debug';

@@ -58,7 +58,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     // Evictions between slices shift the positions, so some lines are visited twice, which is cheap.
     let left = Math.min(position, buffer.size);
     while (left > 0 && performance.now() < until) {
-      for (let few = 100; few > 0 && left > 0; few -= 1) buffer.level(buffer.slotAt(--left));
+      for (let count = 100; count > 0 && left > 0; count -= 1) buffer.level(buffer.slotAt(--left));
     }
     if (left > 0) cancelLevels = after(1, () => computeLevelsBefore(left));
   };
@@ -81,8 +81,8 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     follower,
     mark(text) {
       // The engine's clock may be ahead of ours, but a marker must sort after all existing lines.
-      const here = timestampOf(now());
-      const at = isEarlierTimestamp(newest, here) ? here : next(newest);
+      const localTime = timestampOf(now());
+      const at = isEarlierTimestamp(newest, localTime) ? localTime : nextTimestamp(newest);
       add({ source: -1, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
     },
     findLevels() {
@@ -109,4 +109,5 @@ function timestampOf(epochMs: number): LogTimestamp {
   return { ms, ns: Math.floor((epochMs - ms) * 1_000_000) };
 }
 
-const next = ({ ms, ns }: LogTimestamp): LogTimestamp => (ns < 999_999 ? { ms, ns: ns + 1 } : { ms: ms + 1, ns: 0 });
+const nextTimestamp = ({ ms, ns }: LogTimestamp): LogTimestamp =>
+  ns < 999_999 ? { ms, ns: ns + 1 } : { ms: ms + 1, ns: 0 };

@@ -56,6 +56,6 @@ export function createHeap<T>(before: (a: T, b: T) => boolean): Heap<T> {
       siftDown();
     },
     siftUp: (item) => siftUp(items.indexOf(item)),
-    siftDown: siftDown,
+    siftDown,
   };
 }

@@ -189,17 +189,8 @@ export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: L
 
   return {
     open(source, pause) {
-      const queue: Queue = {
-        source,
-        pause,
-        lines: [],
-        head: 0,
-        bytes: 0,
-        high: beginning,
-        caughtUp: false,
-        ended: false,
-        paused: false,
-      };
+      const flags = { caughtUp: false, ended: false, paused: false };
+      const queue: Queue = { source, pause, lines: [], head: 0, bytes: 0, high: beginning, ...flags };
       queues.push(queue);
       return {
         add: (line) => add(queue, line),

@@ -70,9 +70,9 @@ function parsePlainTextLine(text: string): ParsedLogLine {
   const level = parseLogLevel(text);
   const toParsedLine = (message: string, fields: ParsedLogLine['fields'] = []): ParsedLogLine =>
     message === '' ? { level, message: text, fields: [], format: 'text' } : { level, message, fields, format: 'text' };
-  const own = postgres.exec(text);
-  if (own !== null) {
-    const [prefix, pid = '', user, database] = own;
+  const postgresMatch = postgres.exec(text);
+  if (postgresMatch !== null) {
+    const [prefix, pid = '', user, database] = postgresMatch;
     postgresLevel.lastIndex = prefix.length;
     postgresDetail.lastIndex = prefix.length;
     const session = user === undefined ? [] : ([['session', `${user}@${database}`]] as const);
@@ -80,10 +80,10 @@ function parsePlainTextLine(text: string): ParsedLogLine {
     if (postgresDetail.test(text)) return toParsedLine(text.slice(prefix.length));
     return toParsedLine(text);
   }
-  const logging = python.exec(text);
-  if (logging !== null) return toParsedLine(text.slice(logging[0].length));
-  const marked = redis.exec(text);
-  if (marked === null) return toParsedLine(text);
-  const role = redisRoles[marked[2] ?? ''];
-  return toParsedLine(text.slice(marked[0].length), role === undefined ? [] : [['role', role]]);
+  const pythonMatch = python.exec(text);
+  if (pythonMatch !== null) return toParsedLine(text.slice(pythonMatch[0].length));
+  const redisMatch = redis.exec(text);
+  if (redisMatch === null) return toParsedLine(text);
+  const role = redisRoles[redisMatch[2] ?? ''];
+  return toParsedLine(text.slice(redisMatch[0].length), role === undefined ? [] : [['role', role]]);
 }

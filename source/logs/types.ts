@@ -134,7 +134,7 @@ export type LogSourceState = {
   readonly state: 'reading' | 'following' | 'waiting' | 'lost';
 };
 
-/** Streams the logs of a selected set of containers into one sink; see follow.ts. */
+/** Streams the logs of a selected set of containers into one sink; see follow/following.ts. */
 export type StackLogFollower = {
   /** Follows exactly these services; null follows the whole project. Reselecting one neither misses nor repeats lines. */
   select(services: readonly string[] | null): void;

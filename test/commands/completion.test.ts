@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { type CompletionLookup, completeArguments, createCompletionLookup } from '../../source/commands/completion.ts';
 
 const lookup: CompletionLookup = async (what, typedFlags) => [`${what}-of-${typedFlags.project ?? 'any'}`, 'another'];
-const offered = async (...words: string[]) =>
-  (await completeArguments(words, lookup))
+const complete = async (...args: string[]) =>
+  (await completeArguments(args, lookup))
     .split('\n')
     .filter(Boolean)
     .map((line) => line.split('\t')[0]);
@@ -24,8 +24,8 @@ test.each([
   ['files for a flag', ['drill', '--file', ''], [':file']],
   ['files for a command', ['backup', 'st'], [':file']],
   ['directories for logs --from, which takes a file in other commands', ['logs', '--from', ''], [':directory']],
-])('completion offers %s', async (_, words, expected) => {
-  expect(await offered(...words)).toEqual(expected);
+])('completion offers %s', async (_, args, expected) => {
+  expect(await complete(...args)).toEqual(expected);
 });
 
 test('without an engine or compose file, lookups return nothing and do not fail', async () => {

@@ -14,8 +14,8 @@ export async function backfillLastHour(
   const engine = await connectEngine({ host, env });
   try {
     const range = { since: first.at - defaultLookbackMs, until: first.at };
-    const { events: told, reports } = await loadPastEvents({ engine, env, snapshot: view.snapshot }, range);
-    monitor.addPastEvents(told, (events) => incidentsFromDrills(reports, events));
+    const { events: pastEvents, reports } = await loadPastEvents({ engine, env, snapshot: view.snapshot }, range);
+    monitor.addPastEvents(pastEvents, (events) => incidentsFromDrills(reports, events));
   } finally {
     engine.close();
   }

@@ -37,9 +37,6 @@ export async function loadPastEvents(
     ),
   ]);
   const containers = inspected.filter((details) => details !== null);
-  const events = reconstructPastEvents(
-    { snapshot, engineEvents: engineEvents, containers, reports, faults, clockSkewMs },
-    range,
-  );
+  const events = reconstructPastEvents({ snapshot, engineEvents, containers, reports, faults, clockSkewMs }, range);
   return { events, reports };
 }

@@ -17,11 +17,7 @@ type Initiator = { readonly by: string; readonly fault: string };
 type Description = Pick<EventInput, 'level' | 'code' | 'text'>;
 
 /** The past participle for each fault kind that has one. */
-export const pastTenseOfFault: Readonly<Record<string, string | undefined>> = {
-  kill: 'killed',
-  stop: 'stopped',
-  pause: 'paused',
-};
+export const pastTenseOfFault: Readonly<Record<string, string>> = { kill: 'killed', stop: 'stopped', pause: 'paused' };
 
 /** Timestamps this close mean the same event: a container's own timestamp slightly precedes the engine's event. */
 const sameEventMs = 1_000;
@@ -34,32 +30,34 @@ export function pastContainerEvents(
   { snapshot, engineEvents, containers }: Pick<EventHistorySources, 'snapshot' | 'engineEvents' | 'containers'>,
   initiatorOf: (label: string, at: number) => Initiator | null,
 ): readonly EventInput[] {
-  const ofStack = engineEvents.flatMap((event) => {
-    const known = knownAs(event, snapshot);
+  const stackEvents = engineEvents.flatMap((event) => {
+    const known = findKnownContainer(event, snapshot);
     const container = known ?? removedContainer(event, snapshot.stack);
     return container === null ? [] : [{ event, container, known }];
   });
   // A replica that was scaled away is known only from its events. Existing containers keep their current names.
-  const replicaOf = createReplicaNamer([...snapshot.containers, ...ofStack.map(({ container }) => container)]);
-  const own = ofStack.map(({ event, container, known }) => ({
+  const replicaOf = createReplicaNamer([...snapshot.containers, ...stackEvents.map(({ container }) => container)]);
+  const labelled = stackEvents.map(({ event, container, known }) => ({
     event,
     known,
     label: containerLabelOf(known ?? { ...container, ...replicaOf(container) }),
   }));
-  const moved = own.filter(({ event: { action } }) => /^(create|start|kill|stop|die|destroy)$/.test(action));
+  const lifecycleEvents = labelled.filter(({ event: { action } }) =>
+    /^(create|start|kill|stop|die|destroy)$/.test(action),
+  );
   /** Whether a network event is only a side effect of the container starting or exiting, however delayed it is. */
   const isSideEffect = (event: EngineEvent): boolean => {
-    const transitions = moved.filter((other) => other.event.containerId === event.containerId);
+    const transitions = lifecycleEvents.filter((other) => other.event.containerId === event.containerId);
     const last = transitions.findLast((other) => other.event.at <= event.at)?.event.action;
-    return last === 'create' || last === 'die' || transitions.some((other) => near(other.event.at, event.at));
+    return last === 'create' || last === 'die' || transitions.some((other) => isNear(other.event.at, event.at));
   };
   /** Docker reports a forced network disconnect twice. */
   const isDuplicate = (event: EngineEvent, index: number): boolean =>
-    own.slice(0, index).some(({ event: other }) => {
+    labelled.slice(0, index).some(({ event: other }) => {
       const same = other.action === event.action && other.containerId === event.containerId;
-      return same && other.attributes.name === event.attributes.name && near(other.at, event.at);
+      return same && other.attributes.name === event.attributes.name && isNear(other.at, event.at);
     });
-  const logged = own.flatMap(({ event, label, known }, index) => {
+  const logged = labelled.flatMap(({ event, label, known }, index) => {
     const { action, at } = event;
     if (action.startsWith('network-') && (isSideEffect(event) || isDuplicate(event, index))) return [];
     const description = describeEngineEvent(event, label, known);
@@ -72,7 +70,7 @@ export function pastContainerEvents(
     const label = containerLabelOf(snapshot.containers.find(({ id }) => id === container.id) ?? container);
     const unlessLogged = (at: number | null, isExit: boolean, describe: (fault: string) => Description) => {
       if (at === null) return [];
-      if (logged.some((one) => one.event.subject === label && near(one.event.at, at) && one.isExit === isExit))
+      if (logged.some((log) => log.event.subject === label && isNear(log.event.at, at) && log.isExit === isExit))
         return [];
       const initiator = initiatorOf(label, at);
       return [toEventInput(label, at, describe(initiator?.fault ?? ''), initiator?.by)];
@@ -80,12 +78,15 @@ export function pastContainerEvents(
     // The exit code is lost once the container has restarted.
     const { startedAt, finishedAt = null, exitCode } = container;
     const exit = finishedAt === null ? describeEarlierExit : () => describeExit(exitCode);
-    return [...unlessLogged(finishedAt ?? lastExitAt ?? null, true, exit), ...unlessLogged(startedAt, false, started)];
+    return [
+      ...unlessLogged(finishedAt ?? lastExitAt ?? null, true, exit),
+      ...unlessLogged(startedAt, false, describeStart),
+    ];
   });
   return [...logged.map(({ event }) => event), ...unlogged];
 }
 
-const near = (a: number, b: number): boolean => Math.abs(a - b) <= sameEventMs;
+const isNear = (a: number, b: number): boolean => Math.abs(a - b) <= sameEventMs;
 
 function toEventInput(label: string, at: number, description: Description, by: string | undefined): EventInput {
   const text = `${label} ${description.text}`;
@@ -94,8 +95,8 @@ function toEventInput(label: string, at: number, description: Description, by: s
 
 type KnownContainer = Snapshot['containers'][number] | undefined;
 
-const knownAs = ({ containerId, name }: EngineEvent, { containers }: Snapshot): KnownContainer =>
-  containers.find((one) => one.id === containerId) ?? containers.find((one) => one.name === name);
+const findKnownContainer = ({ containerId, name }: EngineEvent, { containers }: Snapshot): KnownContainer =>
+  containers.find(({ id }) => id === containerId) ?? containers.find((container) => container.name === name);
 
 /** Identifies an event's container that has since been removed; null if it did not belong to this stack. */
 function removedContainer(
@@ -103,24 +104,17 @@ function removedContainer(
   stack: Snapshot['stack'],
 ): Parameters<typeof containerLabelOf>[0] | null {
   if (project === null || project !== stack || isOneOff(attributes)) return null;
-  const inSwarm = attributes['com.docker.swarm.service.name']?.replace(
-    `${attributes['com.docker.stack.namespace']}_`,
-    '',
-  );
-  return { service: inSwarm ?? attributes['com.docker.compose.service'] ?? null, name, id: containerId };
+  const stackPrefix = `${attributes['com.docker.stack.namespace']}_`;
+  const swarmService = attributes['com.docker.swarm.service.name']?.replace(stackPrefix, '');
+  return { service: swarmService ?? attributes['com.docker.compose.service'] ?? null, name, id: containerId };
 }
 
 /** Describes an engine event as the live timeline would for a running container, and also handles `destroy`. */
 function describeEngineEvent(event: EngineEvent, label: string, known: KnownContainer): Description | null {
   if (event.action === 'destroy') return { level: 'info', code: 'container.removed', text: 'removed' };
   const { project = null, network } = known ?? {};
-  const container = {
-    ...runningDefaults,
-    id: event.containerId,
-    name: withoutHostSuffix(event.name),
-    service: label,
-    project,
-  };
+  const name = withoutHostSuffix(event.name);
+  const container = { ...runningDefaults, id: event.containerId, name, service: label, project };
   const live = engineEventToDifference(network === undefined ? container : { ...container, network }, event);
   return live && { level: live.level, code: live.code, text: live.text.slice(label.length + 1) };
 }
@@ -133,7 +127,7 @@ const runningDefaults = {
   startedAt: null,
 } as const;
 
-const started = (): Description => ({ level: 'good', code: 'container.started', text: 'started' });
+const describeStart = (): Description => ({ level: 'good', code: 'container.started', text: 'started' });
 
 function describeExit(exitCode: number | null): Description {
   return { level: exitCode === 0 ? 'info' : 'bad', code: exitEventCode(exitCode), text: describeExitCode(exitCode) };

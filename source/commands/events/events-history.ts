@@ -70,7 +70,7 @@ const byDrill = (id: string): string => `drill ${sanitizeLine(id)}`;
 function pastDrillEvents(report: DrillReport, containers: readonly EventInput[]): EventInput[] {
   const { drill, target, fault, injectedAt, endedAt } = report;
   const by = byDrill(drill);
-  const common = { source: 'paws-top', subject: sanitizeLine(target) || null, by } as const;
+  const origin = { source: 'paws-top', subject: sanitizeLine(target) || null, by } as const;
   const faultAt = injectedAt === null ? Number.NaN : Date.parse(injectedAt);
   // A stopped container takes time to exit, and the engine reports it only then.
   const reportedBy = (engineReportedFaults.has(fault) ? Date.parse(endedAt) : faultAt) + toleranceMs;
@@ -80,7 +80,7 @@ function pastDrillEvents(report: DrillReport, containers: readonly EventInput[])
   const outcome = { ...drillOutcomeEvent(report), by };
   if (Number.isNaN(faultAt) || isCovered) return [outcome];
   const text = injectedFaultText(report);
-  return [{ ...common, at: faultAt, level: 'warning', code: 'drill.fault-injected', text }, outcome];
+  return [{ ...origin, at: faultAt, level: 'warning', code: 'drill.fault-injected', text }, outcome];
 }
 
 /** An entry that only cleans up a ledger is not a fault. */

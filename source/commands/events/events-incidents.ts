@@ -11,10 +11,7 @@ const toleranceMs = 1_000;
  * Returns the incidents that drills caused and measured, sorted by end time, each linked to its `events`. A drill
  * yields no incident if its system never regained redundancy or stayed healthy throughout.
  */
-export function incidentsFromDrills(
-  reports: readonly DrillReport[],
-  events: readonly StackEvent[],
-): readonly Incident[] {
+export function incidentsFromDrills(reports: readonly DrillReport[], events: readonly StackEvent[]): Incident[] {
   return reports
     .flatMap(({ drill, target, fault, injectedAt, systems }) => {
       if (injectedAt === null) return [];

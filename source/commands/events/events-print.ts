@@ -27,8 +27,8 @@ export async function printPastEvents(options: Omit<PrintEventsOptions, 'signal'
   await monitor.refresh();
   const { snapshot } = viewOf(monitor);
   requireValidFiles(snapshot);
-  const { events: told, reports } = await loadPastEvents(snapshot, Date.now());
-  monitor.addPastEvents(told, (events) => incidentsFromDrills(reports, events));
+  const { events: pastEvents, reports } = await loadPastEvents(snapshot, Date.now());
+  monitor.addPastEvents(pastEvents, (events) => incidentsFromDrills(reports, events));
   const lines = pastLines(monitor, format);
   void output.write(Buffer.from(lines.join('')));
   return lines.length;

@@ -12,14 +12,14 @@ export type EventFormat = {
 };
 
 /** Negative ids mark events from before monitoring began. */
-const pastOf = (id: number): { readonly past?: true } => (id < 0 ? { past: true } : {});
+const pastField = (id: number): { readonly past?: true } => (id < 0 ? { past: true } : {});
 
 /** JSON Lines format. Timestamps are ISO 8601 and durations are in ms. */
 export const jsonEventFormat: EventFormat = {
   event({ id, at, seenAt, source, by, subject, level, code, text, fact }) {
     const times = { at: iso(at), seenAt: iso(seenAt) };
     const fields = { schema: 1, id, ...times, source, by, subject, level, code, text };
-    return line({ ...fields, ...(fact === null ? {} : { fact }), ...pastOf(id) });
+    return line({ ...fields, ...(fact === null ? {} : { fact }), ...pastField(id) });
   },
   incident(incident) {
     const { from, to, outageSince, outageMs, phases, open: _, id, system, symptom, hasFailedWrite, ...rest } = incident;
@@ -31,7 +31,7 @@ export const jsonEventFormat: EventFormat = {
     };
     const times = { from: iso(from), to: isoOrNull(to), outageSince: isoOrNull(outageSince) };
     const text = formatIncident(incident);
-    return line({ schema: 1, incident: { ...fields, ...spans, ...times, text }, ...pastOf(id) });
+    return line({ schema: 1, incident: { ...fields, ...spans, ...times, text }, ...pastField(id) });
   },
 };
 
@@ -54,13 +54,13 @@ const marks: Readonly<Record<StackEvent['level'], Mark>> = {
  */
 export function createTextEventFormat({ color, ascii = false }: Omit<TextOptions, 'width'>, now: number): EventFormat {
   let day = dayOf(now);
-  const formatLine = (at: number, [sign, plainSign, colour]: Mark, origin: string, text: string) => {
-    const own = dayOf(at);
-    const date = own === day ? '' : `${colourize(own, 'bold', color)}\n`;
-    day = own;
-    const mark = colourize(ascii ? plainSign : sign, colour, color);
+  const formatLine = (at: number, [symbol, asciiSymbol, colour]: Mark, origin: string, text: string) => {
+    const lineDay = dayOf(at);
+    const date = lineDay === day ? '' : `${colourize(lineDay, 'bold', color)}\n`;
+    day = lineDay;
+    const mark = colourize(ascii ? asciiSymbol : symbol, colour, color);
     const message = ascii ? toAsciiText(text) : text;
-    return `${date}${colourize(clock(at), 'dim', color)} ${mark} ${colourize(pad(origin, 8), 'dim', color)} ${message}\n`;
+    return `${date}${colourize(timeOfDay(at), 'dim', color)} ${mark} ${colourize(pad(origin, 8), 'dim', color)} ${message}\n`;
   };
   return {
     event(event) {
@@ -70,12 +70,8 @@ export function createTextEventFormat({ color, ascii = false }: Omit<TextOptions
     },
     incident(incident) {
       if (incident.to === null) return '';
-      return formatLine(
-        incident.to,
-        ['■', '#', 'bold'],
-        'incident',
-        colourize(formatIncident(incident), 'bold', color),
-      );
+      const message = colourize(formatIncident(incident), 'bold', color);
+      return formatLine(incident.to, ['■', '#', 'bold'], 'incident', message);
     },
   };
 }
@@ -84,4 +80,4 @@ const localIso = (at: number): string => iso(at - new Date(at).getTimezoneOffset
 /** Formats the local date: `2026-11-23`. */
 const dayOf = (at: number): string => localIso(at).slice(0, 10);
 /** Formats the local time of day: `21:03:58.412`. */
-const clock = (at: number): string => localIso(at).slice(11, 23);
+const timeOfDay = (at: number): string => localIso(at).slice(11, 23);

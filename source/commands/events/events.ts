@@ -48,7 +48,7 @@ export async function eventsCommand(dependencies: CommandDependencies): Promise<
     const printOptions = { monitor, loadPastEvents: read, format, output };
     if (follow) {
       const onError = (error: unknown) => print(`cannot load past events: ${toProblem(error).message}`);
-      await followEvents({ ...printOptions, signal: AbortSignal.any([ended, output.closed]), onError: onError });
+      await followEvents({ ...printOptions, signal: AbortSignal.any([ended, output.closed]), onError });
       return 0;
     }
     const lines = await Promise.race([printPastEvents(printOptions), whenAborted(ended)]);

@@ -42,21 +42,22 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     sourceOf: (number) => sources.get(number) ?? { service: 'unknown', container: 'unknown' },
     print,
   });
-  const before = await endsOf(await openArchive(dir), interrupted);
+  const archiveEnds = await readArchiveEnds(await openArchive(dir), interrupted);
   const numbers: number[] = [];
   let isPaused = false;
 
   function sink(line: LogLine): void {
     const number = numbers[line.source];
     const source = number === undefined ? null : sources.get(number);
-    if (source === null || number === undefined || before.get(source.container)?.has(line)) return;
+    if (source === null || number === undefined || archiveEnds.get(source.container)?.has(line)) return;
     if (writer.add({ ...line, source: number }) || isPaused) return;
-    isPaused = true;
-    for (let index = 0; index < numbers.length; index++) reading.setPaused(index, true);
-    writer.written().then(() => {
-      isPaused = false;
-      for (let index = 0; index < numbers.length; index++) reading.setPaused(index, false);
-    }, writing.reject);
+    setPaused(true);
+    writer.written().then(() => setPaused(false), writing.reject);
+  }
+
+  function setPaused(on: boolean): void {
+    isPaused = on;
+    for (let index = 0; index < numbers.length; index++) reading.setPaused(index, on);
   }
 
   const requestedSince = flags.since === undefined ? epochStart : parseSince(flags.since, Date.now());
@@ -65,7 +66,7 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     project: () => selection.project,
     sink,
     maxLines: Number.POSITIVE_INFINITY,
-    since: (container) => laterOf(before.get(container)?.from, requestedSince),
+    since: (container) => laterOf(archiveEnds.get(container)?.from, requestedSince),
     follow: flags.follow ?? true,
     ...(flags.tail === undefined ? {} : { tail: flags.tail }),
     now: Date.now,
@@ -106,7 +107,7 @@ type ArchiveEnd = {
 };
 
 /** Reads the end of each container's archived log, keyed by container. */
-async function endsOf(archive: LogArchive, signal: AbortSignal): Promise<ReadonlyMap<string, ArchiveEnd>> {
+async function readArchiveEnds(archive: LogArchive, signal: AbortSignal): Promise<ReadonlyMap<string, ArchiveEnd>> {
   const ends = new Map<string, ArchiveEnd>();
   for (const { container, files } of archive.sources) {
     const range = { dir: archive.dir, tail: null, ready: async () => {}, print: () => {}, signal };
@@ -127,7 +128,7 @@ async function endsOf(archive: LogArchive, signal: AbortSignal): Promise<Readonl
       counts.set(key, (counts.get(key) ?? 0) + 1);
     };
     await readArchivedLines({ ...range, files, since: from, line: count });
-    ends.set(container, endOf(from, counts));
+    ends.set(container, createArchiveEnd(from, counts));
   }
   return ends;
 }
@@ -136,7 +137,7 @@ async function endsOf(archive: LogArchive, signal: AbortSignal): Promise<Readonl
 const keyOf = ({ ms, ns }: LogTimestamp, kind: LogLine['kind'], from: LogTimestamp): number =>
   2 * ((ms - from.ms) * 1e6 + ns) + (kind === 'err' ? 1 : 0);
 
-function endOf(from: LogTimestamp, counts: Map<number, number>): ArchiveEnd {
+function createArchiveEnd(from: LogTimestamp, counts: Map<number, number>): ArchiveEnd {
   return {
     from,
     has({ kind, at }) {

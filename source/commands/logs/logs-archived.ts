@@ -1,12 +1,11 @@
 import { type LogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
 import { createEntryTracker } from '../../logs/entries.ts';
 import { isLogSourceSelected, nameReplicas } from '../../logs/source-names.ts';
-import type { LogTimestamp } from '../../logs/types.ts';
 import type { LiveLogOptions, LiveLogReader } from './logs-live.ts';
 
 type ArchivedLogOptions = Omit<LiveLogOptions, 'connect' | 'project' | 'follow'> & { readonly archive: LogArchive };
 
-/** Reads log lines from an archive; the counterpart of `readLive`, which reads from an engine. */
+/** Reads log lines from an archive; the counterpart of `readLiveLogs`, which reads from an engine. */
 export function readArchivedLogs(options: ArchivedLogOptions): LiveLogReader {
   const { archive, services, printer, sourceOf } = options;
   const held = new Map<number, PromiseWithResolvers<void>>();
@@ -16,17 +15,14 @@ export function readArchivedLogs(options: ArchivedLogOptions): LiveLogReader {
 
   const done = Promise.all(
     numbered.map(async ({ files, number }) => {
-      const entryOf = {
-        out: createEntryTracker(),
-        err: createEntryTracker(),
-        note: (_: Uint8Array, at: LogTimestamp) => at,
-      };
+      const trackers = { out: createEntryTracker(), err: createEntryTracker() };
       await readArchivedLines({
         ...options,
         dir: archive.dir,
         files,
         line(at, kind, text) {
-          printer.sink({ source: number, kind, at, entry: entryOf[kind](text, at), text, cut: 0 });
+          const entry = kind === 'note' ? at : trackers[kind](text, at);
+          printer.sink({ source: number, kind, at, entry, text, cut: 0 });
         },
         ready: async () => held.get(number)?.promise,
       });

@@ -4,8 +4,8 @@ import { isLogSourceSelected } from '../../logs/source-names.ts';
 
 /** Reports each engine or log error once, however often reading is retried. */
 export type LogErrorReporter = {
-  /** Reports a reader's errors whenever its state changes. Only these services count for the timeout. */
-  watch(reading: HeadlessLogFollower, services: readonly string[] | null): void;
+  /** Reports a follower's errors whenever its state changes. Only `services` (null: all) count for the timeout. */
+  watch(follower: HeadlessLogFollower, services: readonly string[] | null): void;
   /** Rejects with StackError `no-engine` if a one-off read makes no progress for too long. Never rejects when following. */
   readonly timedOut: Promise<never>;
   stop(): void;
@@ -14,11 +14,11 @@ export type LogErrorReporter = {
 /** How long the engine may be unreachable before a one-off read gives up. */
 const engineTimeoutMs = 10_000;
 
-export function createLogErrorReporter(say: (line: string) => void, follow: boolean): LogErrorReporter {
+export function createLogErrorReporter(print: (line: string) => void, follow: boolean): LogErrorReporter {
   const timeout = Promise.withResolvers<never>();
   timeout.promise.catch(() => {}); // avoids an unhandled rejection if no caller awaits it
   let lastReported: string | null = null;
-  let giveUp: NodeJS.Timeout | null = null;
+  let timer: NodeJS.Timeout | null = null;
 
   /** Whether a lost source could still deliver lines. Sources that the engine refuses never will, so they do not count. */
   function isStuck({ sources, isRejected, error }: HeadlessLogFollower, services: readonly string[] | null): boolean {
@@ -27,32 +27,32 @@ export function createLogErrorReporter(say: (line: string) => void, follow: bool
     return wanted.some(({ source, state }) => state === 'lost' && !isRejected(source.index));
   }
 
-  function updateTimeout(reading: HeadlessLogFollower, services: readonly string[] | null): void {
-    if (follow || !isStuck(reading, services)) {
-      if (giveUp !== null) clearTimeout(giveUp);
-      giveUp = null;
+  function updateTimeout(follower: HeadlessLogFollower, services: readonly string[] | null): void {
+    if (follow || !isStuck(follower, services)) {
+      if (timer !== null) clearTimeout(timer);
+      timer = null;
     } else {
-      giveUp ??= setTimeout(() => {
-        timeout.reject(new StackError('no-engine', reading.error ?? 'the container engine did not answer'));
+      timer ??= setTimeout(() => {
+        timeout.reject(new StackError('no-engine', follower.error ?? 'the container engine did not answer'));
       }, engineTimeoutMs);
     }
   }
 
   return {
-    watch(reading, services) {
+    watch(follower, services) {
       let lastError: string | null = null;
-      reading.subscribe(() => {
-        updateTimeout(reading, services);
-        if (reading.error === lastError) return;
-        lastError = reading.error;
+      follower.subscribe(() => {
+        updateTimeout(follower, services);
+        if (follower.error === lastError) return;
+        lastError = follower.error;
         if (lastError === lastReported) return;
         lastReported = lastError;
-        say(lastReported ?? 'all logs can be read again');
+        print(lastReported ?? 'all logs can be read again');
       });
     },
     timedOut: timeout.promise,
     stop() {
-      if (giveUp !== null) clearTimeout(giveUp);
+      if (timer !== null) clearTimeout(timer);
     },
   };
 }

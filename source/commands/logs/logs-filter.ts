@@ -22,12 +22,12 @@ export type LogFilterOptions = {
  */
 export function createLogFilter({ level, test, context }: LogFilterOptions): LogLineFilter {
   const minLevel = level === null ? 0 : logLevels.indexOf(level);
-  const around = contextOf(context);
+  const addContext = createContextSelector(context);
   let last: Promise<unknown> = Promise.resolve();
 
   async function match(lines: readonly QueuedLogLine[], matches: Promise<readonly boolean[]>) {
     const matched = await matches;
-    return context === 0 ? lines.filter((_, index) => matched[index]) : around(lines, matched);
+    return context === 0 ? lines.filter((_, index) => matched[index]) : addContext(lines, matched);
   }
 
   return {
@@ -36,16 +36,16 @@ export function createLogFilter({ level, test, context }: LogFilterOptions): Log
         level === null ? lines : lines.filter((line) => logLevels.indexOf(line.level ?? 'info') >= minLevel);
       if (test === null) return atLevel;
       const matches = test(atLevel.map(decodeLogLine));
-      const answer = last.then(() => match(atLevel, matches));
-      last = answer.catch(() => {});
-      return answer;
+      const selected = last.then(() => match(atLevel, matches));
+      last = selected.catch(() => {});
+      return selected;
     },
   };
 }
 
 export const decodeLogLine = ({ chunk, start, end }: QueuedLogLine): string => chunk.toString('utf8', start, end);
 
-function contextOf(context: number) {
+function createContextSelector(context: number) {
   const sources = new Map<number, { before: QueuedLogLine[]; after: number }>();
 
   return (lines: readonly QueuedLogLine[], matched: readonly boolean[]): readonly QueuedLogLine[] => {

@@ -3,17 +3,13 @@ import { parseTimeInput } from '../../logs/time-input.ts';
 import { type LogLevel, type LogTimestamp, logLevels } from '../../logs/types.ts';
 import { conflictingFlagsError, type Flags, invalidValueError } from '../flags.ts';
 
-type RawLogFlags = Readonly<
-  Partial<Record<'since' | 'tail' | 'level' | 'archive' | 'from' | 'grep', string | undefined>>
-> &
+type OptionalFlag = 'since' | 'tail' | 'level' | 'archive' | 'from' | 'grep';
+type RawLogFlags = Readonly<Partial<Record<OptionalFlag, string | undefined>>> &
   Readonly<Record<'archiveSize' | 'logBytes', string>> &
   Pick<Flags, 'context' | 'json' | 'timestamps'>;
 
 /** Validates and parses the log flags, some of which other commands share. @throws StackError `usage` */
-export function checkLogFlags(
-  command: string | null,
-  typed: RawLogFlags,
-): Pick<Flags, 'since' | 'tail' | 'level' | 'archiveSize' | 'logBytes'> {
+export function checkLogFlags(command: string | null, typed: RawLogFlags) {
   const conflicting = (['from', 'grep', 'level', 'json', 'timestamps'] as const).find((name) => typed[name]);
   if (typed.archive !== undefined && conflicting !== undefined)
     throw conflictingFlagsError(`cannot use --${conflicting} with --archive, which saves all lines and prints none`);
@@ -37,9 +33,8 @@ export function checkLogFlags(
 export function parseSince(text: string, now: number): LogTimestamp {
   const moment = parseTimeInput(text, now);
   if (moment !== null) return moment;
-  throw invalidValueError(
-    `invalid --since "${text}": expected a duration (10m, 1h30m), a time of day (21:10) or an ISO time`,
-  );
+  const expected = 'a duration (10m, 1h30m), a time of day (21:10) or an ISO time';
+  throw invalidValueError(`invalid --since "${text}": expected ${expected}`);
 }
 
 const factors: Readonly<Record<string, number>> = { '': 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30 };
@@ -57,12 +52,7 @@ function parseTail(text: string): number {
   throw invalidValueError('--tail must be a number of lines or "all"');
 }
 
-const levelAliases: Readonly<Record<string, LogLevel>> = {
-  warn: 'warning',
-  err: 'error',
-  critical: 'fatal',
-  panic: 'fatal',
-};
+const levelAliases: Record<string, LogLevel> = { warn: 'warning', err: 'error', critical: 'fatal', panic: 'fatal' };
 
 function parseLevel(text: string): LogLevel {
   const wanted = text.toLowerCase();

@@ -35,14 +35,8 @@ const batchBytes = 256 * 1024;
 const maxPendingBytes = 2 * 2 ** 20;
 
 /** Merges, filters and prints log lines, and pauses the sources while the output cannot keep up. */
-export function createLogPrinter({
-  selection,
-  format,
-  levelOf,
-  output,
-  setPaused,
-  onError,
-}: LogPrinterOptions): LogPrinter {
+export function createLogPrinter(options: LogPrinterOptions): LogPrinter {
+  const { selection, format, levelOf, output, setPaused, onError } = options;
   const inputs = new Map<number, LogMergeInput>();
   const merge: LogMerge = createLogMerge({ out, windowMs, clock: () => performance.now() });
   let batch: QueuedLogLine[] = [];
@@ -83,19 +77,19 @@ export function createLogPrinter({
   function schedule(): void {
     if (scheduled) return;
     scheduled = true;
-    setImmediate(flow);
+    setImmediate(printReadyLines);
   }
 
-  function flow(): void {
+  function printReadyLines(): void {
     scheduled = false;
     if (pendingBytes < maxPendingBytes) merge.emitReady();
     print();
-    if (merge.size > 0) timer ??= setTimeout(later, flushIntervalMs);
+    if (merge.size > 0) timer ??= setTimeout(onTimer, flushIntervalMs);
   }
 
-  function later(): void {
+  function onTimer(): void {
     timer = null;
-    flow();
+    printReadyLines();
   }
 
   function open(source: number): LogMergeInput {

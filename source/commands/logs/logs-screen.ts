@@ -3,7 +3,7 @@ import type { LogPipeline } from '../../logs/types.ts';
 import { setCancellableTimeout } from '../after.ts';
 import type { Flags } from '../flags.ts';
 
-/** Creates the log store for the terminal UI. It connects only when the logs are first viewed. */
+/** The pipeline connects only when the logs are first viewed. */
 export function createScreenLogPipeline(
   { host, logLines, logBytes }: Flags,
   env: NodeJS.ProcessEnv,

@@ -47,10 +47,8 @@ export function reuseFirstConnection(engine: Engine, connect: () => Promise<Engi
   return async () => unused.pop() ?? connect();
 }
 
-export function validateServiceNames(
-  wanted: readonly string[],
-  available: readonly LogOrigin[],
-): readonly string[] | null {
+/** Expands the names to those of the matching sources; null selects all. @throws StackError `usage` if one is unknown */
+export function validateServiceNames(wanted: readonly string[], available: readonly LogOrigin[]): string[] | null {
   const names = [...new Set(available.flatMap((origin) => [origin.service, logSourceName(origin)]))].sort();
   // A name without `@host` selects that service on every host.
   const matchingNames = (service: string) =>

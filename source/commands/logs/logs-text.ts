@@ -28,38 +28,38 @@ export type TextFormatOptions = {
 /** Formats lines as `service | text`, with names padded to the longest one. */
 export function createTextLogFormatter(options: TextFormatOptions): LogFormatter {
   const { sources, color, terminal, strip, timestamps } = options;
-  const names = namesOf(sources, color);
+  const names = createNameFormatter(sources, color);
   const asBytes = !terminal && !strip && !color;
 
-  function painted(line: QueuedLogLine): string {
+  function formatLine(line: QueuedLogLine): string {
     const level = color ? line.level : null;
     const mark = paint('|', separatorStyleOf(level), color);
     const stamp = timestamps ? `${paint(formatLogTimestamp(line.at), '2', color)} ` : '';
     const text = line.kind === 'note' ? `-- ${decodeLogLine(line)}` : decodeLogLine(line);
     const style = line.kind === 'note' ? '2' : textStyleOf(level);
-    const body = terminal ? pieces(text, style) : strip ? stripEscapeSequences(text) : text;
+    const body = terminal ? formatSpans(text, style) : strip ? stripEscapeSequences(text) : text;
     return `${names(line.source)} ${mark} ${stamp}${body}${cutNote(line.cut)}\n`;
   }
 
-  function pieces(text: string, style: string): string {
+  function formatSpans(text: string, style: string): string {
     return toSanitizedSpans(text, color, text.length)
       .map((piece) => paint(piece.text, piece.sgr === '' ? style : piece.sgr, color))
       .join('');
   }
 
-  if (!asBytes) return (lines) => Buffer.from(lines.map(painted).join(''));
+  if (!asBytes) return (lines) => Buffer.from(lines.map(formatLine).join(''));
   return (lines) => {
     // Allow 3 bytes per character of a name, for UTF-8.
     let length = 0;
     for (const { source, start, end } of lines) length += end - start + 3 * names(source).length + fixedBytes;
     const bytes = Buffer.allocUnsafe(length);
     let at = 0;
-    let named = -2;
+    let namedSource = -2;
     let name = '';
     for (const line of lines) {
-      if (line.source !== named) {
-        named = line.source;
-        name = `${names(named)} | `;
+      if (line.source !== namedSource) {
+        namedSource = line.source;
+        name = `${names(namedSource)} | `;
       }
       at += bytes.write(timestamps ? `${name}${formatLogTimestamp(line.at)} ` : name, at);
       if (line.kind === 'note') at += bytes.write('-- ', at);
@@ -88,14 +88,14 @@ export function createJsonLogFormatter(sources: LogSourceRegistry): LogFormatter
   return (lines) => Buffer.from(lines.map(toJson).join(''));
 }
 
-function namesOf(sources: LogSourceRegistry, color: boolean): (source: number) => string {
+function createNameFormatter(sources: LogSourceRegistry, color: boolean): (source: number) => string {
   const names = new Map<number, string>();
   let measured: LogSourceRegistry['all'] | null = null;
   let columns = 0;
   return (source) => {
     if (sources.all !== measured) {
       measured = sources.all;
-      columns = Math.max(...sources.all.map((one) => displayWidth(logSourceName(one))));
+      columns = Math.max(...sources.all.map((origin) => displayWidth(logSourceName(origin))));
       names.clear();
     }
     const known = names.get(source);

@@ -29,7 +29,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
   const sources = createLogSourceRegistry();
   const matcher = flags.grep === undefined ? null : createRegexMatcher(flags.grep);
   const terminal = stdout.isTTY === true;
-  let hold: (source: number, on: boolean) => void = () => {};
+  let pauseReader: (source: number, on: boolean) => void = () => {};
   const printer = createLogPrinter({
     selection: createLogFilter({ level: flags.level ?? null, test: matcher?.test ?? null, context: flags.context }),
     format: flags.json
@@ -37,7 +37,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
       : createTextLogFormatter({ sources, color, terminal, strip: !flags.color, timestamps: flags.timestamps }),
     levelOf: flags.level !== undefined || flags.json || color ? createLevelTracker() : null,
     output,
-    setPaused: (source, on) => hold(source, on),
+    setPaused: (source, on) => pauseReader(source, on),
     onError: failure.reject,
   });
   const common = {
@@ -62,7 +62,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
       flags.from === undefined
         ? await readLiveLogs({ ...common, ...(await resolveLogSelection(options)), follow: flags.follow ?? true })
         : await fromArchive(flags.from);
-    hold = reading.setPaused;
+    pauseReader = reading.setPaused;
     const isComplete = await reading.done;
     if (signal.aborted) return;
     await printer.finish();
@@ -72,7 +72,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
   async function fromArchive(dir: string): Promise<ReturnType<typeof readArchivedLogs>> {
     const archive = await openArchive(dir);
     const { otherFiles } = archive;
-    if (otherFiles.length > 0) print(`skipping files that are not log archives: ${listed(otherFiles)}`);
+    if (otherFiles.length > 0) print(`skipping files that are not log archives: ${formatFirstNames(otherFiles)}`);
     if (archive.sources.length === 0)
       throw new StackError('precondition.empty-archive', `no archived logs found in ${dir}`);
     const services = validateServiceNames(options.services, nameReplicas(archive.sources));
@@ -80,7 +80,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
   }
 }
 
-function listed(names: readonly string[]): string {
+function formatFirstNames(names: readonly string[]): string {
   const few = names.slice(0, 5).join(', ');
   return names.length > 5 ? `${few} and ${names.length - 5} more` : few;
 }

@@ -11,21 +11,21 @@ import type { MonitorStore } from '../../monitor/types.ts';
 
 /** Must match compose/observe/prometheus.yml. */
 const port = 9465;
-/** How long Prometheus may be absent before the watcher exits; long enough for it to be recreated. */
+/** How long Prometheus may be absent before the metrics process exits; long enough for it to be recreated. */
 const orphanedMs = 60_000;
 const timeoutMs = { start: 30_000, stop: 5_000 };
 const pollIntervalMs = 50;
 
-const lockOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackStateDir(env, project), 'watcher');
+const lockPath = (env: NodeJS.ProcessEnv, project: string): string => join(stackStateDir(env, project), 'watcher');
 
-/** Takes the watcher lock. The returned signal aborts if the observe containers disappear. @throws StackError */
+/** Takes the process's lock. The returned signal aborts if the Prometheus container disappears. @throws StackError */
 export async function lockMetricsProcess(
   store: MonitorStore,
   env: NodeJS.ProcessEnv,
   project: string | undefined,
 ): Promise<AbortSignal> {
   if (project === undefined) throw new StackError('usage.missing-flag', 'metrics --observe requires --project');
-  const lock = await tryLock(lockOf(env, project));
+  const lock = await tryLock(lockPath(env, project));
   if ('heldBy' in lock)
     throw new StackError('precondition.busy', `metrics --observe is already running as process ${lock.heldBy.pid}`);
   const orphaned = new AbortController();
@@ -36,7 +36,7 @@ export async function lockMetricsProcess(
   return orphaned.signal;
 }
 
-/** Starts the watcher, replacing a running (possibly older) one, and returns its pid. @throws StackError `rejected` */
+/** Starts the process, replacing a running (possibly older) one, and returns its pid. @throws StackError `rejected` */
 export async function startMetricsProcess(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: string;
@@ -60,7 +60,7 @@ export async function startMetricsProcess(options: {
   await log.close();
   const deadline = performance.now() + timeoutMs.start;
   for (; child.exitCode === null && performance.now() < deadline; await sleep(pollIntervalMs)) {
-    const holder = await lockHolderOf(lockOf(env, project));
+    const holder = await lockHolderOf(lockPath(env, project));
     if (holder !== null) return holder.pid;
   }
   child.kill();
@@ -69,7 +69,7 @@ export async function startMetricsProcess(options: {
 }
 
 export const stopMetricsProcess = (env: NodeJS.ProcessEnv, project: string): Promise<void> =>
-  stopHolder(lockOf(env, project));
+  stopHolder(lockPath(env, project));
 
 async function stopHolder(lock: string): Promise<void> {
   const holder = await lockHolderOf(lock);

@@ -17,12 +17,8 @@ import { loadReceivers, runAlertNotifiers } from './notifiers.ts';
  * `paws-top metrics`: monitors without a UI until interrupted, serves Prometheus metrics and sends alerts. An
  * unreachable engine is reported like any other problem. Exits 0. @throws StackError `usage`, `precondition`
  */
-export async function metricsCommand({
-  flags,
-  env,
-  stderr,
-  createInterruptSignal,
-}: CommandDependencies): Promise<number> {
+export async function metricsCommand(dependencies: CommandDependencies): Promise<number> {
+  const { flags, env, stderr, createInterruptSignal } = dependencies;
   const receivers = await loadReceivers({ flags, env });
   if (flags.listen === 'none' && receivers.length === 0)
     throw new StackError('usage.missing-flag', 'nothing to do: --listen none requires --notify');
@@ -51,14 +47,8 @@ export async function metricsCommand({
     // A `bad` event speeds up polling, so that the end of an incident that is already open is also timed precisely.
     if (!isFirst || level === 'ok') return;
     const text = `the stack was already ${level} when monitoring started`;
-    monitor.addEvent({
-      at: Date.now(),
-      source: 'paws-top',
-      subject: null,
-      level: 'bad',
-      code: 'monitor.started-unhealthy',
-      text,
-    });
+    const code = 'monitor.started-unhealthy';
+    monitor.addEvent({ at: Date.now(), source: 'paws-top', subject: null, level: 'bad', code, text });
   });
   const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.recordDrill);
   limitYoungGenerationSize(); // as in the UI: this process runs for days

@@ -15,14 +15,14 @@ type NotifyOptions = NotifyContext &
 export function loadReceivers(context: NotifyContext): Promise<readonly AlertReceiver[]> {
   let file: Promise<ProjectFile | null> | undefined;
   const fromFile = async (kind: string): Promise<unknown> => {
-    file ??= projectFile(context);
+    file ??= loadProjectFile(context);
     return (await file)?.notify?.(kind);
   };
   const kinds = receiverKinds.filter((kind) => context.flags.notify.includes(kind));
   return Promise.all(kinds.map((kind) => loadAlertReceiver(kind, context.env, fromFile)));
 }
 
-async function projectFile({ flags, env }: NotifyContext): Promise<ProjectFile | null> {
+async function loadProjectFile({ flags, env }: NotifyContext): Promise<ProjectFile | null> {
   const [{ connectEngine }, { runStackDiscovery }, { loadProjectConfig }] = await Promise.all([
     import('../../engine/connect.ts'),
     import('../../systems/find/stack-discovery.ts'),
@@ -41,20 +41,12 @@ async function projectFile({ flags, env }: NotifyContext): Promise<ProjectFile |
 }
 
 /** Runs a notifier for each receiver, concurrently, until aborted. */
-export async function runAlertNotifiers(
-  receivers: readonly AlertReceiver[],
-  { flags, log, ...rest }: NotifyOptions,
-): Promise<void> {
-  const { project = null, cluster = null } = flags;
-  const each = receivers.map((receiver) =>
-    runAlertNotifier(receiver, {
-      ...rest,
-      project,
-      cluster,
-      log: (text, level) => log(`${receiver.kind}: ${text}`, level),
-    }),
-  );
-  await Promise.all(each);
+export async function runAlertNotifiers(receivers: readonly AlertReceiver[], options: NotifyOptions): Promise<void> {
+  const { flags, log, ...rest } = options;
+  const common = { ...rest, project: flags.project ?? null, cluster: flags.cluster ?? null };
+  const run = (receiver: AlertReceiver) =>
+    runAlertNotifier(receiver, { ...common, log: (text, level) => log(`${receiver.kind}: ${text}`, level) });
+  await Promise.all(receivers.map(run));
 }
 
 const alertCodes = { info: 'monitor.alert-notice', warning: 'monitor.alert-problem' } as const;
@@ -65,12 +57,11 @@ export async function startBackgroundNotifiers(monitor: Monitor, context: Notify
   const closing = new AbortController();
   const log: OutboxOptions['log'] = (text, level) =>
     monitor.addEvent({ at: Date.now(), source: 'paws-top', subject: null, level, code: alertCodes[level], text });
-  const done = runAlertNotifiers(receivers, { ...context, store: monitor.store, signal: closing.signal, log }).catch(
-    (error: unknown) => {
-      if (!(error instanceof StackError)) throw error;
-      log(`cannot send alerts: ${error.message}`, 'warning');
-    },
-  );
+  const options = { ...context, store: monitor.store, signal: closing.signal, log };
+  const done = runAlertNotifiers(receivers, options).catch((error: unknown) => {
+    if (!(error instanceof StackError)) throw error;
+    log(`cannot send alerts: ${error.message}`, 'warning');
+  });
   return () => {
     closing.abort();
     return done;

@@ -12,19 +12,16 @@ const exit = { done: 0, notRun: 2 } as const;
  * and exit code. `--history` uses the `drill --history` format. With no reports, exits 2 (0 with `--history`).
  * @throws StackError `usage`, or `precondition` if the file cannot be read
  */
-export async function printRecordedDrills(
-  path: string,
-  { flags, args, stdout, stderr }: CommandDependencies,
-): Promise<number> {
+export async function printRecordedDrills(path: string, dependencies: CommandDependencies): Promise<number> {
+  const { flags, args, stdout, stderr } = dependencies;
   const [drill] = args;
   const recording = openRecording(recordingPath(path));
   recording.close();
   for (const note of recording.notes) stderr.write(`paws-top: ${note}\n`);
   const runs = recording.drills.filter(isDrillReport).filter((report) => drill === undefined || report.drill === drill);
   if (runs.length === 0) {
-    stderr.write(
-      `paws-top: the recording contains no completed ${drill === undefined ? 'drill' : `run of ${drill}`}\n`,
-    );
+    const wanted = drill === undefined ? 'drill' : `run of ${drill}`;
+    stderr.write(`paws-top: the recording contains no completed ${wanted}\n`);
     return flags.history ? exit.done : exit.notRun;
   }
   if (!flags.history) {

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import { isSnapshotGap } from '../../monitor/time-steps.ts';
-import { assessSnapshot as assess } from '../../stack/assess.ts';
+import { assessSnapshot } from '../../stack/assess.ts';
 import { conflictingFlagsError, type Flags } from '../flags.ts';
 import { recordingPath } from '../recording-path.ts';
 import { printReport, type ReportOptions } from '../status/status.ts';
@@ -25,7 +25,7 @@ export async function printRecordedStatus(
     const snapshot = past.snapshotAt(at);
     if (snapshot === null) throw new StackError('precondition.empty-recording', `${path} contains no snapshots`);
     if (isSnapshotGap(snapshot, at)) options.print(formatGapNotice(snapshot.at, past.adjacentTime(at, 1)));
-    return await printReport(assess(snapshot), options);
+    return await printReport(assessSnapshot(snapshot), options);
   } finally {
     close();
   }

@@ -26,11 +26,8 @@ export type Replay = {
  * the first recorded event, which marks the end of the recorder's first poll of all members.
  * @throws StackError `usage`, or `precondition` if the recording has nothing to show
  */
-export function openReplay(
-  name: string,
-  { at, speed }: Pick<Flags, 'at' | 'speed'>,
-  clock: PlayerOptions['clock'],
-): Replay {
+export function openReplay(name: string, flags: Pick<Flags, 'at' | 'speed'>, clock: PlayerOptions['clock']): Replay {
+  const { at, speed } = flags;
   const recording = openRecording(recordingPath(name));
   const { past, events, historyAt, notes } = recording;
   const reports = recording.drills.filter(isDrillReport).toSorted((a, b) => a.endedAt.localeCompare(b.endedAt));

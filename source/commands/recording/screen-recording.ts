@@ -84,11 +84,11 @@ export function createScreenRecording(options: ScreenRecordingOptions): Recordin
 
 /** Stops any active recording when the TUI exits, and prints the file path or the error. */
 export async function endRecording(recording: RecordingControls, print: (line: string) => void): Promise<void> {
-  const now = recording.state();
-  if (now === null) return;
+  const active = recording.state();
+  if (active === null) return;
   try {
     await recording.stop();
-    print(`recorded to ${now.path}`);
+    print(`recorded to ${active.path}`);
   } catch (error) {
     print(toProblem(error).message);
   }

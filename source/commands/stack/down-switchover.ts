@@ -1,4 +1,3 @@
-import { loadSystemOperations } from '../../actions/operable-systems.ts';
 import { coreServicesOf, nonCoreContainers } from '../../actions/stack-core.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
@@ -6,7 +5,7 @@ import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
-import type { LeadershipMover } from './leadership-mover.ts';
+import { type LeadershipMover, listMovableSystems } from './leadership-mover.ts';
 import type { Progress } from './progress.ts';
 
 /**
@@ -24,27 +23,17 @@ export async function moveLeadersToCoreMembers(options: {
   const { project, containers, mover, progress, cli, signal } = options;
   const core = coreServicesOf(project);
   const nonCore = nonCoreContainers(containers, core);
-  const movableSystems = (await loadSystemOperations()).filter(
-    ({ scaleDown }) => scaleDown?.planSwitchover !== undefined,
-  );
-  const hasNonCoreMember = nonCore
-    .map(recogniseContainerRole)
-    .some((role) => movableSystems.some(({ system }) => system === role));
-  if (!hasNonCoreMember) return;
+  const nonCoreRoles = nonCore.map(recogniseContainerRole);
+  if (!(await listMovableSystems()).some((system) => nonCoreRoles.includes(system))) return;
   progress.step('leaders');
   try {
     const count = await mover.move(project.name, core);
-    progress.done(
-      count === 0
-        ? 'already on members that are in every profile'
-        : `moved ${count} to members that are in every profile`,
-    );
+    progress.done(`${count === 0 ? 'already on' : `moved ${count} to`} members that are in every profile`);
   } catch (error) {
     signal?.throwIfAborted();
     if (!(error instanceof StackError)) throw error;
-    progress.note(
-      `cannot move the leaders (${error.message}); \`up\` with a smaller profile will temporarily start extra members`,
-    );
+    const consequence = '`up` with a smaller profile will temporarily start extra members';
+    progress.note(`cannot move the leaders (${error.message}); ${consequence}`);
     return;
   }
   progress.step('stop');

@@ -18,7 +18,7 @@ import { observabilityProjectLabel, observabilityProjectName } from '../../syste
 import { resolveComposeProject } from '../action-dependencies.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { rejectSwarmStack } from '../swarm/down.ts';
-import { untilAborted } from '../until-aborted.ts';
+import { runStackCommand } from '../until-aborted.ts';
 import { moveLeadersToCoreMembers } from './down-switchover.ts';
 import { createLeadershipMover, type LeadershipMover } from './leadership-mover.ts';
 import { createProgress, type Progress } from './progress.ts';
@@ -39,25 +39,11 @@ export async function down(options: DownOptions): Promise<number> {
   const progress = createProgress({ output: stderr, env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
   let engine: Engine | null = null;
-  try {
-    return await untilAborted(signal, async () => {
-      engine = await (options.connect ?? connectEngine)(options);
-      return takeDown(options, engine, mover, progress);
-    });
-  } catch (error) {
-    progress.close('failed');
-    if (signal?.aborted) {
-      await mover.settled();
-      stderr.write('interrupted; run `paws-top down` again to continue\n');
-      return 130;
-    }
-    if (!(error instanceof StackError) || error.kind !== 'rejected') throw error;
-    stderr.write(`${error.message}\n`);
-    return 1;
-  } finally {
-    progress.close('done');
-    (engine as Engine | null)?.close();
-  }
+  const interruptHint = 'run `paws-top down` again to continue';
+  return runStackCommand({ stderr, signal, progress, mover, interruptHint, failureKinds: ['rejected'] }, async () => {
+    engine = await (options.connect ?? connectEngine)(options);
+    return takeDown(options, engine, mover, progress);
+  }).finally(() => engine?.close());
 }
 
 async function takeDown(
@@ -111,7 +97,7 @@ async function removeObservability(
   progress.done(formatSummary(found, options.volumes));
 }
 
-/** Saves the passwords for the volumes that stay. If another user created the containers, they may hold the only copy. */
+/** Saves the passwords of the kept volumes: containers that another user created may hold the only copy. */
 async function saveSecrets(
   env: NodeJS.ProcessEnv,
   engine: Engine,
@@ -119,11 +105,10 @@ async function saveSecrets(
   containers: readonly ContainerDetails[],
   volumes: readonly string[],
 ): Promise<void> {
-  await ensureSecrets({ file, project, env, engine, userVariables, containers, volumes: async () => volumes }).catch(
-    (error) => {
-      if (!(error instanceof StackError)) throw error; // a StackError means they are already lost; `up` reports that
-    },
-  );
+  const options = { file, project, env, engine, userVariables, containers, volumes: async () => volumes };
+  await ensureSecrets(options).catch((error) => {
+    if (!(error instanceof StackError)) throw error; // a StackError means they are already lost; `up` reports that
+  });
 }
 
 type Resources = Readonly<Record<'containers' | 'networks' | 'volumes', readonly string[]>>;
@@ -131,9 +116,9 @@ type Resources = Readonly<Record<'containers' | 'networks' | 'volumes', readonly
 const listTimeoutMs = 30_000;
 
 async function listResources(cli: RunSubprocess, project: string, ...extraFilters: string[]): Promise<Resources> {
-  const filter = [`label=com.docker.compose.project=${project}`, ...extraFilters].flatMap((one) => ['--filter', one]);
+  const filter = [`label=com.docker.compose.project=${project}`, ...extraFilters].map((rule) => ['--filter', rule]);
   const ids = async (argv: readonly string[]) => {
-    const result = await cli([...argv, ...filter], { timeoutMs: listTimeoutMs });
+    const result = await cli([...argv, ...filter.flat()], { timeoutMs: listTimeoutMs });
     // Mistaking a failed listing for an empty one would delete the secrets of volumes that still exist.
     return requireSuccess(result, argv.join(' ')).stdout.split(/\s+/).filter(Boolean);
   };

@@ -19,16 +19,14 @@ export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions
   };
 }
 
-/** Discovers members with the project file that an entry was written with. The one in the current directory may be unrelated. */
+/** Discovers members with the entry's own project file, because the one in the current directory may be unrelated. */
 async function discoverMembers({ project, folder }: JournalEntry, engine: Engine): Promise<readonly MemberAccess[]> {
   const all = await engine.list();
   try {
     return (await runStackDiscovery(engine, all, { project, folder: folder ?? null })).access;
   } catch (error) {
-    // The shipped stack needs no project file. Elsewhere, a member listed only in the file would seem to be gone.
-    const needsNoFile = all.some(
-      ({ container, labels }) => container.project === project && isShippedStackContainer(labels),
-    );
+    // The shipped stack needs no project file. In other stacks, a member listed only in the file would seem to be gone.
+    const needsNoFile = all.some((each) => each.container.project === project && isShippedStackContainer(each.labels));
     if (!(error instanceof StackError) || error.kind !== 'usage' || !needsNoFile) throw error;
     const { access } = await runStackDiscovery(engine, all, { project, folder: null });
     warnOnce(`${error.message}; healing without this file`);

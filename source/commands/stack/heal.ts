@@ -54,14 +54,9 @@ export async function healAtStart(
   try {
     for (const message of await takeWatchdogMessages(options, journals)) print(message);
     if (options.heal) {
-      await healJournals({
-        ...options,
-        journals,
-        selection: 'left-behind',
-        noWait: true,
-        now: Date.now,
-        print: (message, { project }) => print(`healed in "${project}": ${message}`),
-      });
+      const report = (message: string, { project }: JournalEntry) => print(`healed in "${project}": ${message}`);
+      const selection = 'left-behind';
+      await healJournals({ ...options, journals, selection, noWait: true, now: Date.now, print: report });
     }
   } catch (error) {
     for (const line of toProblem(error).message.split('\n')) print(line);

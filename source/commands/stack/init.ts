@@ -36,10 +36,7 @@ export async function initCommand({ flags, env, stdout }: CommandDependencies): 
 }
 
 /** Returns the file's text and path (beside the Compose file, or in the current directory). @throws StackError `precondition` */
-export function buildProjectFile(
-  { containers }: Topology,
-  all: readonly ContainerDetails[],
-): { path: string; text: string } {
+export function buildProjectFile({ containers }: Topology, all: readonly ContainerDetails[]) {
   const own = new Set(containers.map(({ id }) => id));
   const details = all.filter(({ container }) => own.has(container.id));
   const folder = composeFolderOf(details.filter((each) => !usesCurrentFolder(each))) ?? process.cwd();
@@ -52,10 +49,8 @@ export function buildProjectFile(
   const lines = [...services].map(
     ([name, role]) => `  ${role === null ? '# ' : ''}${JSON.stringify(name)}: ${role ?? 'none'}\n`,
   );
-  return {
-    path: projectFileIn(folder) ?? join(folder, projectFileName),
-    text: `${schemaLine(folder)}\n${renderProjectFile(lines.join(''))}`,
-  };
+  const path = projectFileIn(folder) ?? join(folder, projectFileName);
+  return { path, text: `${schemaLine(folder)}\n${renderProjectFile(lines.join(''))}` };
 }
 
 /** The root of a Git clone is the user's own directory; that of an npm installation is not. */

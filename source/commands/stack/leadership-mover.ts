@@ -27,6 +27,10 @@ const pollTimeoutMs = 5_000;
 const timeoutMs = 60_000;
 const settleTimeoutMs = 15_000;
 
+/** Returns the names of the systems whose leader can be moved by a switchover. */
+export const listMovableSystems = async () =>
+  (await loadSystemOperations()).flatMap(({ system, scaleDown }) => (scaleDown?.planSwitchover ? [system] : []));
+
 /** Creates the helper that moves leadership for a command that may be interrupted at any time. */
 export function createLeadershipMover(options: {
   readonly openDependencies: OpenActionDependencies;
@@ -37,7 +41,7 @@ export function createLeadershipMover(options: {
   let inFlight: Promise<unknown> = Promise.resolve();
 
   /** Runs `use` to completion and closes its connections, even if the caller has stopped waiting. */
-  function withDependencies<T>(project: string, use: (means: ActionDependencies) => Promise<T>): Promise<T> {
+  function withDependencies<T>(project: string, use: (dependencies: ActionDependencies) => Promise<T>): Promise<T> {
     const work = async () => {
       const { dependencies, close } = await openDependencies(project);
       try {
@@ -63,12 +67,9 @@ export function createLeadershipMover(options: {
           return blockers[0] ?? (late === undefined ? null : `${late.to} cannot take over from ${late.from} yet`);
         };
         progress.detail('finding the current leaders');
+        const waitOptions = { timeoutMs: pollTimeoutMs, what: 'a failover candidate is ready', signal };
         await dependencies
-          .waitUntil(() => findBlocker() === null, {
-            timeoutMs: pollTimeoutMs,
-            what: 'a failover candidate is ready',
-            signal,
-          })
+          .waitUntil(() => findBlocker() === null, waitOptions)
           .catch((error: unknown) => {
             if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
             throw new StackError('precondition.no-candidate', findBlocker() ?? error.message, { cause: error });

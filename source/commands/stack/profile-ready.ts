@@ -12,13 +12,11 @@ export async function waitForReadyPlan(
   let hasPrintedReason = false;
   const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const facts = await readProfilePlanInput(dependencies, wanted);
-    const plan = planProfileChange(facts, wanted);
-    const settled =
-      plan.missing.length === 0 &&
-      facts.stackState?.report.verdict.level !== 'unknown' &&
-      !isChangeStillSettling(facts);
-    if (settled || performance.now() > deadline || signal.aborted) return plan;
+    const input = await readProfilePlanInput(dependencies, wanted);
+    const plan = planProfileChange(input, wanted);
+    const hasVerdict = input.stackState?.report.verdict.level !== 'unknown';
+    const isReady = plan.missing.length === 0 && hasVerdict && !isChangeStillSettling(input);
+    if (isReady || performance.now() > deadline || signal.aborted) return plan;
     if (!hasPrintedReason && plan.missing[0] !== undefined)
       print(`waiting up to ${timeoutMs / 1_000} s: ${plan.missing[0]}`);
     hasPrintedReason ||= plan.missing.length > 0;

@@ -86,19 +86,16 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
   if (!flags.yes) {
     if (!(await confirmChange(context)))
       return fail('precondition.not-confirmed', 'cancelled; nothing was changed', signal.aborted ? 130 : 1);
-    const now = await context.makePlan();
-    if (now.missing.length > 0) return failBlocked(now);
-    if (JSON.stringify(now.steps) !== JSON.stringify(plan.steps))
-      return fail(
-        'precondition.plan-changed',
-        'the plan is out of date, so nothing was changed; run the command again',
-      );
+    const latest = await context.makePlan();
+    if (latest.missing.length > 0) return failBlocked(latest);
+    const outdated = 'the plan is out of date, so nothing was changed; run the command again';
+    if (JSON.stringify(latest.steps) !== JSON.stringify(plan.steps)) return fail('precondition.plan-changed', outdated);
   }
   const progress = createProgress({ output: stderr, env: context.env, color: context.color });
-  let step: { readonly now: ProfileStep; readonly since: number } | null = null;
+  let step: (ProfileStep & { readonly since: number }) | null = null;
   const finish = () => {
     if (step === null) return;
-    const { kind, names, text } = step.now;
+    const { kind, names, text } = step;
     timings.push({ kind, names, text, ms: Math.round(performance.now() - step.since) });
     progress.done(text);
     step = null;
@@ -108,11 +105,11 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
       ...context,
       log: progress.note,
       onDetail: progress.detail,
-      onStep(now) {
+      onStep(next) {
         finish();
-        step = { now, since: performance.now() };
-        progress.step(now.kind);
-        progress.detail(now.text);
+        step = { ...next, since: performance.now() };
+        progress.step(next.kind);
+        progress.detail(next.text);
       },
     });
     finish();

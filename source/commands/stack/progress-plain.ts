@@ -4,9 +4,8 @@ export type ProgressOutput = {
   readonly columns?: number | undefined;
 };
 
-export type ProgressTone = 'good' | 'busy' | 'bad';
 /** The status of one of several items that a step waits for. */
-export type ProgressRow = { readonly name: string; readonly state: string; readonly tone: ProgressTone };
+export type ProgressRow = { readonly name: string; readonly state: string; readonly tone: 'good' | 'busy' | 'bad' };
 
 /** Shows the progress of a long-running command. Each step ends when the next one begins. */
 export type Progress = {
@@ -83,7 +82,6 @@ export function createPlainProgress({ output, now = () => performance.now() }: P
 }
 
 export function formatElapsed(ms: number): string {
-  return ms < 60_000
-    ? `${(ms / 1000).toFixed(1)} s`
-    : `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;
+  if (ms < 60_000) return `${(ms / 1000).toFixed(1)} s`;
+  return `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;
 }

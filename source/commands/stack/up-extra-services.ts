@@ -20,10 +20,10 @@ export type ExtraServiceFinder = {
 
 /** Returns null if no service outside the profile has data. The finder lists only stopped services, and prints the reason. */
 export async function createExtraServiceFinder(
-  prepared: UpContext,
+  upContext: UpContext,
   services: readonly ComposeService[],
 ): Promise<ExtraServiceFinder | null> {
-  const { project, progress, setup, signal } = prepared;
+  const { project, progress, setup, signal } = upContext;
   const volumes = await listProjectVolumes(setup.cli, project.name);
   const declaredMembers = listDeclaredMembers(project, services, volumes);
   const absent = declaredMembers.filter(({ isInProfile, hasData }) => !isInProfile && hasData);
@@ -58,14 +58,11 @@ export async function createExtraServiceFinder(
   return {
     async before() {
       const context = await buildContext();
-      const answers = await Promise.all(
-        systemsToQuery.map(async (one) => ({
-          one,
-          needed: (await one.restartRequirements?.fromStoredData?.(context)) ?? null,
-        })),
+      const requirements = await Promise.all(
+        systemsToQuery.map(async (system) => (await system.restartRequirements?.fromStoredData?.(context)) ?? null),
       );
-      systemsToQuery = answers.flatMap(({ one, needed }) => (needed === null ? [one] : []));
-      return (await Promise.all(answers.map(({ needed }) => announceMissing(needed)))).flat();
+      systemsToQuery = systemsToQuery.filter((_, index) => requirements[index] === null);
+      return (await Promise.all(requirements.map(announceMissing))).flat();
     },
     async after() {
       const { access } = await runStackDiscovery(setup.engine, await setup.engine.list(), { project: project.name });

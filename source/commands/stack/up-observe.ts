@@ -19,12 +19,12 @@ import { waitUntilHealthy } from './up-wait.ts';
 const pullTimeoutMs = 300_000;
 
 /** Starts compose/observe.yaml for a running stack. If it stays unhealthy, prints why and returns false. @throws StackError */
-export async function startObservability(prepared: UpContext): Promise<boolean> {
-  const { project: stack, progress, setup, env, signal } = prepared;
+export async function startObservability(context: UpContext): Promise<boolean> {
+  const { project: stack, progress, setup, env, signal } = context;
   const { engine, cli } = setup;
   const project = await openObserverProject(stack, env);
   progress.step('observe');
-  const profiles = (await hasGrafana(prepared)) ? ['grafana'] : [];
+  const profiles = (await hasGrafana(context)) ? ['grafana'] : [];
   const services = servicesOfProfiles(project.file, profiles);
   const containers = await retryOnce(engine.list);
   const portConflicts = await findPortConflicts({ project, services, containers, local: engine.local });
@@ -34,14 +34,13 @@ export async function startObservability(prepared: UpContext): Promise<boolean> 
 
   // If the engine runs in a virtual machine, its host-gateway points to this host's loopback address instead.
   const gateway = `${stack.variables.PAWS_SUBNET_PREFIX}.0.1`;
-  const isLocalGateway = Object.values(networkInterfaces()).some((all) =>
-    all?.some(({ address }) => address === gateway),
-  );
+  const localAddresses = Object.values(networkInterfaces()).flat();
+  const isLocalGateway = localAddresses.some((local) => local?.address === gateway);
   const variables = { PAWS_PROJECT: stack.name, ...(isLocalGateway ? { PAWS_WATCHER_ADDRESS: gateway } : {}) };
   const run: RunSubprocess = (argv, options) => setup.run(argv, { ...options, env: { ...variables, ...options?.env } });
   const compose = createComposeRunner(run, { command: setup.compose.command, project, env, profiles });
   const outdated = (await imageStates({ project, services, cli })).filter(({ state }) => state !== 'current');
-  if (outdated.length > 0) await buildStackImages(prepared, compose, outdated, null);
+  if (outdated.length > 0) await buildStackImages(context, compose, outdated, null);
 
   progress.step('start');
   const onDetail = progress.detail;
@@ -49,19 +48,18 @@ export async function startObservability(prepared: UpContext): Promise<boolean> 
   const address = isLocalGateway ? gateway : '127.0.0.1';
   const pid = await startMetricsProcess({ env, project: stack.name, host: engine.address, address });
   progress.done(`${services.length} containers, and paws-top metrics as process ${pid}`);
-  if (!(await waitUntilHealthy({ engine, cli, project, services, progress, stderr: prepared.stderr, signal })))
+  if (!(await waitUntilHealthy({ engine, cli, project, services, progress, stderr: context.stderr, signal })))
     return false;
 
   const own = (await retryOnce(engine.list)).filter(({ container }) => container.project === project.name);
   const usage = await engine.usage().sample(own.map(({ container, pid }) => ({ id: container.id, pid })));
-  const used = mebibytes([...usage.values()].map((one) => (one instanceof Error ? null : one.memoryBytes)));
+  const used = mebibytes([...usage.values()].map((sample) => (sample instanceof Error ? null : sample.memoryBytes)));
   const limit = mebibytes(services.map(({ memoryLimitBytes }) => memoryLimitBytes));
   const urlLines = services.flatMap(({ name, ports }) =>
     ports.map(({ hostPort }) => `  ${name}: http://127.0.0.1:${hostPort}\n`),
   );
-  prepared.stderr.write(
-    `observe is up: ${services.length} containers use ${used} MiB of memory (limit: ${limit} MiB)\n${urlLines.join('')}`,
-  );
+  const summary = `observe is up: ${services.length} containers use ${used} MiB of memory (limit: ${limit} MiB)`;
+  context.stderr.write(`${summary}\n${urlLines.join('')}`);
   return true;
 }
 
@@ -85,8 +83,7 @@ async function hasGrafana({ project, setup: { cli }, progress, signal }: UpConte
     if (pulled.exitCode === 0) return true;
     progress.note(`cannot pull ${image}: ${sanitizeLine(lastLines(pulled, 1))}`);
   }
-  progress.note(
-    `skipping Grafana; to use your own, import the dashboards in ${join(project.folder, 'grafana', 'dashboards')}`,
-  );
+  const dashboards = join(project.folder, 'grafana', 'dashboards');
+  progress.note(`skipping Grafana; to use your own, import the dashboards in ${dashboards}`);
   return false;
 }

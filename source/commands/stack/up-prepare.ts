@@ -61,7 +61,7 @@ export async function runUpPreflight(
     if (source !== 'kept') progress.note(secretsNote(source, stateDir(context.env, project.name)));
   }
   const rootDirQuery = ['info', '--format', '{{.DockerRootDir}}'];
-  const [networks, info] = await Promise.all([networksOf(setup), setup.cli(rootDirQuery)]);
+  const [networks, info] = await Promise.all([listNetworks(setup), setup.cli(rootDirQuery)]);
   const runChecks = (currentContainers: typeof containers) =>
     runPreflightChecks({
       project,
@@ -92,15 +92,11 @@ export async function runUpPreflight(
 
 function secretsNote(source: Exclude<SecretsSource, 'kept'>, folder: string): string {
   if (source === 'none-needed') return 'no passwords need to be generated';
-  const origin = {
-    made: 'generated passwords',
-    completed: 'added missing passwords',
-    recovered: 'recovered passwords',
-  };
-  return `${origin[source]} and saved them in ${folder}`;
+  const verbs = { made: 'generated', completed: 'added missing', recovered: 'recovered' };
+  return `${verbs[source]} passwords and saved them in ${folder}`;
 }
 
-/** Removes stale NAT rules. Failure is only reported: the stack still runs with them, though less well. */
+/** Removes stale NAT rules. A failure is only reported, because the stack can still start with them. */
 async function clearStaleRules({ project, progress, setup }: UpContext): Promise<void> {
   const subnets = project.file.subnets.map(({ cidr }) => cidr);
   const rules = await readStaleNatRules(setup.run, subnets);
@@ -111,8 +107,8 @@ async function clearStaleRules({ project, progress, setup }: UpContext): Promise
 }
 
 /**
- * Builds the base image's root filesystem while a missing engine is installed: no engine means no images either.
- * Returns null if the tree is not needed or must wait for the engine. Call `end` to clean up.
+ * Prepares a build of the base image's root filesystem that runs while a missing engine is installed, since no engine
+ * means no images either. Returns null if no such build is needed or possible yet. Call `end` to clean up.
  */
 export function createEarlyRootfsBuild(
   options: Omit<UpContext, 'profile' | 'setup'> & { readonly run?: RunSubprocess },
@@ -172,7 +168,7 @@ export async function buildStackImages(
   progress.done(`built ${plural(images.length, 'image')}`);
 }
 
-async function networksOf({ cli }: EngineSetup): Promise<EngineNetwork[]> {
+async function listNetworks({ cli }: EngineSetup): Promise<EngineNetwork[]> {
   const ids = (await cli(['network', 'ls', '--quiet'])).stdout.split(/\s+/).filter(Boolean);
   return parseNetworks((await cli(['network', 'inspect', ...ids])).stdout);
 }

@@ -1,11 +1,10 @@
-import { loadSystemOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import type { RunCompose } from '../../engine/compose/compose.ts';
 import { findContainersToRecreate } from '../../engine/compose/compose-drift.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { retryOnce } from '../../systems/kit/poll.ts';
-import type { LeadershipMover } from './leadership-mover.ts';
+import { type LeadershipMover, listMovableSystems } from './leadership-mover.ts';
 import type { UpContext } from './up-prepare.ts';
 
 /**
@@ -18,9 +17,9 @@ export async function moveLeadersBeforeRecreate(
   starting: readonly string[],
 ): Promise<void> {
   const running = (await retryOnce(setup.engine.list)).flatMap((details) => {
-    const { name, service, state, project: of } = details.container;
-    const ours = of === project.name && state === 'running' && service !== null && starting.includes(service);
-    return ours ? [{ name, service, role: recogniseContainerRole(details) }] : [];
+    const { name, service, state, project: owner } = details.container;
+    const isOurs = owner === project.name && state === 'running' && service !== null && starting.includes(service);
+    return isOurs ? [{ name, service, role: recogniseContainerRole(details) }] : [];
   });
   const services = [...new Set(running.map(({ service }) => service))];
   const names = await findContainersToRecreate(compose, services).catch((error: unknown): readonly string[] => {
@@ -32,12 +31,7 @@ export async function moveLeadersBeforeRecreate(
   const serviceList = formatList(recreated.map(({ service }) => service));
   progress.note(`recreating ${serviceList}: the compose file or the image has changed`);
   const staying = running.filter((each) => !recreated.includes(each));
-  const movableSystems = (await loadSystemOperations()).filter(
-    ({ scaleDown }) => scaleDown?.planSwitchover !== undefined,
-  );
-  const roles = movableSystems
-    .map(({ system }) => system)
-    .filter((role) => recreated.some((each) => each.role === role));
+  const roles = (await listMovableSystems()).filter((role) => recreated.some((each) => each.role === role));
   const rolesWithoutCandidate = roles.filter((role) => !staying.some((each) => each.role === role));
   if (rolesWithoutCandidate.length > 0)
     progress.note(`expect downtime for ${formatList(rolesWithoutCandidate)}: all running members are being recreated`);

@@ -17,17 +17,16 @@ export function findContainersOutsideProfile(
 ): readonly ContainerOutsideProfile[] {
   const known = new Set(project.file.services.map(({ name }) => name));
   const stay = new Set(staying.map(({ name }) => name));
-  const leavers = containers
+  const leaving = containers
     .filter(({ container }) => container.project === project.name)
     .flatMap((details) => {
       const { name, service, state } = details.container;
       if (service === null || !known.has(service) || stay.has(service)) return [];
-      return [
-        { name, service, role: recogniseContainerRole(details), isSynchronous: false, isRunning: state === 'running' },
-      ];
+      const role = recogniseContainerRole(details);
+      return [{ name, service, role, isSynchronous: false, isRunning: state === 'running' }];
     });
-  const order = sortInRemovalOrder(leavers);
-  return leavers.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
+  const order = sortInRemovalOrder(leaving);
+  return leaving.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
 }
 
 /**

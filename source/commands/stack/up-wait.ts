@@ -54,7 +54,7 @@ export async function waitUntilHealthy(options: HealthWaitOptions): Promise<bool
     if (listing instanceof StackError) {
       if (hasTimedOut()) throw listing;
       progress.detail(listing.message);
-      await sleep(intervalMs, undefined, signal === undefined ? {} : { signal });
+      await sleep(intervalMs, undefined, { signal });
       continue;
     }
     const containers = projectContainersOf(listing, project.name);
@@ -74,7 +74,7 @@ export async function waitUntilHealthy(options: HealthWaitOptions): Promise<bool
       await printUnhealthyLogs(options, rows, containers);
       return false;
     }
-    await sleep(intervalMs, undefined, signal === undefined ? {} : { signal });
+    await sleep(intervalMs, undefined, { signal });
   }
 }
 
@@ -84,9 +84,8 @@ export const projectContainersOf = (all: readonly ContainerDetails[], project: s
 
 /** Returns one row per replica of a scaled service, or one row for any other service. */
 function serviceRowsOf(service: ComposeService, containers: readonly ContainerDetails[]): readonly ProgressRow[] {
-  const replicas = containers.filter(
-    ({ container }) => container.service === service.name && container.replica !== undefined,
-  );
+  const own = containers.filter(({ container }) => container.service === service.name);
+  const replicas = own.filter(({ container }) => container.replica !== undefined);
   if (replicas.length === 0) return [serviceProgressRow(service, containers)];
   return replicas.map((replica) => serviceProgressRow(service, [replica])).sort(compareByName);
 }

@@ -1,4 +1,3 @@
-import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
 import { requireProfile } from '../../engine/compose/active-profile.ts';
@@ -17,7 +16,7 @@ import type { RunSubprocess } from '../../engine/run.ts';
 import { type EngineSetup, ensureEngine } from '../../engine/setup/setup.ts';
 import { retryOnce } from '../../systems/kit/poll.ts';
 import { conflictingFlagsError } from '../flags.ts';
-import { untilAborted } from '../until-aborted.ts';
+import { runStackCommand } from '../until-aborted.ts';
 import { createLeadershipMover, type LeadershipMover, type OpenActionDependencies } from './leadership-mover.ts';
 import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
 import { createExtraServiceFinder } from './up-extra-services.ts';
@@ -64,42 +63,26 @@ export async function up(options: UpOptions): Promise<number> {
   const project = await openComposeProject(options);
   const profile = options.profile ?? (project.isShipped ? 'full' : null);
   if (profile !== null) requireProfile(project.file, profile);
-  if (options.observe && !project.isShipped)
-    throw conflictingFlagsError(
-      '--observe works only with the shipped stack; for your own stack, use `paws-top metrics`',
-    );
+  const conflict = '--observe works only with the shipped stack; for your own stack, use `paws-top metrics`';
+  if (options.observe && !project.isShipped) throw conflictingFlagsError(conflict);
   const progress = createProgress({ output: options.stderr, env: options.env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
-  let engine: EngineSetup | null = null;
+  let setup: EngineSetup | null = null;
   const early = createEarlyRootfsBuild({ ...options, project, progress });
-  try {
-    return await untilAborted(options.signal, async () => {
-      engine = await setUpEngine(options, progress, early);
-      const context = { ...options, project, profile, progress, mover, early, setup: engine };
-      const code = await bringUp(context);
-      if (code !== 0 || !options.observe) return code;
-      return (await (await import('./up-observe.ts')).startObservability(context)) ? 0 : 1;
-    });
-  } catch (error) {
-    progress.close('failed');
-    if (options.signal?.aborted) {
-      await mover.settled();
-      options.stderr.write('interrupted; started containers keep running; run `paws-top up` again to continue\n');
-      return 130;
-    }
-    if (!(error instanceof StackError) || !stackFailureKinds.has(error.kind)) throw error;
-    options.stderr.write(`${error.message}\n`);
-    return 1;
-  } finally {
-    progress.close('done');
+  const interruptHint = 'started containers keep running; run `paws-top up` again to continue';
+  return runStackCommand({ ...options, progress, mover, interruptHint }, async () => {
+    setup = await setUpEngine(options, progress, early);
+    const context = { ...options, project, profile, progress, mover, early, setup };
+    const code = await bringUp(context);
+    if (code !== 0 || !options.observe) return code;
+    return (await (await import('./up-observe.ts')).startObservability(context)) ? 0 : 1;
+  }).finally(async () => {
     if (!options.signal?.aborted) await early?.end(); // after an interrupt, the next run removes the tree
-    (engine as EngineSetup | null)?.engine.close();
-  }
+    setup?.engine.close();
+  });
 }
-/** Error kinds that indicate a problem with the stack rather than with the invocation. They exit with 1. */
-const stackFailureKinds = new Set(['precondition', 'rejected', 'timeout']);
 
-async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyBaseTree): Promise<EngineSetup> {
+async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyRootfsBuild): Promise<EngineSetup> {
   progress.step('engine');
   const setup = await ensureEngine({
     ...options,
@@ -112,9 +95,9 @@ async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyB
   return setup;
 }
 
-type EarlyBaseTree = ReturnType<typeof createEarlyRootfsBuild>;
+type EarlyRootfsBuild = ReturnType<typeof createEarlyRootfsBuild>;
 type BringUpContext = UpContext &
-  Pick<UpOptions, 'ready' | 'timeoutMs'> & { readonly mover: LeadershipMover; readonly early: EarlyBaseTree };
+  Pick<UpOptions, 'ready' | 'timeoutMs'> & { readonly mover: LeadershipMover; readonly early: EarlyRootfsBuild };
 
 async function bringUp(context: BringUpContext): Promise<number> {
   const { project, profile, progress, setup, signal } = context;
@@ -176,12 +159,8 @@ async function startServices(
   const shippedStackFlags = project.isShipped ? ['--no-build', '--remove-orphans'] : [];
   // Temporary services belong to other profiles. List services by name so that the rest of those profiles stays down.
   const named = temporaryServices.length === 0 ? [] : names;
-  await startContainers(compose, ['up', '--detach', ...shippedStackFlags, ...named], {
-    project: project.name,
-    timeoutMs: startTimeoutMs,
-    signal,
-    onDetail: progress.detail,
-  });
+  const startOptions = { project: project.name, timeoutMs: startTimeoutMs, signal, onDetail: progress.detail };
+  await startContainers(compose, ['up', '--detach', ...shippedStackFlags, ...named], startOptions);
   progress.done(await countContainers(context, names));
 }
 

@@ -5,7 +5,7 @@ import type { Flags } from '../flags.ts';
 
 /** `status` and the TUI report an invalid `--config` file in their verdict, and `heal` must work despite one. */
 const toleratesInvalidConfig: readonly (string | null)[] = [null, 'status', 'heal'];
-/** These commands print the settings taken from `./.env`, because those decide which project is changed, and how. */
+/** These commands print the settings taken from `./.env`, because the settings decide what gets changed. */
 const changesStack: readonly (string | null)[] = ['up', 'down', 'profile'];
 
 /**

@@ -42,9 +42,9 @@ export async function openProjectDependencies(context: CommandDependencies): Ret
   const { host = null, cluster = null, composeFile = null } = flags;
   const project = await resolveProjectName(context);
   const openDrillMonitor = async () => {
-    const watch = await context.openDrillMonitor(project);
-    await watch.refresh();
-    return watch;
+    const monitor = await context.openDrillMonitor(project);
+    await monitor.refresh();
+    return monitor;
   };
   return openActionDependencies({ host, env, project, cluster, composeFile, program, openDrillMonitor });
 }
@@ -56,9 +56,9 @@ async function resolveProjectName({ flags, env, openDrillMonitor }: CommandDepen
     return (await openComposeProject({ project: null, composeFile: flags.composeFile, env })).name;
   }
   if (env.PAWS_PROJECT) return env.PAWS_PROJECT;
-  const watch = await openDrillMonitor();
-  await watch.refresh();
-  const stack = watch.latest()?.snapshot.stack;
-  await watch.stop();
+  const monitor = await openDrillMonitor();
+  await monitor.refresh();
+  const stack = monitor.latest()?.snapshot.stack;
+  await monitor.stop();
   return stack || 'paws';
 }

@@ -11,9 +11,6 @@ export async function statusCommand({ flags, stdout, stderr, openMonitor }: Comm
     return printRecordedStatus(flags.from, flags, { ...printOptions, print });
   }
   if (flags.at !== undefined) throw new StackError('usage.missing-flag', '--at requires a recording: add --from FILE');
-  return printLiveStatus({
-    ...printOptions,
-    monitor: await openMonitor(false),
-    waitMs: flags.wait ? flags.timeout : null,
-  });
+  const waitMs = flags.wait ? flags.timeout : null;
+  return printLiveStatus({ ...printOptions, monitor: await openMonitor(false), waitMs });
 }

@@ -91,14 +91,12 @@ function containerLines(containers: readonly ContainerRow[], opts: TextOptions):
           row.receivedBytesPerSecond === null ? null : row.receivedBytesPerSecond + (row.sentBytesPerSecond ?? 0);
         const isAbnormal = row.state !== 'running' || row.health === 'unhealthy';
         const restarts = row.restarts > 0 ? format.plural(row.restarts, 'restart') : '';
+        const health = row.health === 'none' ? format.missingValue : row.health;
         return [
           cell(containerLabelOf(row)),
           ...(hasHosts ? [cell(format.sanitizeLine(row.host ?? format.missingValue))] : []),
           cell(row.state, isAbnormal ? 'red' : undefined),
-          cell(
-            row.health === 'none' ? format.missingValue : row.health,
-            row.health === 'unhealthy' ? 'red' : undefined,
-          ),
+          cell(health, row.health === 'unhealthy' ? 'red' : undefined),
           rightCell(format.formatPercent(row.cpuPercent)),
           rightCell(format.formatBytes(row.memoryBytes)),
           rightCell(format.formatBytes(row.memoryLimitBytes)),

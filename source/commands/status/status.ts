@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { assessSnapshot as assess } from '../../stack/assess.ts';
+import { assessSnapshot } from '../../stack/assess.ts';
 import type { Level, Report } from '../../stack/report.ts';
 import { buildRecordBySystem } from '../../systems/by-system.ts';
 import type { MembersBySystem } from '../../systems/systems.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import { formatStatusReport } from './status-text.ts';
 
-/** `printLiveStatus` uses the exit codes of a monitoring plugin. */
+/** The exit codes of a monitoring plugin (Nagios convention). */
 const exitCodes: Record<Level, number> = { ok: 0, degraded: 1, down: 2, unknown: 3 };
 
 export type ReportOptions = TextOptions & {
@@ -85,7 +85,7 @@ function engineTimeoutReport(waitMs: number): Report {
   const at = Date.now();
   const message = `the container engine did not answer within ${waitMs / 1_000} s`;
   const problem = { kind: 'timeout', message, cause: null, tookMs: waitMs } as const;
-  return assess({
+  return assessSnapshot({
     schema: 1,
     at,
     intervalMs: waitMs,

@@ -16,16 +16,13 @@ export const down = (options: SwarmOptions & { readonly volumes: boolean }): Pro
     const services = await manager.docker(...stackListArgs('service', project.name));
     const countRemaining = async (): Promise<number> => {
       const containers = connected.map(({ docker }) => docker(...stackListArgs('container', project.name), '--all'));
-      return (await Promise.all([manager.docker(...stackListArgs('network', project.name)), ...containers])).flat()
-        .length;
+      const networks = manager.docker(...stackListArgs('network', project.name));
+      return (await Promise.all([networks, ...containers])).flat().length;
     };
     if (services.length > 0) await manager.docker('stack', 'rm', project.name);
     // Until the tasks end, their volumes are in use, and a new deployment would reuse a network that is being removed.
-    await pollUntil(async () => ((await countRemaining()) === 0 ? true : null), {
-      intervalMs: 1_000,
-      timeoutMs: 120_000,
-      what: 'all tasks have stopped',
-    });
+    const pollOptions = { intervalMs: 1_000, timeoutMs: 120_000, what: 'all tasks have stopped' };
+    await pollUntil(async () => ((await countRemaining()) === 0 ? true : null), pollOptions);
     const data = options.volumes ? `, ${plural(await removeData(options, context), 'volume')}` : '; kept the volumes';
     progress.done(`removed ${plural(services.length, 'service')}${data}`);
     return 0;

@@ -8,7 +8,7 @@ import type { Engine } from '../../engine/types.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { createProgress, type Progress } from '../stack/progress.ts';
 import type { UpOptions } from '../stack/up.ts';
-import { untilAborted } from '../until-aborted.ts';
+import { runStackCommand } from '../until-aborted.ts';
 
 export type SwarmOptions = Pick<UpOptions, 'project' | 'composeFile' | 'host' | 'env' | 'stderr' | 'color' | 'signal'>;
 
@@ -34,11 +34,10 @@ export type SwarmContext = {
 export const placementLabels = ['paws-top.1', 'paws-top.2', 'paws-top.3'] as const;
 export const hasLabel = ({ Spec }: SwarmNode, label: string): boolean => Spec.Labels?.[label] === 'true';
 
-/** Returns the docker arguments that list a stack's services, volumes or networks. */
-export const stackListArgs = (kind: string, stack: string): string[] => [
-  ...[kind, 'ls', '--quiet', '--filter'],
-  `label=com.docker.stack.namespace=${stack}`,
-];
+/** Returns the docker arguments that list a stack's services, containers, volumes or networks. */
+export function stackListArgs(kind: string, stack: string): string[] {
+  return [kind, 'ls', '--quiet', '--filter', `label=com.docker.stack.namespace=${stack}`];
+}
 
 /** Runs a command on the swarm and returns its exit code. Throws the same errors as `up`. */
 export async function runOnSwarm(
@@ -59,30 +58,17 @@ export async function runOnSwarm(
     return { engine, cli, docker };
   };
   let engine: Engine | undefined;
-  try {
-    return await untilAborted(signal, async () => {
-      engine = await connectEngine(options);
-      const connected = ((await engine.hosts?.all()) ?? [engine]).map(connect);
-      const manager = connected.find((one) => one.engine.node?.isManager);
-      if (manager === undefined) {
-        const message = 'this engine is not a swarm manager: run docker swarm init, or select a manager with --host';
-        throw new StackError('precondition.no-swarm-manager', message);
-      }
-      const ids = await manager.docker('node', 'ls', '--quiet');
-      const nodes: SwarmNode[] = JSON.parse((await manager.docker('node', 'inspect', ...ids)).join(''));
-      return work({ project, progress, engine, manager, connected, nodes });
-    });
-  } catch (error) {
-    progress.close('failed');
-    if (signal?.aborted) {
-      stderr.write('interrupted; run the same command again to continue\n');
-      return 130;
+  const interruptHint = 'run the same command again to continue';
+  return runStackCommand({ stderr, signal, progress, interruptHint }, async () => {
+    engine = await connectEngine(options);
+    const connected = ((await engine.hosts?.all()) ?? [engine]).map(connect);
+    const manager = connected.find((node) => node.engine.node?.isManager);
+    if (manager === undefined) {
+      const message = 'this engine is not a swarm manager: run docker swarm init, or select a manager with --host';
+      throw new StackError('precondition.no-swarm-manager', message);
     }
-    if (!(error instanceof StackError) || !['precondition', 'rejected', 'timeout'].includes(error.kind)) throw error;
-    stderr.write(`${error.message}\n`);
-    return 1;
-  } finally {
-    progress.close('done');
-    engine?.close();
-  }
+    const ids = await manager.docker('node', 'ls', '--quiet');
+    const nodes: SwarmNode[] = JSON.parse((await manager.docker('node', 'inspect', ...ids)).join(''));
+    return work({ project, progress, engine, manager, connected, nodes });
+  }).finally(() => engine?.close());
 }

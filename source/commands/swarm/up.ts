@@ -55,7 +55,7 @@ async function loadSecrets({ env }: UpOptions, { project, engine, manager }: Swa
   }
   const volumes = () => manager.docker(...stackListArgs('volume', name));
   await ensureSecrets({ file, project: name, env, engine: manager.engine, userVariables, containers, volumes });
-  return file.requiredVariables.every((one) => one in userVariables) ? {} : readEnvFile(secretsFile(env, name), env);
+  return file.requiredVariables.every((key) => key in userVariables) ? {} : readEnvFile(secretsFile(env, name), env);
 }
 
 type Images = readonly { readonly name: string; readonly id: string }[];
@@ -99,7 +99,7 @@ async function assignPlacementLabels(images: Images, context: SwarmContext): Pro
   const rank = ({ ID }: SwarmNode): number =>
     connected.findIndex(({ engine }) => engine.node?.id === ID) + 1 || nodes.length + 1;
   const places = placementLabels.map((label) => nodes.find((node) => hasLabel(node, label)));
-  const load = (node: SwarmNode): number => places.filter((one) => one === node).length;
+  const load = (node: SwarmNode): number => places.filter((place) => place === node).length;
   for (const [index, label] of placementLabels.entries()) {
     if (places[index] !== undefined) continue;
     const [best] = nodes

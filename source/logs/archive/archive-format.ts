@@ -15,7 +15,7 @@ export type ArchiveFile = {
 
 const namePattern = /^(.+)\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z(?:-(\d+))?\.log\.gz$/;
 
-/** Builds a name like `redis1.20261123T211057.123Z.log.gz`. The service is untrusted and sanitized against path traversal. */
+/** Builds a name like `redis1.20261123T211057.123Z.log.gz`. The service name is sanitized against path traversal. */
 export function formatArchiveName(service: string, startedAt: number, copy: number): string {
   const start = new Date(startedAt).toISOString().replace(/[-:]/g, '');
   const name = service.replace(/[^\w.-]|^\./g, '_').slice(0, 100) || '_';

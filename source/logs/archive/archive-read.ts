@@ -31,13 +31,13 @@ export async function openArchive(dir: string): Promise<LogArchive> {
     throw new StackError('precondition.cannot-read', message, { cause });
   });
   const sources = new Map<string, ArchivedStream & { files: ArchiveFile[] }>();
-  const foreign: string[] = [];
+  const otherFiles: string[] = [];
   for (const { name } of entries.filter((entry) => entry.isFile())) {
     const file = parseArchiveName(name);
     const archived = file === null ? null : await readHeader(join(dir, name));
     if (archived === 'empty') continue;
     if (file === null || archived === null) {
-      foreign.push(name);
+      otherFiles.push(name);
       continue;
     }
     const key = `${archived.service} ${archived.container}`;
@@ -47,7 +47,7 @@ export async function openArchive(dir: string): Promise<LogArchive> {
   }
   for (const { files } of sources.values()) files.sort(compareArchiveFiles);
   const ordered = [...sources].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, source]) => source);
-  return { dir, sources: ordered, otherFiles: foreign.sort() };
+  return { dir, sources: ordered, otherFiles: otherFiles.sort() };
 }
 
 /** Reads a file's header. null: not an archive file. 'empty': e.g. the writer was killed before its first flush. */

@@ -38,12 +38,7 @@ export type ArchiveWriter = {
   close(): Promise<void>;
 };
 
-type OpenArchiveFile = {
-  readonly name: string;
-  readonly gzip: Gzip;
-  readonly closed: Promise<void>;
-  readonly openedAt: number;
-};
+type OpenArchiveFile = Readonly<{ name: string; gzip: Gzip; closed: Promise<void>; openedAt: number }>;
 
 type Stream = {
   readonly archived: ArchivedStream;
@@ -72,6 +67,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
 
   /** The rotation size: small enough that the open files, which cannot be pruned, leave room for the closed ones. */
   const maxUncompressedBytes = () => Math.min(rotateBytes, Math.max(64 * 1024, limit / (2 * streams.size)));
+  const isOld = ({ current }: Stream): boolean => current !== null && now() - current.openedAt >= rotateMs;
 
   function streamOf(source: number): Stream {
     const known = streams.get(source);
@@ -117,19 +113,19 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     backlogBytes += bytes.length;
     void enqueue(async () => {
       try {
-        stream.current ??= await begin(stream.archived, pendingSince);
+        stream.current ??= await openFile(stream.archived, pendingSince);
         stream.raw += bytes.length;
         await new Promise<void>((resolve, reject) => {
           stream.current?.gzip.write(bytes, (error) => (error ? reject(error) : resolve()));
         });
-        if (stream.raw >= maxUncompressedBytes()) await end(stream);
+        if (stream.raw >= maxUncompressedBytes()) await closeFile(stream);
       } finally {
         backlogBytes -= bytes.length;
       }
     });
   }
 
-  async function begin(archived: ArchivedStream, startedAt: number): Promise<OpenArchiveFile> {
+  async function openFile(archived: ArchivedStream, startedAt: number): Promise<OpenArchiveFile> {
     for (let copy = 0; ; copy++) {
       const name = formatArchiveName(archived.service, startedAt, copy);
       try {
@@ -148,7 +144,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     }
   }
 
-  async function end(stream: Stream): Promise<void> {
+  async function closeFile(stream: Stream): Promise<void> {
     const { current } = stream;
     stream.current = null;
     stream.raw = 0;
@@ -167,22 +163,22 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
       const { current } = stream;
       if (current === null || names.includes(current.name)) continue;
       print(`${current.name} was deleted while it was being written; continuing in a new file`);
-      await end(stream);
+      await closeFile(stream);
     }
     const files = names.map(parseArchiveName).filter((file) => file !== null);
     const sized = await Promise.all(
       files.map(async (file) => ({ file, bytes: (await stat(join(dir, file.name)).catch(() => null))?.size ?? 0 })),
     );
-    let over = sized.reduce((sum, { bytes }) => sum + bytes, 0) - limit;
+    let excessBytes = sized.reduce((sum, { bytes }) => sum + bytes, 0) - limit;
     const open = new Set([...streams.values()].map(({ current }) => current?.name));
     let removed = 0;
     let freed = 0;
     let last = 0;
     for (const { file, bytes } of sized.sort((a, b) => compareArchiveFiles(a.file, b.file))) {
-      if (over <= 0) break;
+      if (excessBytes <= 0) break;
       if (open.has(file.name)) continue;
       await rm(join(dir, file.name), { force: true });
-      over -= bytes;
+      excessBytes -= bytes;
       freed += bytes;
       removed += 1;
       last = file.startedAt;
@@ -209,13 +205,9 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
       await work;
       if (failure !== null) throw failure;
     },
-    flush: () => flushStreams((stream) => (isOld(stream) ? end(stream) : sync(stream))),
-    close: () => flushStreams(end),
+    flush: () => flushStreams((stream) => (isOld(stream) ? closeFile(stream) : sync(stream))),
+    close: () => flushStreams(closeFile),
   };
-
-  function isOld({ current }: Stream): boolean {
-    return current !== null && now() - current.openedAt >= rotateMs;
-  }
 }
 
 function formatMebibytes(bytes: number): string {

@@ -1,6 +1,5 @@
-import type { SharedLogMemory } from '../types.ts';
-
 /** The protocol between the main thread and the search worker. One job runs at a time. */
+import type { SharedLogMemory } from '../types.ts';
 
 /** Indexes into the shared Int32Array (of size `length`) through which the threads communicate during a job. */
 export const searchControlIndex = {

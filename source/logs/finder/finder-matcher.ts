@@ -37,10 +37,10 @@ export function createRegexMatcher(pattern: string): RegexMatcher {
 
   async function testBatch(texts: readonly string[]): Promise<readonly boolean[]> {
     const startedAt = performance.now();
-    const answer = await thread.run(parsed, () => ({ kind: 'texts', texts }));
-    if (answer.kind === 'verdicts') return Array.from(answer.results, (given) => given === matchResult.hit);
+    const result = await thread.run(parsed, () => ({ kind: 'texts', texts }));
+    if (result.kind === 'verdicts') return Array.from(result.results, (value) => value === matchResult.hit);
     const tookMs = performance.now() - startedAt;
-    const failure = answer.kind === 'failed' ? answer.failure : 'too-complex';
+    const failure = result.kind === 'failed' ? result.failure : 'too-complex';
     if (failure === 'closed') throw new StackError('closed', 'the search was cancelled', { tookMs });
     const code = failure === 'slow' ? 'timeout.slow-regex' : 'rejected.regex-too-complex';
     throw new StackError(code, `the pattern "${pattern}" ${searchFailureMessages[failure]}`, { tookMs });
@@ -48,9 +48,9 @@ export function createRegexMatcher(pattern: string): RegexMatcher {
 
   return {
     test(texts) {
-      const answer = last.then(() => testAll(texts));
-      last = answer.catch(() => {});
-      return answer;
+      const result = last.then(() => testAll(texts));
+      last = result.catch(() => {});
+      return result;
     },
     close: thread.close,
   };

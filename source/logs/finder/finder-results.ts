@@ -8,13 +8,13 @@ export type SlotMatchResults = {
   /** Records which lines occupy these slots as they are sent to the worker. */
   sent(slots: Int32Array): void;
   /** Stores the results of the first `count` slots sent. Returns the untested slots: the rest, and any moved while read. */
-  put(slots: Int32Array, given: Uint8Array, count: number): Int32Array;
+  put(slots: Int32Array, results: Uint8Array, count: number): Int32Array;
   /** Counts only lines that are still in the buffer. */
   count(): { readonly hits: number; readonly tested: number };
   clear(): void;
 };
 
-/** `seq` comes from `SharedLines`. Eviction resets a line's seq, which invalidates its result without a notification. */
+/** `seq` comes from `SharedLogMemory`. Eviction resets a line's seq, which invalidates its result without a notification. */
 export function createSlotMatchResults(seq: Float64Array, maxSlotsPerJob: number): SlotMatchResults {
   const verdicts = new Uint8Array(seq.length);
   const testedSeq = new Float64Array(seq.length);
@@ -26,11 +26,11 @@ export function createSlotMatchResults(seq: Float64Array, maxSlotsPerJob: number
     sent(slots) {
       for (let index = 0; index < slots.length; index++) sentSeq[index] = seq[slots[index] as number] as number;
     },
-    put(slots, given, count) {
+    put(slots, results, count) {
       const moved: number[] = [];
       for (let index = 0; index < count; index++) {
         const slot = slots[index] as number;
-        const found = given[index] as number;
+        const found = results[index] as number;
         if (found === matchResult.none) moved.push(slot);
         else if (seq[slot] === sentSeq[index]) {
           verdicts[slot] = found;

@@ -1,3 +1,4 @@
+/** The search worker, the only place where a user's regex is run. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { stripEscapeSequences } from '../ansi.ts';
 import {
@@ -11,8 +12,6 @@ import {
   searchControlIndex,
 } from './finder-jobs.ts';
 
-/** The search worker, the only place where a user's regex is run. Only the compiled regex is cached between jobs. */
-
 /** The worker returns partial results after this many ms, so that matches appear while the search continues. */
 const sliceMs = 25;
 /** Maximum highlights per displayed text; more would not help the reader. */
@@ -24,15 +23,15 @@ const chunks: Buffer[] = [];
 let last: { readonly key: string; readonly expression: RegExp } | null = null;
 
 parentPort?.on('message', (job: SearchJob) => {
-  let answer: SearchJobResult;
+  let result: SearchJobResult;
   try {
-    answer = run(job);
+    result = run(job);
   } catch {
     // A regex throws on use if it is too large to compile or overflows its stack.
-    answer = { kind: 'failed', failure: 'too-complex' };
+    result = { kind: 'failed', failure: 'too-complex' };
   }
   Atomics.store(control, searchControlIndex.line, -1);
-  parentPort?.postMessage(answer);
+  parentPort?.postMessage(result);
 });
 
 function run({ generation, expression: { source, flags }, work }: SearchJob): SearchJobResult {
@@ -44,10 +43,8 @@ function run({ generation, expression: { source, flags }, work }: SearchJob): Se
   if (work.kind === 'slots') return { kind: 'tested', count: testSlots(expression, work, isWanted) };
   if (work.kind === 'texts') return { kind: 'verdicts', results: testTexts(expression, work.texts, isWanted) };
   const globalRegex = new RegExp(source, `${flags}g`);
-  return {
-    kind: 'marks',
-    ranges: work.texts.map((text, index) => findMatchRanges(globalRegex, text, index, isWanted)),
-  };
+  const ranges = work.texts.map((text, index) => findMatchRanges(globalRegex, text, index, isWanted));
+  return { kind: 'marks', ranges };
 }
 
 function testSlots(expression: RegExp, work: SearchWork & { kind: 'slots' }, isWanted: () => boolean): number {
@@ -58,7 +55,7 @@ function testSlots(expression: RegExp, work: SearchWork & { kind: 'slots' }, isW
   const until = performance.now() + sliceMs;
   let done = 0;
   while (done < work.count && isWanted()) {
-    const text = textOf(lines, slots[done] ?? 0);
+    const text = copyLineText(lines, slots[done] ?? 0);
     Atomics.store(control, searchControlIndex.line, done + 1);
     results[done] = text === null ? matchResult.none : matchLine(expression, text);
     done++;
@@ -68,7 +65,7 @@ function testSlots(expression: RegExp, work: SearchWork & { kind: 'slots' }, isW
 }
 
 /** Copies a line's text, or returns null if it moved during the copy. The main thread checks whether the slot was reused. */
-function textOf(lines: SearchWorkspace['lines'], slot: number): string | null {
+function copyLineText(lines: SearchWorkspace['lines'], slot: number): string | null {
   const index = Atomics.load(lines.chunk, slot);
   const offset = Atomics.load(lines.offset, slot);
   if (offset < 0) return null; // the text is being moved

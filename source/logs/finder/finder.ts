@@ -32,8 +32,8 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
   const { shared } = buffer;
   const thread = createSearchThread({ keepsAlive: false });
   const queue = createSlotQueue();
-  const marks = createMatchRangeCache();
-  const verdicts = createSlotMatchResults(shared.seq, maxLinesPerJob);
+  const highlights = createMatchRangeCache();
+  const matchResults = createSlotMatchResults(shared.seq, maxLinesPerJob);
   const listeners = new Set<() => void>();
   /** Scratch arrays: all slots in sort order, and the slots of the current job. */
   const all = new Int32Array(shared.seq.length);
@@ -67,10 +67,10 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
     for (;;) {
       if (running === null || running.expression === null || running.error !== null) break;
       // These texts belong to the current search: no other search can start before the job is submitted.
-      const texts = marks.take();
+      const texts = highlights.take();
       if (texts.length > 0) await markTexts(running, running.expression, texts);
       else {
-        const slots = queue.take(taken, verdicts.isWanted);
+        const slots = queue.take(taken, matchResults.isWanted);
         if (slots.length === 0) {
           running.caughtUp = true;
           cachedState = null;
@@ -86,32 +86,32 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
   }
 
   async function markTexts(search: ActiveSearch, expression: RegexSpec, texts: readonly string[]): Promise<void> {
-    const answer = await thread.run(expression, (fresh) => {
+    const result = await thread.run(expression, (fresh) => {
       if (fresh) workspace = null;
       return { kind: 'marks', texts };
     });
     if (search !== running) return;
-    if (answer.kind === 'marks') marks.put(texts, answer.ranges);
-    if (answer.kind === 'failed') fail(search, answer.failure);
+    if (result.kind === 'marks') highlights.put(texts, result.ranges);
+    if (result.kind === 'failed') fail(search, result.failure);
   }
 
   async function testSlots(search: ActiveSearch, expression: RegexSpec, slots: Int32Array): Promise<void> {
-    verdicts.sent(slots);
-    const answer = await thread.run(expression, (fresh) => slotsWork(slots, fresh));
+    matchResults.sent(slots);
+    const result = await thread.run(expression, (fresh) => slotsWork(slots, fresh));
     if (search !== running) return;
-    if (answer.kind === 'tested' && workspace !== null)
-      queue.putBack(verdicts.put(slots, workspace.results, answer.count));
-    if (answer.kind === 'failed') fail(search, answer.failure);
+    if (result.kind === 'tested' && workspace !== null)
+      queue.putBack(matchResults.put(slots, workspace.results, result.count));
+    if (result.kind === 'failed') fail(search, result.failure);
   }
 
   function slotsWork(slots: Int32Array, fresh: boolean): SearchWork {
-    const given = fresh ? null : workspace;
-    if (given === null) sentChunkCount = 0;
-    workspace = given ?? createWorkspace(shared);
+    const reused = fresh ? null : workspace;
+    if (reused === null) sentChunkCount = 0;
+    workspace = reused ?? createWorkspace(shared);
     workspace.slots.set(slots);
     const chunks = shared.chunks.slice(sentChunkCount);
     sentChunkCount += chunks.length;
-    return { kind: 'slots', count: slots.length, workspace: given === null ? workspace : null, chunks };
+    return { kind: 'slots', count: slots.length, workspace: reused === null ? workspace : null, chunks };
   }
 
   function fail(search: ActiveSearch, failure: SearchFailure): void {
@@ -122,9 +122,9 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
   function begin(search: ActiveSearch | null): void {
     running = search;
     cachedState = null;
-    verdicts.clear();
+    matchResults.clear();
     queue.clear();
-    marks.clear();
+    highlights.clear();
   }
 
   return {
@@ -147,11 +147,11 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
       if (running === null) return null;
       if (cachedState?.version === buffer.version) return cachedState.state;
       const { pattern, error, caughtUp } = running;
-      const state = { pattern, ...verdicts.count(), total: buffer.size, caughtUp, error };
+      const state = { pattern, ...matchResults.count(), total: buffer.size, caughtUp, error };
       cachedState = { state, version: buffer.version };
       return state;
     },
-    matches: verdicts.isHit,
+    matches: matchResults.isHit,
     test(slots) {
       if (running === null || running.error !== null) return;
       queue.push(slots);
@@ -161,7 +161,7 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
     },
     matchRanges(text) {
       if (running === null || running.error !== null) return [];
-      const known = marks.get(text);
+      const known = highlights.get(text);
       if (known === null) void work();
       return known;
     },

@@ -29,13 +29,13 @@ type Options = {
 
 export function createContainerNotes({ source, sink, after }: Options): ContainerNotes {
   let followed = false;
-  let missed: { text: string; at: LogTimestamp }[] = [];
+  let queued: { text: string; at: LogTimestamp }[] = [];
   let end: LogTimestamp | null = null;
   let start: { readonly text: string; readonly at: LogTimestamp; readonly cancel: () => void } | null = null;
 
   function addNote(text: string, at: LogTimestamp): void {
     if (followed) sink({ source, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
-    else missed = [...missed.slice(1 - maxQueuedNotes), { text, at }];
+    else queued = [...queued.slice(1 - maxQueuedNotes), { text, at }];
   }
 
   function release(before: LogTimestamp | null): void {
@@ -65,8 +65,8 @@ export function createContainerNotes({ source, sink, after }: Options): Containe
       if (!on) release(null);
       followed = on;
       if (!on) return;
-      for (const { text, at } of missed) addNote(text, at);
-      missed = [];
+      for (const { text, at } of queued) addNote(text, at);
+      queued = [];
     },
   };
 }

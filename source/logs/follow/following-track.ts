@@ -70,7 +70,7 @@ export function createLogSourceReader(
   let refused = false;
   let follower: LogFollower | null = null;
   /** The ID of a container that started while being followed. All its output is new, so it is read from the beginning. */
-  let fresh: string | null = null;
+  let freshId: string | null = null;
   let attached: AbortController | null = null;
   let isPaused = false;
   let isPumping = false;
@@ -79,7 +79,7 @@ export function createLogSourceReader(
   let version = 0;
   let woken = Promise.withResolvers<void>();
 
-  function set(next: LogSourceReader['state'], problem: string | null = null): void {
+  function setState(next: LogSourceReader['state'], problem: string | null = null): void {
     if (state === next && readError === problem) return;
     state = next;
     readError = problem;
@@ -93,17 +93,17 @@ export function createLogSourceReader(
   }
 
   /** Switches to a new container with the same name. The old container's last lines may still be in transit. */
-  function replace(by: string): void {
-    id = by;
+  function replace(newId: string): void {
+    id = newId;
     follower = null;
     const old = attached;
     stopOld();
     if (old !== null) stopOld = after(oldLogTimeoutMs, () => old.abort());
   }
 
-  function update({ container, ...rest }: ContainerDetails): void {
+  function update({ container }: ContainerDetails): void {
     const [before, isNew] = [running, container.id !== id];
-    running = isRunning({ container, ...rest });
+    running = isRunning({ container });
     if (isNew) replace(container.id);
     if (running && (isNew || (container.startedAt ?? 0) > startedAt)) {
       const since = container.startedAt ?? now();
@@ -121,7 +121,7 @@ export function createLogSourceReader(
     const { action, containerId } = event;
     if (action === 'start') {
       const isNew = containerId !== id;
-      if (isNew && isPumping) fresh = containerId;
+      if (isNew && isPumping) freshId = containerId;
       if (isNew) replace(containerId);
       if (isNew || startedAt > 0) notes.addStart(isNew ? 'recreated' : 'restarted', at);
       startedAt = event.at;
@@ -161,7 +161,7 @@ export function createLogSourceReader(
       if (isPaused || (newest !== lastNewest && newest !== null && newest.ms < began)) {
         lastNewest = newest;
         cancel = after(quietMs, checkProgress);
-      } else set('following');
+      } else setState('following');
     }
     return () => cancel();
   }
@@ -189,13 +189,13 @@ export function createLogSourceReader(
     let waitMs = minRetryDelayMs;
     while (!signal.aborted) {
       const common = { id, source: source.index, sink: notes.sink, tracker, throttle, now };
-      follower ??= followContainerLog({ ...common, initialRange: fresh === id ? {} : initialRange() });
+      follower ??= followContainerLog({ ...common, initialRange: freshId === id ? {} : initialRange() });
       follower.setPaused(isPaused);
       const current = follower;
       const live = follow && running;
       const began = now();
       // Keep reporting the previous error during a retry, so that the state does not flap.
-      set(readError === null ? 'reading' : 'lost', readError);
+      setState(readError === null ? 'reading' : 'lost', readError);
       try {
         await read(engine, current, live, signal);
         refused = false;
@@ -204,14 +204,14 @@ export function createLogSourceReader(
         if (now() - began > 1000) waitMs = minRetryDelayMs;
         else if (live && running) waitMs = await backOff(waitMs, signal);
         if (live || follower !== current) continue; // after an exit, read once more to get the last lines
-        set('waiting');
+        setState('waiting');
       } catch (error) {
         if (signal.aborted) break;
-        if (isNotFound(error)) set('waiting');
+        if (isNotFound(error)) setState('waiting');
         else {
           const { kind, message } = toProblem(error);
           refused = kind === 'rejected';
-          set('lost', `cannot read the log of ${options.name()}: ${message}`);
+          setState('lost', `cannot read the log of ${options.name()}: ${message}`);
           if (!follow && refused) break;
           waitMs = await backOff(waitMs, signal);
           continue;
@@ -224,7 +224,7 @@ export function createLogSourceReader(
     stopOld();
     isPumping = false;
     notes.follow(false);
-    if (state !== 'lost') set('waiting');
+    if (state !== 'lost') setState('waiting');
   }
 
   async function backOff(waitMs: number, signal: AbortSignal): Promise<number> {
@@ -249,7 +249,7 @@ export function createLogSourceReader(
     update,
     handleEvent,
     pump,
-    markLost: () => set('lost'),
+    markLost: () => setState('lost'),
     setPaused(on) {
       isPaused = on;
       follower?.setPaused(on);
@@ -257,6 +257,6 @@ export function createLogSourceReader(
   };
 }
 
-function isRunning({ container }: ContainerDetails): boolean {
+function isRunning({ container }: Pick<ContainerDetails, 'container'>): boolean {
   return container.state === 'running' || container.state === 'paused';
 }

@@ -49,8 +49,8 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
   const { connect, project, maxLines, since, until, follow = true, after } = options;
   const stopping = new AbortController();
   const listeners = new Set<() => void>();
-  const tracks = new Map<string, LogSourceReader>();
-  /** The current or most recent read loop of each track. */
+  const readers = new Map<string, LogSourceReader>();
+  /** The current or most recent read loop of each reader. */
   const pumps = new Map<LogSourceReader, { readonly leave: AbortController; ended: Promise<void> }>();
   const known = new Map<string, ContainerDetails>();
   const failedInspectIds = new Set<string>();
@@ -72,8 +72,8 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
   const isChosen = ({ source }: LogSourceReader): boolean =>
     hasStarted && isLogSourceSelected(named[source.index] ?? source, chosen);
 
-  function first(container: string): InitialLogRange {
-    const count = Math.max(1, [...tracks.values()].filter(isChosen).length);
+  function initialRangeOf(container: string): InitialLogRange {
+    const count = Math.max(1, [...readers.values()].filter(isChosen).length);
     const tail =
       options.tail ?? (since === undefined ? Math.max(minTailLines, Math.ceil((2 * maxLines) / count)) : null);
     return {
@@ -95,44 +95,39 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
       if (other === undefined || rank(details) > rank(other)) best.set(name, details);
     }
     for (const [name, details] of best) {
-      const track = trackOf(name, details.container.id);
-      if (track === undefined) add(name, details);
-      else if (touched === null || touched.has(details.container.id)) track.update(details);
+      const reader = findReader(name, details.container.id);
+      if (reader === undefined) add(name, details);
+      else if (touched === null || touched.has(details.container.id)) reader.update(details);
     }
-    if (named.length < tracks.size) named = nameReplicas([...tracks.values()].map(({ source }) => source));
+    if (named.length < readers.size) named = nameReplicas([...readers.values()].map(({ source }) => source));
     start();
     changed();
   }
 
-  const trackOf = (name: string, id: string): LogSourceReader | undefined =>
-    tracks.get(name) ?? [...tracks.values()].find((track) => track.id === id);
+  const findReader = (name: string, id: string): LogSourceReader | undefined =>
+    readers.get(name) ?? [...readers.values()].find((reader) => reader.id === id);
 
   function add(name: string, details: ContainerDetails): void {
-    const source: LogSource = {
-      index: tracks.size,
-      container: name,
-      service: serviceWithHostSuffix(details.container) ?? name,
-    };
+    const service = serviceWithHostSuffix(details.container) ?? name;
+    const source: LogSource = { index: readers.size, container: name, service };
     const common = { ...options, follow, tracker: createEntryTracker, throttle, changed };
     const currentName = () => logSourceName(named[source.index] ?? source);
-    tracks.set(
-      name,
-      createLogSourceReader(source, details, { ...common, initialRange: () => first(name), name: currentName }),
-    );
+    const initialRange = () => initialRangeOf(name);
+    readers.set(name, createLogSourceReader(source, details, { ...common, initialRange, name: currentName }));
   }
 
   /** Starts reading the selected sources that are not being read yet, and stops reading the deselected ones. */
   function start(): void {
-    for (const track of tracks.values()) {
-      const pump = pumps.get(track);
+    for (const reader of readers.values()) {
+      const pump = pumps.get(reader);
       const isRead = pump !== undefined && !pump.leave.signal.aborted;
-      if (isRead && !isChosen(track)) pump.leave.abort();
-      if (isRead || !isChosen(track) || session === null) continue;
+      if (isRead && !isChosen(reader)) pump.leave.abort();
+      if (isRead || !isChosen(reader) || session === null) continue;
       const { engine, signal } = session;
       const leave = new AbortController();
       const both = AbortSignal.any([signal, leave.signal]);
       const before = pump?.ended ?? Promise.resolve();
-      pumps.set(track, { leave, ended: before.then(() => track.pump(engine, both)) });
+      pumps.set(reader, { leave, ended: before.then(() => reader.pump(engine, both)) });
     }
   }
 
@@ -147,12 +142,12 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
       } catch (error) {
         if (stopping.signal.aborted) break;
         problem = toProblem(error).message;
-        for (const track of tracks.values()) if (isChosen(track)) track.markLost();
+        for (const reader of readers.values()) if (isChosen(reader)) reader.markLost();
         changed();
       } finally {
         engine?.close();
       }
-      await pause(retryMs[Math.min(failures, retryMs.length - 1)] ?? 0);
+      await sleep(retryMs[Math.min(failures, retryMs.length - 1)] ?? 0);
     }
   }
 
@@ -200,9 +195,9 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
     const details = known.get(containerId);
     if (details === undefined) return;
     if (action === 'destroy') known.delete(containerId);
-    const track = trackOf(stripComposeTempPrefix(details.container.name), containerId);
-    if (track === undefined && mayAddSource) syncSources(new Set());
-    else if (track !== undefined && (action === 'start' || track.id === containerId)) track.handleEvent(event);
+    const reader = findReader(stripComposeTempPrefix(details.container.name), containerId);
+    if (reader === undefined && mayAddSource) syncSources(new Set());
+    else if (reader !== undefined && (action === 'start' || reader.id === containerId)) reader.handleEvent(event);
   }
 
   /** Refreshes a container's details. A failed inspect call is retried on the next heartbeat. */
@@ -219,7 +214,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
 
   async function heartbeat(engine: Engine, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await pause(heartbeatMs);
+      await sleep(heartbeatMs);
       if (signal.aborted) return;
       await engine.ping();
       const again = new Set(failedInspectIds);
@@ -235,7 +230,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
     done.resolve();
   }
 
-  function pause(ms: number): Promise<void> {
+  function sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
         cancel();
@@ -256,11 +251,11 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
       changed();
     },
     get sources() {
-      sources ??= [...tracks.values()].map(({ source, state }) => ({ source: named[source.index] ?? source, state }));
+      sources ??= [...readers.values()].map(({ source, state }) => ({ source: named[source.index] ?? source, state }));
       return sources;
     },
     get error() {
-      return problem ?? [...tracks.values()].find((track) => track.error !== null && isChosen(track))?.error ?? null;
+      return problem ?? [...readers.values()].filter(isChosen).find(({ error }) => error !== null)?.error ?? null;
     },
     subscribe(listener) {
       listeners.add(listener);
@@ -268,9 +263,9 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
     },
     stop: () => stopping.abort(),
     setPaused(source, on) {
-      for (const track of tracks.values()) if (track.source.index === source) track.setPaused(on);
+      for (const reader of readers.values()) if (reader.source.index === source) reader.setPaused(on);
     },
-    isRejected: (source) => [...tracks.values()].some((track) => track.source.index === source && track.refused),
+    isRejected: (source) => [...readers.values()].some((reader) => reader.source.index === source && reader.refused),
     done: done.promise,
   };
 }

@@ -62,7 +62,7 @@ const inspectedContainer = (
   rest: object,
   lastExitAt?: number,
 ): EventHistorySources['containers'][number] => {
-  const container = healthySnapshot().containers.find((one) => one.service === service);
+  const container = healthySnapshot().containers.find((candidate) => candidate.service === service);
   if (container === undefined) throw new Error(`no ${service}`);
   const times = { startedAt: now - 2 * hour, ...rest };
   return { container: { ...container, ...times }, ...(lastExitAt === undefined ? {} : { lastExitAt }) };

@@ -123,7 +123,7 @@ test('an event that happens while the past is loading is printed once, whether o
   const texts = () => lines().map(({ text, past }) => `${past === true ? 'past ' : ''}${text}`);
   await expect.poll(() => texts()).toContain('web2 paused');
   expect(texts()[0]).toBe('past web2 started');
-  for (const text of ['web1 paused', 'web2 paused']) expect(texts().filter((one) => one === text)).toHaveLength(1);
+  for (const text of ['web1 paused', 'web2 paused']) expect(texts().filter((line) => line === text)).toHaveLength(1);
   expect(texts()).not.toContain('past web1 paused');
   interrupted.abort();
   await done;

@@ -150,7 +150,7 @@ const labelled = (service: string, system: string, state: State = {}) => {
 /** Fake action dependencies for a stack that needs no switchover. `openedProjects` records the projects they were opened for. */
 function noSwitchoverDependencies(fake: FakeDocker) {
   const openedProjects: string[] = [];
-  const seen = {
+  const state = {
     report: {
       patroni: null,
       redis: null,
@@ -174,9 +174,9 @@ function noSwitchoverDependencies(fake: FakeDocker) {
       cli: (argv, options) => fake.run(['docker', ...argv], options),
       access: async () => [],
       containers: engine.list as ActionDependencies['containers'],
-      stackState: () => seen,
-      async waitUntil(fulfilled, { what }) {
-        if (fulfilled(seen)) return seen;
+      stackState: () => state,
+      async waitUntil(predicate, { what }) {
+        if (predicate(state)) return state;
         throw new StackError('timeout', what);
       },
       compose: async () => ({

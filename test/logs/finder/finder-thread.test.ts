@@ -9,14 +9,14 @@ test('a worker that runs out of memory is replaced without crashing the process'
   try {
     const many = Array.from({ length: 60 }, (_, index) => `${index}${'a'.repeat(1_000_000)}`);
     const fresh: boolean[] = [];
-    const ask = (texts: readonly string[]) =>
+    const runJob = (texts: readonly string[]) =>
       thread.run(expression, (isFresh) => {
         fresh.push(isFresh);
         return { kind: 'texts', texts };
       });
-    expect(await ask(['x'])).toEqual({ kind: 'verdicts', results: Uint8Array.of(2) });
-    expect(await ask(many)).toEqual({ kind: 'failed', failure: 'too-complex' });
-    expect(await ask(['a'])).toEqual({ kind: 'verdicts', results: Uint8Array.of(1) });
+    expect(await runJob(['x'])).toEqual({ kind: 'verdicts', results: Uint8Array.of(2) });
+    expect(await runJob(many)).toEqual({ kind: 'failed', failure: 'too-complex' });
+    expect(await runJob(['a'])).toEqual({ kind: 'verdicts', results: Uint8Array.of(1) });
     expect(fresh).toEqual([true, false, true]);
   } finally {
     thread.close();
@@ -44,14 +44,14 @@ test('a superseded job returns before it tests the next line', async () => {
 test('a hung line times out sooner once its job is superseded', async () => {
   const threads = [createSearchThread({ keepsAlive: true }), createSearchThread({ keepsAlive: true })] as const;
   try {
-    await Promise.all(threads.map((one) => one.run(expression, () => ({ kind: 'texts', texts: ['x'] }))));
+    await Promise.all(threads.map((each) => each.run(expression, () => ({ kind: 'texts', texts: ['x'] }))));
     const hangs = () => ({ kind: 'texts' as const, texts: [`${'a'.repeat(40)}b`] });
     const used = process.cpuUsage();
-    const answers = threads.map((one) => one.run({ source: '(a+)+$', flags: '' }, hangs));
+    const answers = threads.map((each) => each.run({ source: '(a+)+$', flags: '' }, hangs));
     while (process.cpuUsage(used).user < 50_000) await new Promise((resolve) => setTimeout(resolve, 5));
     threads[1].supersede();
     expect(await Promise.race(answers)).toEqual({ kind: 'failed', failure: 'superseded' });
   } finally {
-    for (const one of threads) one.close();
+    for (const each of threads) each.close();
   }
 });
