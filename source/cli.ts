@@ -8,6 +8,7 @@ import { defaultFlags, type Flags, projectNameFromFlags, rejectIfReadOnly, suppo
 import { createInterruptSignal } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { hasJournalLeftovers } from './drills/journal/leftovers.ts';
+import type { WatchdogArguments } from './drills/journal/watchdog.ts';
 import type { Monitor } from './monitor/types.ts';
 import type { DrillMonitor, JournalEntry } from './systems/kit/drills/types.ts';
 
@@ -186,7 +187,7 @@ async function heal(flags: Flags): Promise<number> {
   const dependencies = async () => (await import('./commands/stack/heal-dependencies.ts')).createHealDependencies(env);
   if (flags.deadMan !== undefined) {
     const { runWatchdog } = await import('./drills/journal/watchdog.ts');
-    await runWatchdog({ ...JSON.parse(flags.deadMan), env, dependencies });
+    await runWatchdog({ ...(JSON.parse(flags.deadMan) as WatchdogArguments), env, loadDependencies: dependencies });
     return exit.done;
   }
   rejectIfReadOnly(flags);
