@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { errorCodeOf, StackError, toProblem } from './base/errors.ts';
-import { isUtf8 } from './base/locale.ts';
+import { isUtf8Locale } from './base/locale.ts';
 import { limitYoungGenerationSize } from './base/young-generation.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
-import { defaultFlags, type Flags, projectNameFromFlags, rejectIfReadOnly, supportsColor } from './commands/flags.ts';
+import { defaultFlags, type Flags, rejectIfReadOnly, resolveUpProjectName, supportsColor } from './commands/flags.ts';
 import { createInterruptSignal } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { hasJournalLeftovers } from './drills/journal/leftovers.ts';
@@ -43,7 +43,7 @@ async function main(argv: readonly string[]): Promise<number> {
   wantsJson = parsed.flags.json;
   if ((parsed.flags.sslmode ?? parsed.flags.sslrootcert) !== undefined)
     await (await import('./commands/ssl-flags.ts')).applySslFlags(parsed.flags, env);
-  const loadScreen = async () => (await import('./ui/run.tsx')).loadScreen();
+  const loadScreen = async () => (await import('./ui/run.tsx')).loadUiModules();
   const flags = await (await import('./commands/hosts.ts')).resolveEngineHosts(parsed.flags, command, env, loadScreen);
   const leftoverFaults = command === 'heal' ? [] : await findLeftoverFaults(flags, command !== null || !isInteractive);
   if (command === null) return isInteractive ? screen(flags, leftoverFaults) : report(flags, []);
@@ -54,7 +54,7 @@ async function main(argv: readonly string[]): Promise<number> {
 
 /** Runs the terminal UI. It draws the first frame before loading the database clients, so that startup feels instant. */
 async function screen(flags: Flags, leftoverFaults: readonly JournalEntry[]): Promise<number> {
-  const [{ runScreen }, { createScreenDependencies }, monitor] = await Promise.all([
+  const [{ runTerminalUi }, { createScreenDependencies }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/screen-dependencies.ts'),
     loadMonitor(flags, { isContinuous: true, keepsPast: true }),
@@ -65,7 +65,13 @@ async function screen(flags: Flags, leftoverFaults: readonly JournalEntry[]): Pr
     limitYoungGenerationSize();
     monitor.start();
   };
-  const code = await runScreen({ monitor, ...features, readOnly: flags.readOnly, color: flags.color, onFirstFrame });
+  const code = await runTerminalUi({
+    monitor,
+    ...features,
+    readOnly: flags.readOnly,
+    color: flags.color,
+    onFirstFrame,
+  });
   await close(printNotice);
   await monitor.stop();
   return code;
@@ -75,21 +81,21 @@ async function screen(flags: Flags, leftoverFaults: readonly JournalEntry[]): Pr
 async function replay(flags: Flags, [name]: readonly string[]): Promise<number> {
   if (name === undefined) throw new StackError('usage.missing-argument', 'replay requires a recording FILE, or "demo"');
   if (flags.json || !isInteractive) return report({ ...flags, from: name }, []);
-  const [{ runScreen }, { openReplay }, { systemClock }] = await Promise.all([
+  const [{ runTerminalUi }, { openReplay }, { systemClock }] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/recording/replay.ts'),
     import('./ui/frame/use-view.ts'),
   ]);
   const { notes, close, monitor, ...dependencies } = openReplay(name, flags, systemClock);
   const { readOnly, color, mouse } = flags;
-  const code = await runScreen({ monitor, dependencies, readOnly, color, mouse });
+  const code = await runTerminalUi({ monitor, dependencies, readOnly, color, mouse });
   close();
   for (const note of notes) printNotice(note);
   return code;
 }
 
 async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
-  const monitor = await loadMonitor({ ...flags, project: projectNameFromFlags(flags, env) }, { ignoresJournal: true });
+  const monitor = await loadMonitor({ ...flags, project: resolveUpProjectName(flags, env) }, { ignoresJournal: true });
   const { up } = await (flags.swarm ? import('./commands/swarm/up.ts') : import('./commands/stack/up.ts'));
   return up({
     ...mutatingCommandOptions(flags),
@@ -97,7 +103,7 @@ async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
     install: flags.install,
     observe: flags.observe,
     openDependencies: switchoverDependencies(flags),
-    ready: async () => (await import('./commands/stack/up-wait.ts')).checkReadiness(monitor),
+    ready: async () => (await import('./commands/stack/up-wait.ts')).checkStackReadiness(monitor),
   })
     .catch((error: unknown) => offerDemoWithoutEngine(error, flags))
     .finally(() => monitor.stop());
@@ -145,7 +151,7 @@ const withCommandDependencies =
       stdout: {
         color: supportsColor(process.stdout, flags, env),
         width: process.stdout.columns ?? 100,
-        ascii: !isUtf8(env, process.platform),
+        ascii: !isUtf8Locale(env, process.platform),
         write: (text) => write(process.stdout, text),
         stream: process.stdout,
       },

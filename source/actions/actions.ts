@@ -11,7 +11,7 @@ import type {
   ActionProgress,
 } from '../systems/kit/types.ts';
 
-export type ActionsOptions = {
+export type ActionControllerOptions = {
   /** Returns the built-in actions, once they have been loaded. */
   readonly builtInActions: () => readonly Action[];
   readonly open: () => Promise<{ readonly dependencies: ActionDependencies; readonly close: () => Promise<void> }>;
@@ -37,7 +37,7 @@ type StartOptions = Parameters<ActionController['start']>[1];
 const idleMs = 30_000;
 
 /** Runs actions for the UI, one at a time, and logs each to the timeline. Connects lazily on first use. */
-export function createActions(options: ActionsOptions): ActionController {
+export function createActionController(options: ActionControllerOptions): ActionController {
   const { builtInActions, open, loadProfileActions, findBlocker, logEvent, now } = options;
   let profileActionList: readonly Action[] = [];
   let opened: ReturnType<typeof open> | null = null;

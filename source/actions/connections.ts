@@ -1,14 +1,14 @@
 import { sanitizeLine } from '../base/format.ts';
 import { narrowReportToCluster } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
-import type { MemberConnections } from '../systems/kit/connection-strings.ts';
+import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
 import type { ConnectionString, ConnectionStringSource } from '../systems/kit/console-types.ts';
 import { loadSystemOperations, type SystemWithOperations, sortDependentsFirst } from './operable-systems.ts';
 
 /** Returns connection strings that follow the leader: first for this machine, then for the stack's network. Pure. */
 export function buildConnectionStrings(
   systems: readonly SystemWithOperations[],
-  members: MemberConnections,
+  members: ConnectionStringInput,
   report: Report | null,
 ): readonly ConnectionString[] {
   const perCluster = sortDependentsFirst(systems).flatMap(({ system, connections }) => {
@@ -30,10 +30,10 @@ export function buildConnectionStrings(
 
 /** Drops the members of other clusters: a client given the hosts of two clusters could write to either. */
 const connectionsInCluster = (
-  { access, containers }: MemberConnections,
+  { access, containers }: ConnectionStringInput,
   { clusters = [] }: Report,
   name: string,
-): MemberConnections => ({
+): ConnectionStringInput => ({
   containers,
   access: access.filter(({ member }) => {
     const own = clusters.filter(({ system }) => system === member.system);
@@ -43,11 +43,11 @@ const connectionsInCluster = (
 });
 
 /** `list` returns the connection strings as of the last `refresh`. The first `refresh` connects to the engine. */
-export function createConnections(dependencies: {
-  readonly discover: () => Promise<MemberConnections>;
+export function createConnectionStringSource(dependencies: {
+  readonly discover: () => Promise<ConnectionStringInput>;
   readonly report: () => Report | null;
 }): ConnectionStringSource {
-  let known: { connections: MemberConnections; systems: readonly SystemWithOperations[] } | null = null;
+  let known: { connections: ConnectionStringInput; systems: readonly SystemWithOperations[] } | null = null;
   let cached: { known: object; report: Report | null; list: readonly ConnectionString[] } | null = null;
   return {
     list() {

@@ -3,7 +3,7 @@ import { withoutHostSuffix } from '../base/topology.ts';
 import type { RunInteractive, RunSubprocess } from '../engine/run.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import { type ConsoleCommand, shellExitHint } from '../systems/kit/actions/console.ts';
-import type { MemberConnections } from '../systems/kit/connection-strings.ts';
+import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
 import type { ConsoleExit, ConsoleKind, Consoles, FoundConsole } from '../systems/kit/console-types.ts';
 import { pollUntil } from '../systems/kit/poll.ts';
 import type { ActionTarget } from '../systems/kit/types.ts';
@@ -13,7 +13,7 @@ import { loadSystemOperations } from './operable-systems.ts';
 export type ConsoleDependencies = {
   readonly engine: Pick<Engine, 'inspect' | 'swarm'> & { readonly control: Pick<Engine['control'], 'command'> };
   /** Returns the members with their connection details, and all containers. Runs discovery again on every call. */
-  readonly discover: () => Promise<MemberConnections>;
+  readonly discover: () => Promise<ConnectionStringInput>;
   /** Returns the `docker` or `podman` CLI, pointed at the engine that hosts this container. */
   readonly toolsFor: (containerId: string) => { readonly cli: RunSubprocess; readonly interactive: RunInteractive };
 };

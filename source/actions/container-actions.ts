@@ -1,6 +1,6 @@
 import type { ContainerState } from '../base/topology.ts';
 import { healthyTimeoutMs, waitUntilHealthy } from '../systems/kit/actions/health.ts';
-import { containerRow, formatTargetNames } from '../systems/kit/actions/targets.ts';
+import { containerRowOfTarget, formatTargetNames } from '../systems/kit/actions/targets.ts';
 import { createActionPreview } from '../systems/kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../systems/kit/types.ts';
 import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
@@ -8,9 +8,9 @@ import { type ContainerOperation, previewContainerOperation, runContainerOperati
 const base = { scope: 'container', system: null, acceptsMultiple: true, prompt: null } as const;
 
 /** Builds an availability check that returns null if the container is in one of `states`, or else the reason. */
-export function availableInStates(states: readonly ContainerState[]) {
+export function createContainerStateCheck(states: readonly ContainerState[]) {
   return (target: ActionTarget, stackState: StackState): string | null => {
-    const state = containerRow(target, stackState)?.state ?? 'missing';
+    const state = containerRowOfTarget(target, stackState)?.state ?? 'missing';
     if (states.includes(state)) return null;
     if (state === 'missing') return 'the container is missing; recreate it';
     return `the container is ${state === 'exited' ? 'stopped' : state}`;
@@ -89,7 +89,7 @@ export const containerActions: readonly Action[] = [
     label: 'Start',
     description: 'Starts the container and waits until it is healthy.',
     danger: 'safe',
-    unavailable: availableInStates(['exited', 'created', 'dead']),
+    unavailable: createContainerStateCheck(['exited', 'created', 'dead']),
     ...resumingAction('start', 'started'),
   },
   {
@@ -98,7 +98,7 @@ export const containerActions: readonly Action[] = [
     label: 'Restart',
     description: 'Restarts the container and waits until it is healthy. Several containers restart one at a time.',
     danger: 'disrupts',
-    unavailable: availableInStates(['running', 'restarting']),
+    unavailable: createContainerStateCheck(['running', 'restarting']),
     ...disruptiveAction(restartOperation),
   },
   {
@@ -107,7 +107,7 @@ export const containerActions: readonly Action[] = [
     label: 'Stop',
     description: 'Stops the container gracefully. A leader can switch over first.',
     danger: 'disrupts',
-    unavailable: availableInStates(['running', 'restarting']),
+    unavailable: createContainerStateCheck(['running', 'restarting']),
     ...disruptiveAction(stop),
   },
   {
@@ -116,7 +116,7 @@ export const containerActions: readonly Action[] = [
     label: 'Pause',
     description: "Freezes the container's processes. Its connections stay open, but it does not answer.",
     danger: 'disrupts',
-    unavailable: availableInStates(['running']),
+    unavailable: createContainerStateCheck(['running']),
     ...disruptiveAction(pause),
   },
   {
@@ -125,7 +125,7 @@ export const containerActions: readonly Action[] = [
     label: 'Unpause',
     description: "Resumes the container's frozen processes.",
     danger: 'safe',
-    unavailable: availableInStates(['paused']),
+    unavailable: createContainerStateCheck(['paused']),
     ...resumingAction('unpause', 'unpaused'),
   },
 ];

@@ -1,6 +1,6 @@
 import { formatList } from '../base/format.ts';
 import type { MemberOutage } from '../systems/kit/actions/operations.ts';
-import { memberOfTarget, respondingMembers } from '../systems/kit/actions/targets.ts';
+import { memberOfTarget, respondingMemberNames } from '../systems/kit/actions/targets.ts';
 import { cancelChoice } from '../systems/kit/preview.ts';
 import type { ActionChoice, ActionPreview, ActionTarget, StackState } from '../systems/kit/types.ts';
 import type { SystemWithOperations } from './operable-systems.ts';
@@ -51,7 +51,7 @@ function systemEffects(
   const { report } = state;
   // Members that restart one at a time are never down simultaneously.
   const together = outage.isTemporary ? names.slice(0, 1) : names;
-  const remaining = respondingMembers(system, state).filter((name) => !together.includes(name));
+  const remaining = respondingMemberNames(system, state).filter((name) => !together.includes(name));
   const failure = describeOutage(remaining.length, outage, state);
   if (failure !== null) {
     const dependencyLossImpact = all.flatMap((other) =>

@@ -1,9 +1,9 @@
 import { formatList } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
-import { withReplicaNames } from '../engine/replicas.ts';
-import { containerRow } from '../systems/kit/actions/targets.ts';
+import { assignReplicaNames } from '../engine/replicas.ts';
+import { containerRowOfTarget } from '../systems/kit/actions/targets.ts';
 import type { Action, ActionContext, ActionPreview, ActionTarget, StackState } from '../systems/kit/types.ts';
-import { availableInStates, targetContainerName } from './container-actions.ts';
+import { createContainerStateCheck, targetContainerName } from './container-actions.ts';
 import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
 
 /** Imported lazily, because the action table is loaded before the first frame is drawn. */
@@ -12,7 +12,7 @@ const importComposeRunner = () => import('../systems/kit/actions/compose-command
 const recreateArgs = (service: string): string[] => ['up', '--detach', '--no-build', '--force-recreate', service];
 
 const serviceOf = (target: ActionTarget, state: StackState): string | null =>
-  containerRow(target, state)?.service ?? null;
+  containerRowOfTarget(target, state)?.service ?? null;
 
 const recreate: ContainerOperation = {
   verb: 'recreate',
@@ -55,10 +55,10 @@ const remove: ContainerOperation = {
 };
 
 const isRunning = (target: ActionTarget, state: StackState): boolean =>
-  ['running', 'restarting'].includes(containerRow(target, state)?.state ?? 'missing');
+  ['running', 'restarting'].includes(containerRowOfTarget(target, state)?.state ?? 'missing');
 
 async function previewWithDataLoss(operation: ContainerOperation, context: ActionContext): Promise<ActionPreview> {
-  const [{ servicesWithoutDataVolume, withDataLossWarning, withWarning }, preview, all] = await Promise.all([
+  const [{ servicesWithoutDataVolume, addDataLossWarning, addPreviewWarning }, preview, all] = await Promise.all([
     import('./data-loss.ts'),
     previewContainerOperation(operation, context),
     context.dependencies.containers(),
@@ -70,10 +70,10 @@ async function previewWithDataLoss(operation: ContainerOperation, context: Actio
     ({ name, service, replica }) => replica !== undefined && services.includes(service) && !names.includes(name),
   );
   const affected = [...names, ...siblings.map(({ name }) => name)];
-  const containers = withReplicaNames(all).filter(({ container }) => affected.includes(container.name));
+  const containers = assignReplicaNames(all).filter(({ container }) => affected.includes(container.name));
   const warning = `${formatList(siblings.map(displayName))} will be recreated at the same time: Compose recreates all replicas of a service.`;
   const lost = servicesWithoutDataVolume(containers, { keepsAnonymousVolumes: operation === recreate });
-  return withDataLossWarning(siblings.length === 0 ? preview : withWarning(preview, warning), lost);
+  return addDataLossWarning(siblings.length === 0 ? preview : addPreviewWarning(preview, warning), lost);
 }
 
 async function previewRemove(context: ActionContext): Promise<ActionPreview> {
@@ -101,7 +101,7 @@ export const recreateActions: readonly Action[] = [
     label: 'Remove',
     description: 'Stops and removes the container. Its volumes are kept.',
     danger: 'destroys',
-    unavailable: availableInStates(['running', 'restarting', 'exited', 'created', 'dead']),
+    unavailable: createContainerStateCheck(['running', 'restarting', 'exited', 'created', 'dead']),
     preview: previewRemove,
     run: (running) => runContainerOperation(remove, running),
   },

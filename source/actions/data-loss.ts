@@ -1,5 +1,5 @@
 import { formatList } from '../base/format.ts';
-import { withReplicaNames } from '../engine/replicas.ts';
+import { assignReplicaNames } from '../engine/replicas.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { storesDataInContainer } from '../systems/kit/container-data.ts';
@@ -12,7 +12,7 @@ export const servicesWithoutDataVolume = (
   containers: readonly ContainerDetails[],
   { keepsAnonymousVolumes = false }: { readonly keepsAnonymousVolumes?: boolean } = {},
 ): readonly string[] =>
-  withReplicaNames(containers)
+  assignReplicaNames(containers)
     .filter((details) => hasData(details) && storesDataInContainer(details, keepsAnonymousVolumes))
     .map(({ container }) => container.replica ?? container.service ?? container.name)
     .toSorted();
@@ -22,14 +22,14 @@ const hasData = (details: ContainerDetails): boolean =>
   systemByName(recogniseContainerRole(details) ?? '')?.writes?.ledger !== undefined;
 
 /** Adds a data loss warning for the `lost` services, which makes cancelling the default choice. */
-export function withDataLossWarning(preview: ActionPreview, lost: readonly string[]): ActionPreview {
+export function addDataLossWarning(preview: ActionPreview, lost: readonly string[]): ActionPreview {
   if (lost.length === 0) return preview;
   const [has, its] = lost.length === 1 ? ['has', 'its'] : ['have', 'their'];
-  return withWarning(preview, `${formatList(lost)} ${has} no volume for ${its} data, so the data will be lost.`);
+  return addPreviewWarning(preview, `${formatList(lost)} ${has} no volume for ${its} data, so the data will be lost.`);
 }
 
 /** Adds an effect that the user may not expect, and makes cancelling the default choice. */
-export const withWarning = (preview: ActionPreview, warning: string): ActionPreview => ({
+export const addPreviewWarning = (preview: ActionPreview, warning: string): ActionPreview => ({
   ...preview,
   effects: [...preview.effects, warning],
   choices: [cancelChoice, ...preview.choices.filter(({ id }) => id !== cancelChoice.id)],

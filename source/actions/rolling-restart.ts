@@ -1,7 +1,7 @@
 import { formatList } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
-import { clusterReasons } from '../systems/kit/actions/health.ts';
-import { memberTarget } from '../systems/kit/actions/targets.ts';
+import { clusterWideReasonTexts } from '../systems/kit/actions/health.ts';
+import { createMemberTarget } from '../systems/kit/actions/targets.ts';
 import { refusedPreview } from '../systems/kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../systems/kit/types.ts';
 import { restartOperation } from './container-actions.ts';
@@ -12,7 +12,7 @@ import type { SystemWithOperations } from './operable-systems.ts';
 const rollingOperation: ContainerOperation = { ...restartOperation, alwaysSwitchesOver: true };
 
 const memberTargets = (system: SystemName, state: StackState): readonly ActionTarget[] =>
-  (state.report[system]?.members ?? []).map(({ name }) => memberTarget(system, name, state));
+  (state.report[system]?.members ?? []).map(({ name }) => createMemberTarget(system, name, state));
 
 /** Explains why the cluster is not fully healthy, or returns null. A rolling restart needs every member as a spare. */
 function unhealthyReason(system: SystemName, state: StackState): string | null {
@@ -20,7 +20,7 @@ function unhealthyReason(system: SystemName, state: StackState): string | null {
   if (cluster === null) return 'the stack has no such cluster';
   const unresponsive = cluster.members.filter(({ reading }) => reading !== 'ok').map(({ name }) => name);
   if (unresponsive.length > 0) return `${formatList(unresponsive)} did not answer; fix that first`;
-  const [why] = clusterReasons(system, state);
+  const [why] = clusterWideReasonTexts(system, state);
   if (why !== undefined) return why;
   const [firstReason] = state.report.verdict.reasons.filter((reason) => reason.system === system);
   return firstReason?.text ?? null;

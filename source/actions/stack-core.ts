@@ -1,10 +1,10 @@
 import type { ComposeProject } from '../engine/compose/compose.ts';
-import { profilesOf } from '../engine/compose/compose-file.ts';
+import { listComposeProfiles } from '../engine/compose/compose-file.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 
 /** Returns the core services: those that belong to every profile. */
-export function coreServicesOf({ file }: Pick<ComposeProject, 'file'>): ReadonlySet<string> {
-  const profiles = profilesOf(file);
+export function servicesInEveryProfile({ file }: Pick<ComposeProject, 'file'>): ReadonlySet<string> {
+  const profiles = listComposeProfiles(file);
   const always = file.services.filter(
     (service) => service.profiles.length === 0 || profiles.every((profile) => service.profiles.includes(profile)),
   );

@@ -12,7 +12,7 @@ import type {
   ActionRunContext,
   StackState,
 } from '../systems/kit/types.ts';
-import { coreServicesOf, nonCoreContainers } from './stack-core.ts';
+import { nonCoreContainers, servicesInEveryProfile } from './stack-core.ts';
 import { waitForStackHealthy } from './stack-healthy.ts';
 
 const downArgs = ['down', '--remove-orphans'] as const;
@@ -75,11 +75,11 @@ async function observeTeardownCommands({ engine, project }: ActionDependencies):
 const countExisting = ({ report }: StackState) => report.containers.filter(({ state }) => state !== 'missing').length;
 
 async function previewDown({ stackState, dependencies }: ActionContext): Promise<ActionPreview> {
-  const { servicesWithoutDataVolume, withDataLossWarning } = await import('./data-loss.ts');
+  const { servicesWithoutDataVolume, addDataLossWarning } = await import('./data-loss.ts');
   const { project } = await dependencies.compose();
   const lost = servicesWithoutDataVolume(await dependencies.containers());
   const count = countExisting(stackState);
-  const core = [...coreServicesOf(project)];
+  const core = [...servicesInEveryProfile(project)];
   const hasNonCore = core.length < stackState.report.containers.length;
   const observe = await observeTeardownCommands(dependencies);
   const preview = createActionPreview({
@@ -93,7 +93,7 @@ async function previewDown({ stackState, dependencies }: ActionContext): Promise
     commands: [...observe, ['compose', ...downArgs]].map((args) => `docker ${args.join(' ')}`),
     choices: [{ id: 'go', label: 'take it down' }],
   });
-  return withDataLossWarning(preview, lost);
+  return addDataLossWarning(preview, lost);
 }
 
 async function down(running: ActionRunContext): Promise<string> {
@@ -103,7 +103,7 @@ async function down(running: ActionRunContext): Promise<string> {
     importComposeRunner(),
     import('./profile/move-leadership.ts'),
   ]);
-  const core = coreServicesOf((await dependencies.compose()).project);
+  const core = servicesInEveryProfile((await dependencies.compose()).project);
   try {
     await moveLeadership({ dependencies, staying: core, log, signal });
     const nonCore = nonCoreContainers(await dependencies.containers(), core);

@@ -4,7 +4,7 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type FileLock, tryLock } from '../drills/journal/lock.ts';
-import { stackStateDir, stateDir, withStateDir } from '../engine/state-dir.ts';
+import { projectStateDir, stackStateDir, writeInStateDir } from '../engine/state-dir.ts';
 import { isFirstPollComplete } from '../monitor/store.ts';
 import type { MonitorStore } from '../monitor/types.ts';
 import { type Alert, adjustAlertForMonitoringGap, updateAlerts } from './alert.ts';
@@ -83,12 +83,12 @@ async function acquireSenderLock(
   while (!signal.aborted) {
     const stack = project ?? store.get()?.snapshot.stack ?? '';
     if (stack !== '') {
-      const under = (root: typeof stateDir) =>
+      const under = (root: typeof projectStateDir) =>
         join(root(env, encodeURIComponent(stack)), 'alerts', `${receiver.kind}-${key}`);
       const folder = under(stackStateDir);
-      const lock = await withStateDir(folder, () => tryLock(join(folder, 'lock')));
+      const lock = await writeInStateDir(folder, () => tryLock(join(folder, 'lock')));
       if ('release' in lock) {
-        await adoptLegacyQueue(under(stateDir), folder);
+        await adoptLegacyQueue(under(projectStateDir), folder);
         return { stack, folder, lock };
       }
       const text = `process ${lock.heldBy.pid} is already sending these alerts; this process takes over when it exits`;

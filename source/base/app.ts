@@ -1,5 +1,5 @@
 /** An application that is health-checked throughout a drill, by an HTTP request or a command that must exit with 0. */
-export type App =
+export type HealthCheckedApp =
   | {
       readonly url: string;
       readonly method?: string;
@@ -17,12 +17,12 @@ export type App =
 type Fail = (problem: string, key?: string) => never;
 
 /** Parses a URL, an app object, or a list of either. Calls `fail` if the value is invalid. */
-export function parseApps(value: unknown, fail: Fail): readonly App[] {
+export function parseApps(value: unknown, fail: Fail): readonly HealthCheckedApp[] {
   if (value === undefined || value === null) return [];
   return (Array.isArray(value) ? value : [value]).map((app: unknown) => parseApp(app, fail));
 }
 
-function parseApp(value: unknown, fail: Fail): App {
+function parseApp(value: unknown, fail: Fail): HealthCheckedApp {
   if (typeof value === 'string') return { url: parseAppUrl(value, fail) };
   if (typeof value !== 'object' || value === null) return fail('an app must be a URL or a mapping with url or command');
   const given = value as Readonly<Record<string, unknown>>;

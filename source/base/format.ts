@@ -74,7 +74,7 @@ export function formatRate(value: number | null): string {
 export const formatLag = (value: number | null): string => formatBytes(value);
 
 /** Returns the display name of a role: `sync_standby` → `sync standby`, Redis's `slave` → `replica`. */
-export const roleName = (role: string | null): string =>
+export const roleDisplayName = (role: string | null): string =>
   role === 'slave' ? 'replica' : (role?.replaceAll('_', ' ') ?? missingValue);
 
 /** Formats names as `a`, `a and b` or `a, b and c`; more than five: `a, b, c and 9 more`. */

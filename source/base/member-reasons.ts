@@ -1,10 +1,10 @@
 import type { Level, Reason, ReasonCode } from '../stack/report.ts';
 import type { ProbedMember } from '../stack/snapshot.ts';
 import { formatList } from './format.ts';
-import { isStartingOrPending, type MemberWithPresence, memberProblemOf } from './presence.ts';
+import { isStartingOrPending, type MemberWithAvailability, memberProblemOf } from './presence.ts';
 import type { SystemName } from './topology.ts';
 
-type AnyMember = MemberWithPresence<ProbedMember<unknown>>;
+type AnyMember = MemberWithAvailability<ProbedMember<unknown>>;
 
 export function createReason(code: ReasonCode, level: Level, member: string | null, text: string): Reason {
   const system = code.split('.', 1)[0] as Reason['system'];
@@ -28,7 +28,7 @@ export type MemberReasonOptions<M> = {
 };
 
 /** Returns one verdict reason for each member that does not respond normally. */
-export function memberReasons<M extends AnyMember>(
+export function memberProblemReasons<M extends AnyMember>(
   members: readonly M[],
   options: MemberReasonOptions<M>,
 ): readonly Reason[] {

@@ -13,7 +13,7 @@ export function findMemberByAddress<M extends Addressed>(
     .toLowerCase()
     .replace(/^[a-z][a-z0-9+.-]*:\/\//, '')
     .replace(/\/.*$/, '');
-  return uniqueMatch(members, full) ?? uniqueMatch(members, hostOf(full));
+  return uniqueMatch(members, full) ?? uniqueMatch(members, hostOfAddress(full));
 }
 
 function uniqueMatch<M extends Addressed>(members: readonly M[], wanted: string): M | null {
@@ -21,7 +21,7 @@ function uniqueMatch<M extends Addressed>(members: readonly M[], wanted: string)
   return found.length === 1 ? (found[0] ?? null) : null;
 }
 
-export function hostOf(address: string): string {
+export function hostOfAddress(address: string): string {
   const bracketed = /^\[(.+)\](?::\d+)?$/.exec(address)?.[1];
   if (bracketed !== undefined) return bracketed;
   // An address with more than one colon is IPv6 without a port.

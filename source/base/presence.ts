@@ -1,8 +1,8 @@
-import type { RowReading } from '../stack/report.ts';
+import type { MemberRowBase } from '../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../stack/snapshot.ts';
 import { type ErrorFields, errorCodeOf } from './errors.ts';
 import { formatDuration, sanitizeLine } from './format.ts';
-import { ageMs, type Reading } from './reading.ts';
+import { type Reading, readingAgeMs } from './reading.ts';
 import type { Container } from './topology.ts';
 
 /**
@@ -11,33 +11,33 @@ import type { Container } from './topology.ts';
  * pending: not polled yet. starting: its container is starting. refusing: its container runs but refuses connections.
  * silent: does not respond to us, but may still serve others. gone: certainly down (stopped, paused or missing).
  */
-export type Presence = 'current' | 'late' | 'pending' | 'starting' | 'refusing' | 'silent' | 'gone';
+export type MemberAvailability = 'current' | 'late' | 'pending' | 'starting' | 'refusing' | 'silent' | 'gone';
 
 /** A member with its container (`containerInfo`) and presence, as input for the verdict rules. */
-export type MemberWithPresence<P extends ProbedMember<unknown>> = P & {
+export type MemberWithAvailability<P extends ProbedMember<unknown>> = P & {
   readonly containerInfo: Container | null;
-  readonly presence: Presence;
+  readonly presence: MemberAvailability;
   /** The member's current or recent status; null if it is too old to be trusted. */
   readonly status: NonNullable<P['reading']['value']> | null;
   readonly silentMs: number | null;
 };
 
-export function withPresence<P extends ProbedMember<unknown>>(
+export function addMemberAvailability<P extends ProbedMember<unknown>>(
   members: readonly P[],
   snapshot: Snapshot,
-): readonly MemberWithPresence<P>[] {
+): readonly MemberWithAvailability<P>[] {
   const byContainer = new Map(snapshot.containers.map((row) => [row.name, row]));
   return members.map((member) => {
     const containerInfo = byContainer.get(member.container) ?? null;
-    const presence = presenceOf(member.reading, containerInfo);
+    const presence = classifyAvailability(member.reading, containerInfo);
     const isTrusted = presence === 'current' || presence === 'late';
-    const status = (isTrusted ? member.reading.value : null) as MemberWithPresence<P>['status'];
-    return { ...member, containerInfo, presence, status, silentMs: ageMs(member.reading, snapshot.at) };
+    const status = (isTrusted ? member.reading.value : null) as MemberWithAvailability<P>['status'];
+    return { ...member, containerInfo, presence, status, silentMs: readingAgeMs(member.reading, snapshot.at) };
   });
 }
 
 /** Determines a member's presence from its reading and its container (null if unknown). */
-export function presenceOf(reading: Reading<unknown>, container: Container | null): Presence {
+export function classifyAvailability(reading: Reading<unknown>, container: Container | null): MemberAvailability {
   if (reading.status === 'absent' || (container !== null && container.state !== 'running')) return 'gone';
   if (reading.status === 'ok') return reading.value === null ? 'pending' : 'current';
   // The last response, if there is one, predates this start of the container.
@@ -49,18 +49,18 @@ export function presenceOf(reading: Reading<unknown>, container: Container | nul
 }
 
 /** Whether the member is known to be down: its container is not running or it refuses connections. */
-export const isKnownDown = (member: { readonly presence: Presence }): boolean =>
+export const isKnownDown = (member: { readonly presence: MemberAvailability }): boolean =>
   member.presence === 'gone' || member.presence === 'refusing';
 
 /** Whether the member is not expected to respond yet, because it is starting or has not been polled. */
-export const isStartingOrPending = (member: { readonly presence: Presence }): boolean =>
+export const isStartingOrPending = (member: { readonly presence: MemberAvailability }): boolean =>
   member.presence === 'starting' || member.presence === 'pending';
 
 /** The last part of a reason code (`down` in `etcd.member-down`), and the text that follows the member's name. */
 type MemberProblem = readonly [code: string, text: string];
 
 /** Returns the problem of a member that has been polled; null if the member is healthy. */
-export function memberProblemOf(member: MemberWithPresence<ProbedMember<unknown>>): MemberProblem | null {
+export function memberProblemOf(member: MemberWithAvailability<ProbedMember<unknown>>): MemberProblem | null {
   const isClosed = member.reading.problem?.kind === 'closed';
   switch (member.presence) {
     case 'current':
@@ -123,7 +123,7 @@ export function describeContainerProblem(container: Container | null): string {
 }
 
 /** Returns the fields that all rows of a system's member table have in common. */
-export function rowReading(member: MemberWithPresence<ProbedMember<unknown>>, now: number): RowReading {
+export function commonRowFields(member: MemberWithAvailability<ProbedMember<unknown>>, now: number): MemberRowBase {
   return {
     name: member.name,
     reading: member.reading.status,

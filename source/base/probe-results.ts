@@ -107,8 +107,12 @@ export type PatroniHistoryEntry = {
 };
 
 /** A PostgreSQL client. Older recordings have no address. */
-export type PostgresCaller = { readonly application: string; readonly address?: string };
-export type BlockingSession = PostgresCaller & { readonly pid: number; readonly state: string; readonly ms: number };
+export type PostgresClientIdentity = { readonly application: string; readonly address?: string };
+export type BlockingSession = PostgresClientIdentity & {
+  readonly pid: number;
+  readonly state: string;
+  readonly ms: number;
+};
 
 /** PostgreSQL 12–18, from one query per poll. */
 export type PostgresProbeResult = {
@@ -130,7 +134,10 @@ export type PostgresProbeResult = {
     /** The oldest transaction that blocks vacuum; `ms` is how long it has been open. */
     readonly old?: BlockingSession;
     /** Connections are (nearly) exhausted: `of` is the limit for ordinary roles, `by` lists the heaviest clients. */
-    readonly crowded?: Readonly<{ of: number; by: readonly (PostgresCaller & { readonly connections: number })[] }>;
+    readonly crowded?: Readonly<{
+      of: number;
+      by: readonly (PostgresClientIdentity & { readonly connections: number })[];
+    }>;
     /** No connection slot is free for an ordinary role. */
     readonly full?: true;
   };

@@ -50,7 +50,7 @@ export function nextStatusChangeAt({ at }: ProbeHistory<unknown>, now: number, i
 }
 
 /** Returns the age of the last good response in ms, or null if there has been none. */
-export function ageMs(reading: Reading<unknown>, now: number): number | null {
+export function readingAgeMs(reading: Reading<unknown>, now: number): number | null {
   return reading.at === null ? null : Math.max(0, now - reading.at);
 }
 

@@ -7,11 +7,12 @@ export type SslMode = (typeof sslModes)[number];
 /** Environment variables that pass the TLS flags on, so that child processes connect with the same settings. */
 export const sslVariables = { mode: 'PAWS_TOP_SSLMODE', rootCert: 'PAWS_TOP_SSLROOTCERT' } as const;
 
-export const isVerifying = (mode: SslMode | undefined): boolean => mode === 'verify-ca' || mode === 'verify-full';
-export const requiresTls = (mode: SslMode | undefined): boolean => mode === 'require' || isVerifying(mode);
+export const verifiesCertificate = (mode: SslMode | undefined): boolean =>
+  mode === 'verify-ca' || mode === 'verify-full';
+export const requiresTls = (mode: SslMode | undefined): boolean => mode === 'require' || verifiesCertificate(mode);
 
 /** `source` names the flag or variable in the error. @throws StackError `usage` */
-export function sslModeOf(text: string, source: string): SslMode {
+export function parseSslMode(text: string, source: string): SslMode {
   const mode = sslModes.find((known) => known === text);
   if (mode !== undefined) return mode;
   const message = `invalid ${source} ${JSON.stringify(text)}: use one of ${sslModes.join(', ')}`;

@@ -6,10 +6,10 @@ export const majorityOf = (size: number): number => Math.floor(size / 2) + 1;
 export const spareVotes = (healthy: number, needed: number): number => Math.max(0, healthy - needed);
 
 /** The parsed value of `synchronous_standby_names` (see the PostgreSQL documentation of that setting). */
-export type SyncNames = Readonly<{ mode: 'off' | 'on' | 'quorum'; needed: number; names: readonly string[] }>;
+export type SyncStandbyNames = Readonly<{ mode: 'off' | 'on' | 'quorum'; needed: number; names: readonly string[] }>;
 
 /** Parses `a,b`, `2 (a,b)`, `FIRST 2 (a,b)`, `ANY 1 (a,"b c")`, `*` and the empty setting. */
-export function parseSyncNames(setting: string): SyncNames {
+export function parseSyncStandbyNames(setting: string): SyncStandbyNames {
   const text = setting.trim();
   if (text === '') return { mode: 'off', needed: 0, names: [] };
   const match = /^(?:(any|first)\s+)?(\d+)\s*\((.*)\)$/is.exec(text);
@@ -21,7 +21,7 @@ export function parseSyncNames(setting: string): SyncNames {
 }
 
 /** The inputs that decide whether a Patroni cluster can elect a new leader. Only responsive members are counted. */
-export type PatroniVoters = {
+export type PatroniFailoverInputs = {
   readonly mode: 'off' | 'on' | 'quorum' | null;
   /** Failover candidates: streaming replicas that may be promoted and are within the lag limit. */
   readonly candidates: number;
@@ -38,7 +38,7 @@ export type PatroniVoters = {
  * once blocks the cluster. Quorum: a candidate needs `of - needed` other voters. Strict: one more standby must remain
  * to confirm commits (Patroni docs, replication_modes.rst).
  */
-export function patroniTolerance({ mode, candidates, syncCandidates, quorum, strict }: PatroniVoters): number {
+export function patroniTolerance({ mode, candidates, syncCandidates, quorum, strict }: PatroniFailoverInputs): number {
   if (mode !== 'on' && mode !== 'quorum') return candidates;
   const elects = mode === 'on' ? syncCandidates : Math.min(syncCandidates, syncCandidates - quorum.of + quorum.needed);
   return Math.max(0, strict ? Math.min(elects, candidates - 1) : elects);

@@ -20,7 +20,7 @@ export type ContainerState =
   | 'dead'
   | 'missing';
 
-export type Health = 'none' | 'starting' | 'healthy' | 'unhealthy';
+export type ContainerHealth = 'none' | 'starting' | 'healthy' | 'unhealthy';
 
 /** A container as the engine describes it. A missing one has an empty id. */
 export type Container = {
@@ -34,7 +34,7 @@ export type Container = {
   readonly image: string;
   readonly role: ContainerRole;
   readonly state: ContainerState;
-  readonly health: Health;
+  readonly health: ContainerHealth;
   readonly restarts: number;
   readonly exitCode: number | null;
   /** Epoch ms; null if it is not running. */

@@ -3,7 +3,7 @@ import {
   type ComposeProject,
   createComposeRunner,
   findCompose,
-  openComposeProject,
+  loadComposeProject,
 } from '../engine/compose/compose.ts';
 import { composeFilesFromLabels } from '../engine/compose/compose-files.ts';
 import { connectEngine } from '../engine/connect.ts';
@@ -86,11 +86,11 @@ export async function resolveComposeProject(
   if (container?.labels['com.docker.swarm.task.name'] !== undefined) {
     throw new StackError('precondition.swarm-stack', `"${project}" is a Swarm stack, so Compose cannot change it`);
   }
-  if (composeFile !== null || container === undefined) return openComposeProject({ project, env, composeFile });
+  if (composeFile !== null || container === undefined) return loadComposeProject({ project, env, composeFile });
   const files = composeFilesFromLabels(container.labels);
   if (files === null)
     throw new StackError('precondition.no-compose-file', `the container labels of "${project}" name no compose file`);
-  return openComposeProject({ project, env, composeFile: files }).catch((error: unknown) => {
+  return loadComposeProject({ project, env, composeFile: files }).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;
     throw new StackError('precondition.invalid-compose-file', error.message, { cause: error });
   });

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { StackError, toProblem } from '../base/errors.ts';
 import { type HealOptions, healJournals, isAbandonedEntry } from '../drills/journal/heal.ts';
 import { isEntryOnEngine, openJournal } from '../drills/journal/journal.ts';
-import { type FileLock, lockHolderOf, tryLock } from '../drills/journal/lock.ts';
+import { type FileLock, findLockHolder, tryLock } from '../drills/journal/lock.ts';
 import { currentProcessIdentity } from '../drills/journal/process-identity.ts';
 import { startWatchdog } from '../drills/journal/watchdog.ts';
-import { stackStateDir, withStateDir } from '../engine/state-dir.ts';
+import { stackStateDir, writeInStateDir } from '../engine/state-dir.ts';
 import type { JournalEntry } from '../systems/kit/drills/types.ts';
 import type { ActionDependencies } from '../systems/kit/types.ts';
 import type { ActionDependenciesOptions } from './action-dependencies.ts';
@@ -40,7 +40,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
   return {
     async pendingChanges() {
       const { entries, unreadable } = await journal.list();
-      const holder = await lockHolderOf(folder);
+      const holder = await findLockHolder(folder);
       // Entries left by a finished action do not block the next action, which undoes them itself.
       const open = entries.filter(
         (entry) =>
@@ -60,7 +60,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
       ];
     },
     async undoLeftovers() {
-      if (users === 0 && (await lockHolderOf(folder)) !== null) return; // `journalUndo` reports the lock's holder
+      if (users === 0 && (await findLockHolder(folder)) !== null) return; // `journalUndo` reports the lock's holder
       const isLeftover = (entry: JournalEntry): boolean =>
         entry.drill === action && !ownEntryIds.has(entry.id) && isEntryOnEngine(env, entry, engine);
       const healOptions = { ...healing, env, journals: [journal], now: Date.now, print: () => {}, noWait: true };
@@ -120,7 +120,7 @@ const action = 'action';
 const defaultMaxMs = 3_600_000;
 
 async function acquireLock(folder: string): Promise<FileLock> {
-  const lock = await withStateDir(folder, () => tryLock(folder));
+  const lock = await writeInStateDir(folder, () => tryLock(folder));
   if ('release' in lock) return lock;
   const message = `process ${lock.heldBy.pid} is running a drill or changing the stack: wait for it to finish`;
   throw new StackError('precondition.busy', message);

@@ -4,19 +4,26 @@ import { StackError } from '../base/errors.ts';
 import { joinEngineAddresses, toMembersFileAddress } from '../engine/address.ts';
 import { commands, findCommand } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
-import { flagSpecOf, formatFlagName, toKebabCase } from './flag-line.ts';
-import { flagTable, receiverKinds, terminalNotificationKinds } from './flag-table.ts';
+import { formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
+import { alertReceiverKinds, flagTable, terminalNotificationKinds } from './flag-table.ts';
 import { conflictingFlagsError, type Flags, globalFlags, invalidValueError, screenFlags } from './flags.ts';
 import { commandHelp, helpOn, helpText } from './help.ts';
-import { checkLogFlags } from './logs/logs-flags.ts';
+import { parseLogFlags } from './logs/logs-flags.ts';
 
-export type Arguments = { readonly command: string | null; readonly args: readonly string[]; readonly flags: Flags };
+export type ParsedArguments = {
+  readonly command: string | null;
+  readonly args: readonly string[];
+  readonly flags: Flags;
+};
 
 /**
  * Parses the command line. For `--help` and `--version`, returns the text to print.
  * @throws StackError `usage`, with a one-line message that states what is allowed
  */
-export function parseArguments(argv: readonly string[], version: () => string): Arguments | { readonly text: string } {
+export function parseArguments(
+  argv: readonly string[],
+  version: () => string,
+): ParsedArguments | { readonly text: string } {
   const joined = joinValues(argv);
   checkDuplicateFlags(joined);
   const cli = meow('', {
@@ -47,10 +54,10 @@ export function parseArguments(argv: readonly string[], version: () => string): 
   const hasIntervalFlag = joined.some((arg) => arg.startsWith('--interval'));
   const interval = hasIntervalFlag
     ? Math.min(flags.interval, maxTimerMs)
-    : Number(flagSpecOf('interval', command).default);
+    : Number(resolveFlagSpec('interval', command).default);
   if (!(flags.speed > 0)) throw invalidValueError('--speed must be a number greater than 0');
   const { notify = [] } = flags;
-  const allowedChannels: readonly string[] = command === null ? flagTable.notify.completion : receiverKinds;
+  const allowedChannels: readonly string[] = command === null ? flagTable.notify.completion : alertReceiverKinds;
   if (notify.some((channel) => !allowedChannels.includes(channel)))
     throw invalidValueError(`--notify must be one of: ${allowedChannels.join(', ')}`);
   if (terminalNotificationKinds.filter((notice) => notify.includes(notice)).length > 1)
@@ -60,7 +67,7 @@ export function parseArguments(argv: readonly string[], version: () => string): 
   if (flags.config !== undefined && hostFlag !== undefined) throw conflictingFlagsError(conflict);
   const host = flags.config === undefined ? hostFlag : toMembersFileAddress(resolve(flags.config));
   const { app = [], appHeader = [] } = flags;
-  const logFlags = checkLogFlags(command, flags);
+  const logFlags = parseLogFlags(command, flags);
   return { command, args, flags: { ...flags, app, appHeader, host, ...logFlags, notify, interval, timeout } };
 }
 

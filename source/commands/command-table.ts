@@ -1,4 +1,4 @@
-import { type CompletionSource, type FlagSpec, receiverKinds, shells } from './flag-table.ts';
+import { alertReceiverKinds, type CompletionSource, type FlagSpec, shells } from './flag-table.ts';
 import type { Flags } from './flags.ts';
 
 export type CommandSpec = {
@@ -184,7 +184,10 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     maxArgs: 0,
     flags: ['listen', 'notify', 'heartbeat', 'observe'],
     flagOverrides: {
-      notify: { description: `send incident alerts to: ${receiverKinds.join(', ')}`, completion: receiverKinds },
+      notify: {
+        description: `send incident alerts to: ${alertReceiverKinds.join(', ')}`,
+        completion: alertReceiverKinds,
+      },
       interval: { default: 3_000 },
       observe: { description: 'exit when the Prometheus container is removed (used by up --observe)' },
     },

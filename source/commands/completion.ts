@@ -1,7 +1,7 @@
 import { StackError } from '../base/errors.ts';
 import { listTopics } from '../manual/manual.ts';
 import { commands, findCommand } from './command-table.ts';
-import { flagHelpLine, flagSpecOf, formatFlagName, toKebabCase } from './flag-line.ts';
+import { flagHelpLine, formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
 import { type CompletionSource, flagTable, type LookupKind } from './flag-table.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
 
@@ -19,7 +19,7 @@ export type CompletionLookup = (what: LookupKind, typedFlags: TypedFlags) => Pro
 export async function completeArguments(typed: readonly string[], lookup: CompletionLookup): Promise<string> {
   const { command, args, typedFlags, pending, current } = parseTyped(typed);
   const candidates = await (async (): Promise<readonly Candidate[] | string> => {
-    if (pending !== null) return candidatesFor(flagSpecOf(pending, command).completion, typedFlags, lookup);
+    if (pending !== null) return candidatesFor(resolveFlagSpec(pending, command).completion, typedFlags, lookup);
     if (current.startsWith('-')) return flagCandidates(command, typedFlags);
     if (command === null) return candidatesFor('command', typedFlags, lookup);
     const known = findCommand(command);
@@ -103,8 +103,8 @@ const lookups: Record<LookupKind, (typedFlags: TypedFlags, env: NodeJS.ProcessEn
   async service(typedFlags, env) {
     const { chooseStack } = await import('../systems/find/choose-stack.ts');
     const { containers } = chooseStack(await listContainers(typedFlags, env), typedFlags.project ?? null);
-    const { withReplicaNames } = await import('../engine/replicas.ts');
-    return withReplicaNames(containers.map(({ details }) => details)).flatMap(({ container }) => [
+    const { assignReplicaNames } = await import('../engine/replicas.ts');
+    return assignReplicaNames(containers.map(({ details }) => details)).flatMap(({ container }) => [
       container.service ?? container.name,
       ...(container.replica === undefined ? [] : [container.replica]),
     ]);
@@ -113,12 +113,12 @@ const lookups: Record<LookupKind, (typedFlags: TypedFlags, env: NodeJS.ProcessEn
     return (await listContainers(typedFlags, env)).flatMap(({ container }) => container.project ?? []);
   },
   async profile(typedFlags, env) {
-    const [{ openComposeProject }, { profilesOf }] = await Promise.all([
+    const [{ loadComposeProject }, { listComposeProfiles }] = await Promise.all([
       import('../engine/compose/compose.ts'),
       import('../engine/compose/compose-file.ts'),
     ]);
-    const { file } = await openComposeProject({ project: null, composeFile: typedFlags.composeFile ?? null, env });
-    return profilesOf(file);
+    const { file } = await loadComposeProject({ project: null, composeFile: typedFlags.composeFile ?? null, env });
+    return listComposeProfiles(file);
   },
   async drill() {
     const { drillCatalogue } = await import('../drills/catalogue.ts');

@@ -8,14 +8,14 @@ type FlagName = keyof typeof flagTable;
 export type FlagHelpLine = { readonly usage: string; readonly description: string };
 
 export function flagHelpLine(name: FlagName, command: string | null): FlagHelpLine {
-  const spec = flagSpecOf(name, command);
+  const spec = resolveFlagSpec(name, command);
   const defaultNote = spec.type === 'boolean' || spec.default === undefined ? '' : ` (default ${spec.default})`;
   const usage = [formatFlagName(name, command), spec.placeholder].filter(Boolean).join(' ');
   return { usage, description: `${spec.description}${defaultNote}` };
 }
 
 /** Returns a flag's definition, with this command's overrides applied. */
-export function flagSpecOf(name: FlagName, command: string | null): FlagSpec {
+export function resolveFlagSpec(name: FlagName, command: string | null): FlagSpec {
   return { ...flagTable[name], ...findCommand(command)?.flagOverrides?.[name as keyof Flags] };
 }
 

@@ -1,8 +1,8 @@
 import { logLevels } from '../logs/types.ts';
 
 export const terminalNotificationKinds = ['bell', 'osc9', 'osc777'] as const;
-export const receiverKinds = ['webhook', 'ntfy', 'slack', 'teams', 'command'] as const;
-export type ReceiverKind = (typeof receiverKinds)[number];
+export const alertReceiverKinds = ['webhook', 'ntfy', 'slack', 'teams', 'command'] as const;
+export type ReceiverKind = (typeof alertReceiverKinds)[number];
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
 /** How an argument is completed: with a kind of name that is looked up, or from a fixed list. */
@@ -189,8 +189,8 @@ export const flagTable = {
     type: 'string',
     isMultiple: true,
     placeholder: 'HOW',
-    description: `signal verdict changes in the terminal (${terminalNotificationKinds.join(', ')}), or send incident alerts (${receiverKinds.join(', ')}); repeatable`,
-    completion: [...terminalNotificationKinds, ...receiverKinds],
+    description: `signal verdict changes in the terminal (${terminalNotificationKinds.join(', ')}), or send incident alerts (${alertReceiverKinds.join(', ')}); repeatable`,
+    completion: [...terminalNotificationKinds, ...alertReceiverKinds],
   },
   listen: {
     type: 'string',

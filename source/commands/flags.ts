@@ -65,7 +65,7 @@ export function rejectIfReadOnly({ readOnly }: Flags): void {
 }
 
 /** Returns the project name for `up`; undefined if only Compose can determine it. */
-export function projectNameFromFlags(flags: Flags, env: NodeJS.ProcessEnv): string | undefined {
+export function resolveUpProjectName(flags: Flags, env: NodeJS.ProcessEnv): string | undefined {
   return flags.project ?? (flags.composeFile === undefined ? (env.PAWS_PROJECT ?? 'paws') : undefined);
 }
 

@@ -2,13 +2,13 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import {
-  type EngineCandidate,
-  engineCandidates,
+  type EngineAddressCandidate,
+  engineAddressCandidates,
   engineSearchContext,
   joinEngineAddresses,
   projectFileNames,
   splitEngineAddresses,
-  startupEnvVars,
+  startupEnvVarNames,
 } from '../engine/address.ts';
 import { selectedEngineEnvVar } from '../engine/state-dir.ts';
 import type { Flags } from './flags.ts';
@@ -27,7 +27,7 @@ export async function resolveEngineHosts(
   env: NodeJS.ProcessEnv,
   loadScreen: () => void = () => {},
 ): Promise<Flags> {
-  await (await import('./stack/user-files.ts')).loadUserFiles(flags, command, env);
+  await (await import('./stack/user-files.ts')).checkConfigOrLoadDotEnv(flags, command, env);
   if (flags.config !== undefined) env[selectedEngineEnvVar] = flags.host;
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
   const isLive = flags.from === undefined && !offlineCommands.includes(command);
@@ -37,12 +37,12 @@ export async function resolveEngineHosts(
   if (named.length > 1 && !allowsSeveralHosts) {
     throw new StackError('usage.multiple-hosts', `${command} works on one host at a time: pass only one --host`);
   }
-  const candidatesOf = (address: string) => engineCandidates(address, engineSearchContext(env));
+  const candidatesOf = (address: string) => engineAddressCandidates(address, engineSearchContext(env));
   const endpoints = host === undefined ? defaultCandidates(env) : named.flatMap(candidatesOf);
   const selected = host === undefined ? await firstUsable(endpoints) : endpoints;
   env[selectedEngineEnvVar] = joinEngineAddresses(selected.map(({ address }) => address));
   const remote = endpoints.filter(({ address }) => address.startsWith('ssh://'));
-  env[startupEnvVars.remoteEngine] = remote[0] === endpoints[0] ? (remote[0]?.address ?? '') : '';
+  env[startupEnvVarNames.remoteEngine] = remote[0] === endpoints[0] ? (remote[0]?.address ?? '') : '';
   if (isLive && remote.length > 0 && process.stdin.isTTY) {
     const { getSshConnection } = await import('../engine/ssh/connection.ts');
     // Log in one host at a time, so that ssh prompts do not interleave.
@@ -64,7 +64,7 @@ function announceLoginAndPreload(address: string, loadScreen: () => void): void 
 }
 
 /** Picks the default socket that the engine connection will use. */
-async function firstUsable(endpoints: readonly EngineCandidate[]): Promise<readonly EngineCandidate[]> {
+async function firstUsable(endpoints: readonly EngineAddressCandidate[]): Promise<readonly EngineAddressCandidate[]> {
   const present = endpoints.filter(({ address }) => existsSync(address.replace('unix://', '')));
   const listening =
     present.length > 1
@@ -73,9 +73,9 @@ async function firstUsable(endpoints: readonly EngineCandidate[]): Promise<reado
   return listening === undefined ? [...present, ...endpoints].slice(0, 1) : [listening];
 }
 
-function defaultCandidates(env: NodeJS.ProcessEnv): ReturnType<typeof engineCandidates> {
+function defaultCandidates(env: NodeJS.ProcessEnv): ReturnType<typeof engineAddressCandidates> {
   try {
-    return engineCandidates(null, engineSearchContext(env));
+    return engineAddressCandidates(null, engineSearchContext(env));
   } catch (error) {
     ignoreStackError(error);
     return [];
@@ -105,6 +105,6 @@ async function readProjectFileHosts(env: NodeJS.ProcessEnv): Promise<string | un
   if (!/^[^#\r\n]*\bhosts["']?\s*:/m.test(text)) return undefined;
   const { hosts } = (await import('../engine/project-file.ts')).parseProjectFile(text, path, env);
   if (hosts === undefined) return undefined;
-  env[startupEnvVars.hostsFile] = path;
+  env[startupEnvVarNames.hostsFile] = path;
   return joinEngineAddresses(hosts);
 }

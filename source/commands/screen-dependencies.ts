@@ -9,7 +9,7 @@ import type { Action, ActionController } from '../systems/kit/types.ts';
 import type { UiDependencies } from '../ui/dependencies.ts';
 import { terminalNotificationKinds } from './flag-table.ts';
 import type { Flags } from './flags.ts';
-import { createScreenRecording, endRecording } from './recording/screen-recording.ts';
+import { createRecordingControls, stopRecordingOnExit } from './recording/screen-recording.ts';
 
 export type ScreenDependenciesOptions = {
   readonly flags: Flags;
@@ -41,7 +41,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   const project = () => projectNameOf(options);
   const drills = flags.readOnly ? null : await createScreenDrills(options);
   let logs: LogPipeline | null = null;
-  const recording = createScreenRecording({ env, store: monitor.store, project, version, now: Date.now });
+  const recording = createRecordingControls({ env, store: monitor.store, project, version, now: Date.now });
   const notify = terminalNotificationKinds.find((notice) => flags.notify.includes(notice)) ?? null;
   const endNotifying = flags.notify.some((channel) => channel !== notify)
     ? await (await import('./metrics/notifiers.ts')).startBackgroundNotifiers(monitor, options)
@@ -65,7 +65,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
     mouse: flags.mouse,
     async close(print) {
       logs?.close();
-      await Promise.all([endRecording(recording, print), endNotifying?.()]);
+      await Promise.all([stopRecordingOnExit(recording, print), endNotifying?.()]);
     },
   };
 }
@@ -95,7 +95,10 @@ function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptio
     if ((monitor.store.get()?.events.length ?? 0) === 0) return;
     unsubscribe();
     const loadPastEvents = async () =>
-      (await import('./events/events-backfill.ts')).backfillLastHour(monitor, { host: flags.host ?? null, env });
+      (await import('./events/events-backfill.ts')).backfillLastHourOfEvents(monitor, {
+        host: flags.host ?? null,
+        env,
+      });
     setTimeout(() => void loadPastEvents().catch(() => {}), firstRenderMs).unref();
   });
 }
@@ -107,13 +110,13 @@ async function createScreenDrills(options: ScreenDependenciesOptions): Promise<D
     abandonedEntries: leftoverFaults,
     perSecond: flags.rate,
     open: async () => {
-      const [{ openDrillContext }, { createScreenDrillDependencies }] = await Promise.all([
+      const [{ openDrillContext }, { createDrillControllerDependencies }] = await Promise.all([
         import('./drill/drill-context.ts'),
         import('./drill/drill-dependencies.ts'),
       ]);
       const stack = stackOptionsOf(options);
       const { runner, apps } = await openDrillContext({ ...stack, stackState: () => monitor.store.get() });
-      return createScreenDrillDependencies({ runner, apps, env, project: stack.project });
+      return createDrillControllerDependencies({ runner, apps, env, project: stack.project });
     },
   });
 }
@@ -122,7 +125,7 @@ async function createScreenActions(
   options: ScreenDependenciesOptions,
   drills: DrillController,
 ): Promise<ActionController> {
-  const { createActions } = await import('../actions/actions.ts');
+  const { createActionController } = await import('../actions/actions.ts');
   const { flags, monitor } = options;
   let table: readonly Action[] = [];
   // Load the action catalogue after the first data arrives; until then there is nothing to act on.
@@ -132,7 +135,7 @@ async function createScreenActions(
       table = await loadActionCatalogue();
     });
   });
-  return createActions({
+  return createActionController({
     builtInActions: () => table,
     now: Date.now,
     logEvent: (text, subject, level, code, ends) => {
@@ -164,7 +167,7 @@ async function createScreenConsoles(
   options: ScreenDependenciesOptions,
 ): Promise<Pick<UiDependencies, 'consoles' | 'connections' | 'sessions'>> {
   const { flags, env, monitor } = options;
-  const [{ createConsoles }, { createConnections }, { createSessionMonitor }] = await Promise.all([
+  const [{ createConsoles }, { createConnectionStringSource }, { createSessionMonitor }] = await Promise.all([
     import('../actions/consoles.ts'),
     import('../actions/connections.ts'),
     import('../sessions/sessions.ts'),
@@ -176,7 +179,7 @@ async function createScreenConsoles(
   });
   return {
     consoles: flags.readOnly ? null : createConsoles(open),
-    connections: createConnections({
+    connections: createConnectionStringSource({
       discover: async () => (await open()).discover(),
       report: () => latest()?.report ?? null,
     }),

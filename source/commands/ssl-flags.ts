@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { sslVariables } from '../base/ssl-modes.ts';
-import { sslPolicyOf } from '../systems/find/ssl-policy.ts';
+import { resolveSslPolicy } from '../systems/find/ssl-policy.ts';
 import type { Flags } from './flags.ts';
 
 /** Exports `--sslmode` and `--sslrootcert` for discovery, and checks them before anything connects. @throws StackError `usage` */
@@ -12,5 +12,5 @@ export async function applySslFlags({ sslmode, sslrootcert }: Flags, env: NodeJS
   if (sslmode !== undefined) env[sslVariables.mode] = sslmode;
   if (sslrootcert !== undefined)
     env[sslVariables.rootCert] = sslrootcert === 'system' ? 'system' : resolve(sslrootcert);
-  await sslPolicyOf({ hasTls: true, settings: [], hostNames: [] }, env);
+  await resolveSslPolicy({ hasTls: true, settings: [], hostNames: [] }, env);
 }

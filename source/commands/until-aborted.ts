@@ -2,7 +2,7 @@ import { StackError } from '../base/errors.ts';
 import type { Progress, ProgressOutput } from './stack/progress.ts';
 
 /** Resolves with the result of `work`, or rejects with the signal's reason on abort. Pending work is abandoned. */
-export async function untilAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+export async function runUntilAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
   if (signal === undefined) return work();
   signal.throwIfAborted();
   const ended = new AbortController();
@@ -31,7 +31,7 @@ type StackCommandRun = {
 export async function runStackCommand(run: StackCommandRun, work: () => Promise<number>): Promise<number> {
   const { stderr, signal, progress, mover, failureKinds = ['precondition', 'rejected', 'timeout'] } = run;
   try {
-    return await untilAborted(signal, work);
+    return await runUntilAborted(signal, work);
   } catch (error) {
     progress.close('failed');
     if (signal?.aborted) {

@@ -1,12 +1,12 @@
 import { clip, plural } from '../base/format.ts';
-import { withReplicaNames } from '../engine/replicas.ts';
+import { assignReplicaNames } from '../engine/replicas.ts';
 import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
 import { isCrashLooping } from '../systems/kit/facts-logs.ts';
 import { findRestartCause } from '../systems/kit/restart-causes.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 /** Detects containers in a crash loop, and infers the cause from their last log lines. */
-export const restartChecks: readonly DoctorCheck[] = [
+export const crashLoopChecks: readonly DoctorCheck[] = [
   {
     id: 'containers.restart-loop',
     area: 'containers',
@@ -20,7 +20,7 @@ export const restartChecks: readonly DoctorCheck[] = [
 
 /** `lastLogLines` also covers stopped containers and members that follow no primary; other checks report those. */
 function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts): readonly CheckProblem[] {
-  return withReplicaNames(containers).flatMap(({ container }) => {
+  return assignReplicaNames(containers).flatMap(({ container }) => {
     const { name, service, replica, restarts, startedAt } = container;
     const lines = lastLogLines[name];
     if (lines === undefined || !isCrashLooping(container, stackState?.snapshot.at ?? startedAt ?? 0)) return [];

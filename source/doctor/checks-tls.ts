@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { hostOf } from '../base/members.ts';
-import { isVerifying } from '../base/ssl-modes.ts';
-import { engineHostOf } from '../engine/address.ts';
+import { hostOfAddress } from '../base/members.ts';
+import { verifiesCertificate } from '../base/ssl-modes.ts';
+import { parseEngineHostname } from '../engine/address.ts';
 import type { ContainerDetails, Endpoint, Engine, MemberAccess } from '../engine/types.ts';
 import { joinHostPort } from '../systems/find/ports.ts';
 import type { DoctorCheck } from '../systems/kit/check.ts';
@@ -38,7 +38,7 @@ export function findUnverifiedConnections(
       ...(connection.postgres ? [{ target: `PostgreSQL of ${name}`, ...connection.postgres }] : []),
     ];
     return ports.flatMap(({ target, endpoint, credentials }) => {
-      if (endpoint === null || isVerifying(endpoint.ssl?.mode)) return [];
+      if (endpoint === null || verifiesCertificate(endpoint.ssl?.mode)) return [];
       const address = remoteAddress(engine.hosts?.of(id) ?? engine, connection, endpoint);
       const mode = endpoint.ssl?.mode ?? null;
       const hasPassword = credentials.password !== null;
@@ -51,13 +51,14 @@ export function findUnverifiedConnections(
 function remoteAddress(engine: Engine, { member }: MemberAccess, { via, host, port }: Endpoint): string | null {
   if (via === 'ssh') return null;
   if (via === 'exec') {
-    const isExposed = engine.address.startsWith('tcp://') && !isThisMachine(engineHostOf(engine.address) ?? '');
+    const isExposed = engine.address.startsWith('tcp://') && !isThisMachine(parseEngineHostname(engine.address) ?? '');
     return isExposed ? `tunnel through ${engine.address}` : null;
   }
   const isListed = member.container === '';
   if (isThisMachine(host) || (!isListed && via === 'address' && engine.local)) return null;
   // The aliases of a listed member include the addresses that its host name resolves to.
-  const resolved = isListed && isIP(host) === 0 ? member.aliases.map(hostOf).filter((alias) => isIP(alias) !== 0) : [];
+  const resolved =
+    isListed && isIP(host) === 0 ? member.aliases.map(hostOfAddress).filter((alias) => isIP(alias) !== 0) : [];
   return resolved.length > 0 && resolved.every(isThisMachine) ? null : joinHostPort(host, port);
 }
 

@@ -4,7 +4,7 @@ import { systems } from '../systems/systems.ts';
 import { containerChecks } from './checks-containers.ts';
 import { journalChecks } from './checks-journal.ts';
 import { machineChecks } from './checks-machine.ts';
-import { restartChecks } from './checks-restarts.ts';
+import { crashLoopChecks } from './checks-restarts.ts';
 import { unverifiedConnectionCheck } from './checks-tls.ts';
 
 const systemChecks = await Promise.all(
@@ -12,7 +12,7 @@ const systemChecks = await Promise.all(
 );
 
 /** The checks based on what the members report, the containers' last log lines, and the fault journal. */
-export const stackChecks: readonly DoctorCheck[] = [...systemChecks.flat(), ...restartChecks, ...journalChecks];
+export const stackChecks: readonly DoctorCheck[] = [...systemChecks.flat(), ...crashLoopChecks, ...journalChecks];
 
 export const doctorChecks: readonly DoctorCheck[] = [
   ...machineChecks,

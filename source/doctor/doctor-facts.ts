@@ -6,7 +6,7 @@ import { readTextOrNull } from '../engine/address.ts';
 import type { ComposeProject } from '../engine/compose/compose.ts';
 import { createEngineCliRunners } from '../engine/setup/setup.ts';
 import { installInstructions } from '../engine/setup/setup-advice.ts';
-import { readMachineInfo, withSystemPath } from '../engine/setup/setup-machine.ts';
+import { appendSystemDirsToPath, readMachineInfo } from '../engine/setup/setup-machine.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import { readBrokenReplicaLogs } from '../systems/kit/facts-logs.ts';
@@ -14,7 +14,7 @@ import { numberOrNull } from '../systems/kit/fields.ts';
 import { createReadFailures } from '../systems/kit/read-failures.ts';
 import { findUnverifiedConnections } from './checks-tls.ts';
 import { readEngineFacts } from './facts-engine.ts';
-import { emptyMemberFacts, readStackFacts } from './facts-stack.ts';
+import { emptyMemberFacts, readMemberAndLogFacts } from './facts-stack.ts';
 import type { DoctorFacts, MachineFacts } from './facts-types.ts';
 
 export type DoctorFactsDependencies = {
@@ -64,7 +64,7 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
   const all = await engine.list();
   const { topology, access } = await runStackDiscovery(engine, all, dependencies);
   if (engine.membersFile !== undefined) {
-    const stackFacts = await readStackFacts({ engine, access, details: [] });
+    const stackFacts = await readMemberAndLogFacts({ engine, access, details: [] });
     const unverified = findUnverifiedConnections(engine, access, []);
     return { ...stackFacts, engine: null, unverified, containers: [], compose: null };
   }
@@ -79,7 +79,7 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
   const tools = createEngineCliRunners(engine, dependencies);
   const [engineFacts, stackFacts] = await Promise.all([
     readEngineFacts({ engine, ...tools, env: dependencies.env, profile: topology.profile, all, containers, project }),
-    readStackFacts({ engine, access, details: containers }),
+    readMemberAndLogFacts({ engine, access, details: containers }),
   ]);
   return {
     ...stackFacts,
@@ -102,7 +102,7 @@ function describeMissingEngine(error: unknown, env: NodeJS.ProcessEnv): NonNulla
   const message = toProblem(error).message;
   // Socket permission errors already include their remedy, and a wrong explicit address just needs to be replaced.
   if (error instanceof StackError && error.kind !== 'no-engine') return { message, advice: message };
-  const machine = readMachineInfo(withSystemPath(env));
+  const machine = readMachineInfo(appendSystemDirsToPath(env));
   return { message, advice: installInstructions(machine, { engine: true, compose: false }) };
 }
 

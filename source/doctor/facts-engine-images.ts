@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
 import { type ComposeProject, createComposeRunner } from '../engine/compose/compose.ts';
 import { findContainersToRecreate } from '../engine/compose/compose-drift.ts';
-import { profilesOf } from '../engine/compose/compose-file.ts';
-import { imageStates } from '../engine/compose/images.ts';
-import { secretsFile } from '../engine/compose/secrets.ts';
+import { listComposeProfiles } from '../engine/compose/compose-file.ts';
+import { checkImageFreshness } from '../engine/compose/images.ts';
+import { secretsFilePath } from '../engine/compose/secrets.ts';
 import type { RunSubprocess } from '../engine/run.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import type { EngineFacts } from './facts-types.ts';
@@ -18,7 +18,7 @@ export async function readStaleImages(
   const used = new Set(containers.map(({ container }) => container.service));
   const services = project?.isShipped ? project.file.services.filter(({ name }) => used.has(name)) : [];
   const [states, ids] = await Promise.all([
-    project === null ? [] : imageStates({ project, services, cli: (argv) => cli(argv) }),
+    project === null ? [] : checkImageFreshness({ project, services, cli: (argv) => cli(argv) }),
     imageIds(cli, [...new Set(containers.map(({ container }) => container.image))]),
   ]);
   const outdated = states.filter(({ state }) => state === 'stale');
@@ -117,10 +117,15 @@ export async function findDriftedContainers(dependencies: {
   }
   const { requiredVariables } = project.file;
   const missing = requiredVariables.filter((name) => project.variables[name] === undefined);
-  if (project.isShipped && missing.length > 0 && !existsSync(secretsFile(env, project.name))) {
+  if (project.isShipped && missing.length > 0 && !existsSync(secretsFilePath(env, project.name))) {
     throw new StackError('precondition.secrets-missing', 'the stack’s generated passwords are not on this machine');
   }
-  const runCompose = createComposeRunner(run, { ...compose, project, env, profiles: profilesOf(project.file) });
+  const runCompose = createComposeRunner(run, {
+    ...compose,
+    project,
+    env,
+    profiles: listComposeProfiles(project.file),
+  });
   const known = new Set(project.file.services.map(({ name }) => name));
   const ours = composeContainers.flatMap(({ container: { name, service } }) =>
     service !== null && known.has(service) ? [{ container: name, service }] : [],

@@ -1,12 +1,12 @@
 import { statfs } from 'node:fs/promises';
 import { StackError, toProblem } from '../base/errors.ts';
-import { outOfMemoryKills } from '../engine/cgroup.ts';
+import { readOomKillCount } from '../engine/cgroup.ts';
 import { type ComposeProject, findCompose } from '../engine/compose/compose.ts';
 import { servicesInProfile } from '../engine/compose/compose-file.ts';
 import { canListen, findContainerPublishingPort } from '../engine/compose/preflight.ts';
 import { findProcessListeningOn } from '../engine/compose/preflight-listener.ts';
-import { type EngineNetwork, hostRoutes, parseNetworks } from '../engine/compose/preflight-network.ts';
-import { lastLines, type RunSubprocess } from '../engine/run.ts';
+import { type EngineNetwork, parseNetworks, readLocalRoutes } from '../engine/compose/preflight-network.ts';
+import { lastOutputLines, type RunSubprocess } from '../engine/run.ts';
 import { readStaleNatRules } from '../engine/stale-nat-rules.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { findDriftedContainers, readStaleImages } from './facts-engine-images.ts';
@@ -95,7 +95,7 @@ export async function readEngineFacts(
 
 function countOomKills(containers: readonly ContainerDetails[]): EngineFacts['outOfMemoryKills'] {
   const kills = containers.map(({ container: { id, name }, pid }) => {
-    return [name, pid === null ? 0 : (outOfMemoryKills(id, pid) ?? 0)] as const;
+    return [name, pid === null ? 0 : (readOomKillCount(id, pid) ?? 0)] as const;
   });
   return Object.fromEntries(kills.filter(([, count]) => count > 0));
 }
@@ -106,7 +106,7 @@ const unknownInfo: EngineInfo = { cgroup: null, dataFolder: null };
 /** Reads `docker info` or `podman info`, whose fields differ. */
 async function readEngineInfo(cli: RunSubprocess): Promise<EngineInfo> {
   const result = await cli(['info', '--format', '{{json .}}']);
-  if (result.exitCode !== 0) throw new StackError('rejected', lastLines(result, 1));
+  if (result.exitCode !== 0) throw new StackError('rejected', lastOutputLines(result, 1));
   const info: {
     CgroupVersion?: string;
     DockerRootDir?: string;
@@ -120,13 +120,14 @@ async function readEngineInfo(cli: RunSubprocess): Promise<EngineInfo> {
 async function readNetworks(cli: RunSubprocess): Promise<readonly EngineNetwork[]> {
   const ids = (await cli(['network', 'ls', '--quiet'])).stdout.split(/\s+/).filter(Boolean);
   const inspected = await cli(['network', 'inspect', ...ids]);
-  if (inspected.exitCode !== 0 && inspected.stdout === '') throw new StackError('rejected', lastLines(inspected, 1));
+  if (inspected.exitCode !== 0 && inspected.stdout === '')
+    throw new StackError('rejected', lastOutputLines(inspected, 1));
   return parseNetworks(inspected.stdout);
 }
 
 function nonEngineRoutes(networks: readonly EngineNetwork[]): EngineFacts['routes'] {
   const bridges = new Set(networks.map(({ bridge }) => bridge));
-  return hostRoutes().filter(({ device }) => !bridges.has(device));
+  return readLocalRoutes().filter(({ device }) => !bridges.has(device));
 }
 
 async function readDiskSpace(folder: string | null): Promise<{ freeBytes: number; totalBytes: number } | null> {

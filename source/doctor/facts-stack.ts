@@ -1,13 +1,13 @@
 import { formatList } from '../base/format.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { readLastLines } from '../systems/kit/facts-logs.ts';
+import { readCrashedContainerLogs } from '../systems/kit/facts-logs.ts';
 import { createReadFailures } from '../systems/kit/read-failures.ts';
 import type { ExaminedMember, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { DoctorFacts, MemberFactsBySystem } from './facts-types.ts';
 
-export type StackFacts = MemberFactsBySystem & Pick<DoctorFacts, 'lastLogLines' | 'readFailures'>;
+export type MemberAndLogFacts = MemberFactsBySystem & Pick<DoctorFacts, 'lastLogLines' | 'readFailures'>;
 
 type StackFactsDependencies = {
   readonly engine: Engine;
@@ -23,7 +23,7 @@ export const emptyMemberFacts = Object.fromEntries(
 ) as unknown as MemberFactsBySystem;
 
 /** Queries all running members concurrently for the checks' input. Never throws: failures are listed in `readFailures`. */
-export async function readStackFacts(dependencies: StackFactsDependencies): Promise<StackFacts> {
+export async function readMemberAndLogFacts(dependencies: StackFactsDependencies): Promise<MemberAndLogFacts> {
   const { engine, access, details, now = Date.now } = dependencies;
   const readFailures = createReadFailures();
   const listed = access.flatMap(({ member }) => (member.container === '' ? [member.name] : []));
@@ -47,7 +47,7 @@ export async function readStackFacts(dependencies: StackFactsDependencies): Prom
   };
   const [read, lastLogLines] = await Promise.all([
     Promise.all(Object.entries<System>(systems).map(examine)),
-    readLastLines(engine, details, now(), readFailures),
+    readCrashedContainerLogs(engine, details, now(), readFailures),
   ]);
   const memberFacts = Object.fromEntries(read) as unknown as MemberFactsBySystem;
   return { ...memberFacts, lastLogLines, readFailures: readFailures.messages() };

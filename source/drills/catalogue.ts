@@ -4,7 +4,7 @@ import { isNetworkDegradation } from '../systems/kit/drills/fault-kinds.ts';
 import type { Drill, DrillExpectation, MeasuredSystem, TargetSelector } from '../systems/kit/drills/types.ts';
 import { systems, systemTitle } from '../systems/systems.ts';
 import { drillSupportBySystem } from './drill-support.ts';
-import { measuredSystems, systemsInOrder, writeSupportOf } from './measured-systems.ts';
+import { measuredSystems, systemsInDrillOrder, writeSupportOf } from './measured-systems.ts';
 
 /** Applies `overrides` to a system's default expectation: recovery within its target, and no data loss if it guarantees that. */
 export function buildExpectation(system: MeasuredSystem, overrides: ExpectationOverrides): DrillExpectation {
@@ -13,7 +13,7 @@ export function buildExpectation(system: MeasuredSystem, overrides: ExpectationO
   return { targetMs, change, loss, outage: 'expected', ...rest };
 }
 
-const systemDrills: readonly Drill[] = systemsInOrder().flatMap((name) =>
+const systemDrills: readonly Drill[] = systemsInDrillOrder().flatMap((name) =>
   (drillSupportBySystem.get(name)?.drills ?? []).map((definition) => ({
     ...definition,
     expects: Object.fromEntries(

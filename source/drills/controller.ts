@@ -1,4 +1,4 @@
-import type { App } from '../base/app.ts';
+import type { HealthCheckedApp } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
 import { createStore } from '../monitor/store.ts';
 import type {
@@ -15,7 +15,7 @@ export type DrillControllerDependencies = {
   readonly runner: DrillRunner;
   readonly plans: (state: StackState) => readonly DrillPlan[];
   /** Returns the applications to health-check during a drill. */
-  readonly apps: () => Promise<readonly App[]>;
+  readonly apps: () => Promise<readonly HealthCheckedApp[]>;
   /** Undoes the faults in the journal, and returns messages that describe what was done. */
   readonly heal: () => Promise<readonly string[]>;
   /** Returns the journal entries that no live process is responsible for. */
@@ -32,7 +32,7 @@ export function createDrillController(options: {
   let dependencies: DrillControllerDependencies | null = null;
   let opening: Promise<DrillControllerDependencies> | null = null;
   let abandonedEntries = options.abandonedEntries;
-  let apps: readonly App[] = [];
+  let apps: readonly HealthCheckedApp[] = [];
   let appNames: readonly string[] = [];
   const progress = createStore<DrillProgress>();
   let running: { readonly stop: AbortController; readonly ended: Promise<unknown> } | null = null;

@@ -1,9 +1,9 @@
 import { basename, extname } from 'node:path';
-import type { App } from '../base/app.ts';
+import type { HealthCheckedApp } from '../base/app.ts';
 import { type ErrorCode, StackError } from '../base/errors.ts';
 import { didYouMeanSuffix } from '../base/nearest.ts';
-import { parseUserDocument, quote, type YamlPath } from '../engine/files/document.ts';
-import { validate } from '../engine/files/validate.ts';
+import { parseUserDocument, quoteForMessage, type YamlPath } from '../engine/files/document.ts';
+import { validateYamlDocument } from '../engine/files/validate.ts';
 import { readText } from '../engine/text-file.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type {
@@ -37,7 +37,7 @@ export type DrillSequenceStep =
 export type DrillSequence = {
   readonly name: string;
   readonly steps: readonly DrillSequenceStep[];
-  readonly apps: readonly App[];
+  readonly apps: readonly HealthCheckedApp[];
 };
 
 /** The stack that a drill file will run on. `hasApps` is true if flags or the project file configure an application. */
@@ -63,7 +63,7 @@ export function parseDrillFile(text: string, path: string, stack?: DrillFileCont
   const document = parseUserDocument(text.replaceAll('\u00A0', ' '), path);
   const [duplicate] = document.duplicates;
   if (duplicate !== undefined) throw new StackError('usage.duplicate-key', duplicate);
-  const file = validate(drillFileSchema, document);
+  const file = validateYamlDocument(drillFileSchema, document);
   const name = file.name ?? basename(path, extname(path));
   const apps = file.app ?? [];
   const context = { stack: stack && { ...stack, hasApps: stack.hasApps || apps.length > 0 }, fail: document.fail };
@@ -97,7 +97,7 @@ function parseDrillId(typed: string, { fail }: ParseContext): string {
   const [name = '', ...member] = typed.split(':');
   const known = drillCatalogue.map(({ id }) => id);
   if (!known.includes(name.toLowerCase()))
-    fail(['drill'], `unknown drill ${quote(name)}${didYouMeanSuffix(name, known)}`, 'usage.unknown-drill');
+    fail(['drill'], `unknown drill ${quoteForMessage(name)}${didYouMeanSuffix(name, known)}`, 'usage.unknown-drill');
   return [name.toLowerCase(), ...member].join(':');
 }
 
@@ -206,12 +206,16 @@ function parseTarget(target: string, { stack, fail }: ParseContext): TargetSelec
   const role = roleSelectors().find((selector) => selector === target.toLowerCase());
   if (role !== undefined) return role;
   if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(target))) {
-    fail(['target'], `unknown role ${quote(target)}${didYouMeanSuffix(target, roleSelectors())}`, 'usage.unknown-role');
+    fail(
+      ['target'],
+      `unknown role ${quoteForMessage(target)}${didYouMeanSuffix(target, roleSelectors())}`,
+      'usage.unknown-role',
+    );
   }
   if (stack !== undefined && systemOfMemberName(target, stack.stackState) === null) {
     const members = systemNames.flatMap((system) => membersOf(stack.stackState.snapshot, system));
     const hint = didYouMeanSuffix(target, [...members.map(({ name }) => name), ...roleSelectors()]);
-    fail(['target'], `unknown member ${quote(target)}${hint}`, 'usage.unknown-member');
+    fail(['target'], `unknown member ${quoteForMessage(target)}${hint}`, 'usage.unknown-member');
   }
   return { member: target };
 }
@@ -233,10 +237,10 @@ const slug = (name: string): string =>
     .replace(/^-+|-+$/g, '') || 'chain';
 
 /** Resolves a drill file against a stack. @throws StackError `usage` if a step does not fit the stack */
-export type DrillFile = (stack: DrillFileContext) => DrillSequence;
+export type DrillFileResolver = (stack: DrillFileContext) => DrillSequence;
 
 /** Reads and validates a drill file, without needing a stack. @throws StackError `usage` */
-export async function openDrillFile(path: string): Promise<DrillFile> {
+export async function openDrillFile(path: string): Promise<DrillFileResolver> {
   const text = await readText(path);
   parseDrillFile(text, path);
   return (stack) => parseDrillFile(text, path, stack);

@@ -1,7 +1,7 @@
 import type { ClockSkew, Engine, EngineEvent } from '../engine/types.ts';
 
 /** Converts epoch ms to monotonic ms by the clocks' current offset. `skewMs` is how far ahead the source clock is. */
-export const toMonotonicMs = (epochMs: number, skewMs = 0): number =>
+export const epochToMonotonicMs = (epochMs: number, skewMs = 0): number =>
   epochMs - skewMs + (performance.now() - Date.now());
 
 /** The event buffer's limit. A drill only waits for a few events. */

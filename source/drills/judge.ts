@@ -45,7 +45,10 @@ const stalledAtEndMs = 5_000;
 const healedExternallyText = 'Another process undid the fault during the measurement';
 const ledgerFullText = 'the drill reached its limit of test writes; use a lower --rate';
 export const notHealedReason: DrillReason = { code: 'drill.not-healed', text: 'The stack is not fully healed' };
-export const stoppedReason: DrillReason = { code: 'drill.stopped', text: 'The drill was stopped before it finished' };
+export const drillStoppedReason: DrillReason = {
+  code: 'drill.stopped',
+  text: 'The drill was stopped before it finished',
+};
 
 export const reasonIf = (condition: boolean, code: string, text: string): readonly DrillReason[] =>
   condition ? [{ code, text }] : [];
@@ -60,7 +63,7 @@ export function judgeDrill(evidence: DrillEvidence): DrillJudgement {
   const failures = [...bySystem.flat(), ...(evidence.healed ? [] : [notHealedReason])];
   const reasons = [
     ...failures,
-    ...(evidence.stopped ? [stoppedReason] : []),
+    ...(evidence.stopped ? [drillStoppedReason] : []),
     ...reasonIf(evidence.wasHealedExternally, 'drill.healed-externally', healedExternallyText),
     ...evidence.systems.flatMap((measurement) => inconclusiveReasons(measurement, evidence)),
     ...reasonIf(evidence.systems.length === 0, 'drill.nothing-measured', 'No system was measured'),

@@ -1,24 +1,24 @@
 import type { WriteAttempt, WriteCounts } from '../systems/kit/drills/types.ts';
 
 type AttemptOutcome = NonNullable<WriteAttempt['outcome']>;
-export type MutableAttempt = { -readonly [K in keyof WriteAttempt]: WriteAttempt[K] };
+export type MutableWriteAttempt = { -readonly [K in keyof WriteAttempt]: WriteAttempt[K] };
 
 /** Records each write attempt before it is sent, and then its outcome. */
-export type AttemptLog = {
+export type WriteAttemptLog = {
   readonly attempts: readonly WriteAttempt[];
   counts(): WriteCounts;
   /** Records a new attempt that is about to be sent. Returns null if the log is full. */
-  begin(member: string, isToOldPrimary: boolean): MutableAttempt | null;
+  begin(member: string, isToOldPrimary: boolean): MutableWriteAttempt | null;
   isFull(): boolean;
   /** Records an attempt's outcome. Later calls for the same attempt are ignored. */
-  end(attempt: MutableAttempt, result: { readonly outcome: AttemptOutcome; readonly why?: string }): void;
+  end(attempt: MutableWriteAttempt, result: { readonly outcome: AttemptOutcome; readonly why?: string }): void;
   /** Whether another member has acknowledged a write since this member last did. */
   isSuperseded(member: string): boolean;
   onEnd(listener: (attempt: WriteAttempt) => void): void;
 };
 
-export function createAttemptLog(run: string, maxAttempts: number): AttemptLog {
-  const attempts: MutableAttempt[] = [];
+export function createWriteAttemptLog(run: string, maxAttempts: number): WriteAttemptLog {
+  const attempts: MutableWriteAttempt[] = [];
   const counts = { attempted: 0, acked: 0, failed: 0, indeterminate: 0 };
   const lastAck = new Map<string, number>();
   const listeners: ((attempt: WriteAttempt) => void)[] = [];
@@ -31,7 +31,15 @@ export function createAttemptLog(run: string, maxAttempts: number): AttemptLog {
       if (attempts.length >= maxAttempts) return null;
       const id = `${run}-${attempts.length + 1}`;
       const sentAt = performance.now();
-      const attempt: MutableAttempt = { id, member, sentAt, endedAt: null, outcome: null, isToOldPrimary, why: null };
+      const attempt: MutableWriteAttempt = {
+        id,
+        member,
+        sentAt,
+        endedAt: null,
+        outcome: null,
+        isToOldPrimary,
+        why: null,
+      };
       attempts.push(attempt);
       counts.attempted += 1;
       return attempt;

@@ -1,7 +1,7 @@
-import { countdown } from '../base/countdown.ts';
+import { startCountdown } from '../base/countdown.ts';
 import type { LedgerConnection, LedgerStore, WriteOutcome } from '../systems/kit/drills/ledger-store.ts';
-import { messageOf } from '../systems/kit/failures.ts';
-import type { AttemptLog, MutableAttempt } from './ledger-attempts.ts';
+import { errorMessageOf } from '../systems/kit/failures.ts';
+import type { MutableWriteAttempt, WriteAttemptLog } from './ledger-attempts.ts';
 
 /** The write interval after so many consecutive timeouts that the server might run out of processes. */
 const backoffIntervalMs = { primary: 2000, old: 5000 };
@@ -26,7 +26,7 @@ type WriterOptions = {
   readonly store: LedgerStore;
   readonly member: string;
   readonly timeoutMs: number;
-  readonly attemptLog: AttemptLog;
+  readonly attemptLog: WriteAttemptLog;
 };
 
 /**
@@ -86,7 +86,7 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
     return attempt !== null;
   }
 
-  async function turnWithTimeout(initialAttempt: MutableAttempt | null, free: () => void): Promise<void> {
+  async function turnWithTimeout(initialAttempt: MutableWriteAttempt | null, free: () => void): Promise<void> {
     let attempt = initialAttempt;
     let deadline = performance.now() + timeoutMs;
     const fresh = current === null;
@@ -98,7 +98,7 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
         writable = await withDeadline(connection.check(), deadline);
       } catch (error) {
         drop(connection);
-        if (attempt !== null) attemptLog.end(attempt, { outcome: 'failed', why: `not sent: ${messageOf(error)}` });
+        if (attempt !== null) attemptLog.end(attempt, { outcome: 'failed', why: `not sent: ${errorMessageOf(error)}` });
         return;
       } finally {
         clearTimeout(unblockTimer);
@@ -132,7 +132,7 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
     settle(attempt, result, connection);
   }
 
-  function settle(attempt: MutableAttempt, result: WriteOutcome, connection: LedgerConnection): void {
+  function settle(attempt: MutableWriteAttempt, result: WriteOutcome, connection: LedgerConnection): void {
     attemptLog.end(attempt, result);
     if (connection !== current) connection.close();
     if (result.outcome === 'acked') {
@@ -186,7 +186,9 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
       let stop = () => {};
       const onStop = () => {
         const left = Math.max(0, sentAt + timeoutMs - performance.now());
-        stop = countdown(left, () => resolve({ outcome: 'indeterminate', why: 'no answer before the drill ended' }));
+        stop = startCountdown(left, () =>
+          resolve({ outcome: 'indeterminate', why: 'no answer before the drill ended' }),
+        );
       };
       if (stopping.signal.aborted) onStop();
       else stopping.signal.addEventListener('abort', onStop, { once: true });
@@ -228,7 +230,7 @@ const minTimeoutMs = 50;
 function withDeadline<T>(work: Promise<T>, deadline: number): Promise<T> {
   return new Promise((resolve, reject) => {
     const left = Math.max(minTimeoutMs, deadline - performance.now());
-    const stop = countdown(left, () => reject(new Error('no answer before the timeout')));
+    const stop = startCountdown(left, () => reject(new Error('no answer before the timeout')));
     work.then(resolve, reject).finally(stop);
   });
 }

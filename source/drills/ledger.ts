@@ -1,12 +1,12 @@
 import type { LedgerStore } from '../systems/kit/drills/ledger-store.ts';
 import type { Ledger, LedgerOptions } from '../systems/kit/drills/types.ts';
-import { createAttemptLog } from './ledger-attempts.ts';
+import { createWriteAttemptLog } from './ledger-attempts.ts';
 import { openLedgerWriter } from './ledger-writer.ts';
 
 /** Creates a ledger that writes to the store's members at the given rate. The schedule does not drift, and skips missed ticks. */
 export function createLedger(store: LedgerStore, options: LedgerOptions): Ledger {
   const { access, run, perSecond, timeoutMs, maxAttempts } = options;
-  const attemptLog = createAttemptLog(run, maxAttempts);
+  const attemptLog = createWriteAttemptLog(run, maxAttempts);
   const writers = access.map(({ member }) => openLedgerWriter({ store, member: member.name, timeoutMs, attemptLog }));
   let timer: NodeJS.Timeout | null = null;
   let next = 0;

@@ -45,7 +45,7 @@ const inDatabase = (access: readonly MemberAccess[], database: string | undefine
   );
 
 /** Removes a run's test data without a ledger, such as after a crash of paws-top. Idempotent. @throws StackError */
-export async function cleanLedger(
+export async function deleteTestWrites(
   system: MeasuredSystem,
   run: string,
   access: readonly MemberAccess[],
@@ -69,7 +69,7 @@ const reachableMembersOf = (system: MeasuredSystem, access: readonly MemberAcces
   access.filter((item) => item.member.system === system && (item.postgres ?? item).endpoint !== null);
 
 /** Returns the proxy's ledger, or the reason why the proxy cannot be measured. The drill runs in either case. */
-export async function openProxyLedger(
+export async function tryOpenProxyLedger(
   ...[system, options]: Parameters<typeof openLedgerThroughProxy>
 ): Promise<Ledger | string> {
   try {

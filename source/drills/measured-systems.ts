@@ -34,7 +34,7 @@ export const writeTargetTitleOf = (system: MeasuredSystem): string => {
  * Returns all systems in the order used by drills and reports. Systems that applications write to come before their
  * dependencies, and each is followed by its proxies and its monitoring systems.
  */
-export function systemsInOrder(): readonly string[] {
+export function systemsInDrillOrder(): readonly string[] {
   const all = Object.entries<System>(systems);
   const independenceRank = ([, { dependsOn }]: (typeof all)[number]) => Number(dependsOn === undefined);
   const writableSystems = all
@@ -50,7 +50,7 @@ export function systemsInOrder(): readonly string[] {
 
 /** The systems whose writes a drill measures. */
 export const measuredSystems = (): readonly MeasuredSystem[] =>
-  systemsInOrder().filter((system) => systemByName(system)?.writes !== undefined);
+  systemsInDrillOrder().filter((system) => systemByName(system)?.writes !== undefined);
 
 /** Returns the system whose writes measure this one: itself, its backend, or a system that depends on it. Null if none. */
 export function measuredSystemOf(system: string): MeasuredSystem | null {

@@ -36,5 +36,5 @@ export function predictDowntime(
 /** The default time for in-flight writes to finish after the injection, in ms. */
 const defaultStopMs = 1000;
 /** For a drill that blocks all writes until healed: the time by which they must stop, in ms since the injection. */
-export const writesStopByMs = (system: string, state: StackState): number =>
+export const predictWriteStopMs = (system: string, state: StackState): number =>
   drillSupportBySystem.get(backendSystemOf(system))?.stopsByMs?.(state) ?? defaultStopMs;

@@ -82,7 +82,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
       stage,
       waitsFor,
       startedAt,
-      injectedAt: injectedAt === null ? null : toEpochMs(injectedAt),
+      injectedAt: injectedAt === null ? null : monotonicToEpochMs(injectedAt),
       phases: bySystem(livePhases),
       counts: bySystem((ledger) => ledger.counts()),
       lanes: bySystem((ledger) =>
@@ -140,4 +140,4 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
 }
 
 /** Converts monotonic ms to epoch ms, using the current wall clock. */
-export const toEpochMs = (at: number): number => Date.now() - (performance.now() - at);
+export const monotonicToEpochMs = (at: number): number => Date.now() - (performance.now() - at);

@@ -80,7 +80,7 @@ export async function waitForSteadyWrites(ledgers: readonly Ledger[], signal: Ab
 }
 
 /** Leaves the fault in place for a fixed time, or until every system accepts writes again or has missed its target. */
-export async function holdFault(context: RecoveryContext): Promise<void> {
+export async function waitWhileFaultIsHeld(context: RecoveryContext): Promise<void> {
   const { plan, ledgers, signal } = context;
   const { hold } = plan.drill;
   if (typeof hold === 'object') {
@@ -101,7 +101,7 @@ export async function waitForRecentWrites(ledgers: readonly Ledger[], signal: Ab
 }
 
 /** Tracks since when each system has been redundant (monotonic ms; null while it is not), until `stop` is called. */
-export function followRedundancy(monitor: DrillMonitor, systems: readonly MeasuredSystem[]) {
+export function trackRedundancy(monitor: DrillMonitor, systems: readonly MeasuredSystem[]) {
   const since: Record<MeasuredSystem, number | null> = {};
   const ended = new AbortController();
   const noTimeoutMs = 2 ** 31 - 1;
@@ -122,7 +122,7 @@ export function followRedundancy(monitor: DrillMonitor, systems: readonly Measur
 /** Waits until every system is redundant again, and records when. Returns false after two minutes or if the drill is stopped. */
 export async function waitForRedundancy(
   { plan, monitor, ledgers, recorder, signal, injectedAt, before }: RecoveryContext,
-  redundancy: ReturnType<typeof followRedundancy>,
+  redundancy: ReturnType<typeof trackRedundancy>,
 ): Promise<boolean> {
   await monitor.refresh();
   const healedAt = monitor.latest()?.snapshot.at ?? 0;

@@ -3,7 +3,7 @@ import { median } from './format-durations.ts';
 import { measuredSystems } from './measured-systems.ts';
 
 /** A system's metrics that are compared across runs, in the order they occur during recovery. Times are in ms. */
-export const drillMetrics = {
+export const drillMetricGetters = {
   detectedMs: ({ phases }) => phases.detectedMs,
   electedMs: ({ phases }) => phases.electedMs,
   writableMs: ({ phases }) => phases.writableMs,
@@ -12,7 +12,7 @@ export const drillMetrics = {
   twoPrimariesMs: ({ twoPrimariesMs }) => twoPrimariesMs,
   lost: ({ writes }) => writes.lost,
 } as const satisfies Record<string, (result: SystemDrillResult) => number | null>;
-export type DrillMetric = keyof typeof drillMetrics;
+export type DrillMetric = keyof typeof drillMetricGetters;
 
 export const drillMetricLabels: readonly (readonly [DrillMetric, string])[] = [
   ['detectedMs', 'detected'],
@@ -62,7 +62,9 @@ export function summarizeRuns(runs: readonly DrillReport[]): RunsSummary {
   const systems = measuredSystems().flatMap((system) => {
     const results = runs.flatMap((report) => report.systems.filter((result) => result.system === system));
     if (results.length === 0) return [];
-    const spreads = Object.entries(drillMetrics).map(([name, read]) => [name, spread(results.map(read))] as const);
+    const spreads = Object.entries(drillMetricGetters).map(
+      ([name, read]) => [name, spread(results.map(read))] as const,
+    );
     return [{ system, ...(Object.fromEntries(spreads) as Record<DrillMetric, MetricSpread | null>) }];
   });
   return { runs: runs.length, verdict: worstVerdict(runs), verdicts, systems };

@@ -1,11 +1,11 @@
 import type { System, SystemRequestContext, SystemRequestFault } from '../systems/system.ts';
 import { systemByName, systems } from '../systems/systems.ts';
 import type { FaultContext } from './faults/faults.ts';
-import { systemsInOrder } from './measured-systems.ts';
+import { systemsInDrillOrder } from './measured-systems.ts';
 
 /** Returns the names of all faults that are injected by sending a request to the system itself. */
 export const requestFaultNames = (): readonly string[] =>
-  systemsInOrder().flatMap((system) => Object.keys(systemByName(system)?.requests ?? {}));
+  systemsInDrillOrder().flatMap((system) => Object.keys(systemByName(system)?.requests ?? {}));
 
 /** Looks up a request fault and the system that handles it; null if `name` is not a request fault. */
 export function findRequestFault(

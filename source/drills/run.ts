@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import type { App } from '../base/app.ts';
+import type { HealthCheckedApp } from '../base/app.ts';
 import { errorCodeOf, toProblem } from '../base/errors.ts';
 import { latencyMultiplier } from '../base/timeout-multiplier.ts';
-import { stackStateDir, withStateDir } from '../engine/state-dir.ts';
+import { stackStateDir, writeInStateDir } from '../engine/state-dir.ts';
 import type { Engine } from '../engine/types.ts';
 import { watchdogDelayMs } from '../systems/kit/drills/durations.ts';
 import type {
@@ -16,32 +16,32 @@ import type {
   LedgerOptions,
   StackState,
 } from '../systems/kit/drills/types.ts';
-import { probeApp, waitForAppRecovery } from './app/probe.ts';
-import { withRemedies } from './app/remedies.ts';
-import { withStrandedClients } from './app/stranded.ts';
+import { startAppProbe, waitForAppRecovery } from './app/probe.ts';
+import { addRemediesToReport } from './app/remedies.ts';
+import { addStrandedClientsToReport } from './app/stranded.ts';
 import { readPreInjectionFacts } from './facts.ts';
 import { openFailoverWatches } from './failover-watches.ts';
-import { needsNetworkHelper } from './faults/fault-network.ts';
+import { needsNettoolsImage } from './faults/fault-network.ts';
 import { injectFaults } from './faults/inject-faults.ts';
 import type { Journal } from './journal/journal.ts';
-import { cleanLedgers, journalLedgerCleanup } from './journal/ledger-cleanup.ts';
+import { journalLedgerCleanup, stopAndCleanLedgers } from './journal/ledger-cleanup.ts';
 import { tryLock } from './journal/lock.ts';
 import { type DrillSafetyNet, startSafetyNet } from './journal/safety-net.ts';
-import { joinSentences, reasonIf, stoppedReason } from './judge.ts';
-import { openLedger, openProxyLedger } from './ledgers.ts';
+import { drillStoppedReason, joinSentences, reasonIf } from './judge.ts';
+import { openLedger, tryOpenProxyLedger } from './ledgers.ts';
 import { backendSystemOf, measuredSystems } from './measured-systems.ts';
 import { describePlanChanges } from './plan.ts';
-import { writesStopByMs } from './prediction.ts';
+import { predictWriteStopMs } from './prediction.ts';
 import { createDrillRecorder, type DrillRecorder } from './recorder.ts';
 import {
-  followRedundancy,
-  holdFault,
   readBackWrites,
+  trackRedundancy,
   waitForRecentWrites,
   waitForRedundancy,
   waitForSteadyWrites,
+  waitWhileFaultIsHeld,
 } from './recovery.ts';
-import { measureHostLoad } from './report/host-load.ts';
+import { startHostLoadSampling } from './report/host-load.ts';
 import { applyDrillLimits } from './report/limits.ts';
 import { buildAbortedReport, buildDrillReport, buildNotRunReport } from './report/results.ts';
 
@@ -59,7 +59,7 @@ export type DrillRunOptions = {
   readonly ensureNettools: (onStep: (text: string) => void) => Promise<void>;
   readonly perSecond: number;
   /** Returns the applications to health-check throughout the drill. */
-  readonly apps: () => Promise<readonly App[]>;
+  readonly apps: () => Promise<readonly HealthCheckedApp[]>;
   readonly onProgress: (progress: DrillProgress) => void;
   /** Aborting this signal heals the faults and ends the drill. */
   readonly signal: AbortSignal;
@@ -101,7 +101,7 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
 }
 
 function toAbortReason(error: unknown, signal: AbortSignal): DrillReason {
-  if (signal.aborted) return stoppedReason;
+  if (signal.aborted) return drillStoppedReason;
   const problem = toProblem(error);
   const { message, cause } = problem;
   const text = cause === null || message.includes(cause) ? message : `${message} (${cause})`;
@@ -112,7 +112,7 @@ type OpenResources = {
   ledgers: readonly Ledger[];
   /** One sentence per proxy that could not be measured, giving the reason. */
   readonly unmeasured: string[];
-  load?: ReturnType<typeof measureHostLoad>;
+  load?: ReturnType<typeof startHostLoadSampling>;
   readonly close: (() => unknown)[];
 };
 
@@ -122,13 +122,13 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
   const notRun = (code: string, text: string) => buildNotRunReport(identity, [{ code, text }]);
   await options.refreshFacts();
   const folder = join(stackStateDir(context.env, context.project), 'drilling');
-  const lock = await withStateDir(folder, () => tryLock(folder));
+  const lock = await writeInStateDir(folder, () => tryLock(folder));
   if (!('release' in lock)) {
     const text = `process ${lock.heldBy.pid} is running a drill or changing the stack; wait for it to finish`;
     return notRun('precondition.busy', text);
   }
   opened.close.push(lock.release);
-  if (plan.breaks.some(({ fault }) => needsNetworkHelper(fault)))
+  if (plan.breaks.some(({ fault }) => needsNettoolsImage(fault)))
     await options.ensureNettools((step) => recorder.enter('preparing', `the helper image (${step})`));
   recorder.enter('preparing', 'connections to the members');
   const run = `${plan.drill.id.replaceAll(/[^a-z0-9]/gi, '')}${recorder.startedAt.toString(36)}`.slice(-40);
@@ -146,9 +146,9 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     for (const ledger of ledgers) await ledger.open();
     recorder.follow(ledgers);
     for (const ledger of ledgers) ledger.start();
-    const startedProbes = (await options.apps()).map((app) => probeApp(app));
+    const startedProbes = (await options.apps()).map((app) => startAppProbe(app));
     opened.close.push(() => startedProbes.map((probe) => probe.stop()));
-    opened.load = measureHostLoad();
+    opened.load = startHostLoadSampling();
     recorder.enter('writing', '2 s of successful test writes');
     await waitForSteadyWrites(ledgers, signal);
     const probes = startedProbes.filter((probe) => !probe.isDiscovered || probe.error() === null);
@@ -165,7 +165,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     const finalPlan = replan(before, await readPreInjectionFacts(plan, access));
     const changes = describePlanChanges(plan, finalPlan);
     if (changes.length > 0) return buildNotRunReport(identity, changes);
-    const redundancy = followRedundancy(monitor, systems);
+    const redundancy = trackRedundancy(monitor, systems);
     opened.close.push(redundancy.stop);
 
     recorder.enter('breaking', 'the fault to take effect');
@@ -173,7 +173,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     const injection = await injectFaults({ ...shared, access, safety, stackState: before });
     recorder.enter('recovering', 'writes to resume');
     const recovery = { ...shared, monitor, before, injectedAt: injection.injectedAt };
-    await holdFault(recovery);
+    await waitWhileFaultIsHeld(recovery);
 
     recorder.enter('healing', 'the stack to be healthy again');
     const healingAt = injection.hasUndo ? performance.now() : null;
@@ -198,7 +198,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
       ledger,
       read: reads[index] ?? null,
       durability: durability[index] ?? '',
-      stopsByMs: writesStopByMs(ledger.system, before),
+      stopsByMs: predictWriteStopMs(ledger.system, before),
       isLedgerFull: ledger.attempts().length >= maxAttempts,
     }));
     // If the user stopped the drill, do not require all members to have recovered.
@@ -207,13 +207,13 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     const measurements = { observations, probes, before, after, perSecond, writtenUntil };
     const report = buildDrillReport({ ...identity, plan: finalPlan, ...measurements, ...ending });
     const clientContext = { ...context, connections: access, signal, note: recorder.note };
-    return await withRemedies(await withStrandedClients(report, after, clientContext));
+    return await addRemediesToReport(await addStrandedClientsToReport(report, after, clientContext));
   } catch (error) {
     // Undo any remaining faults: a measurement error must not leave the stack broken.
     const undone = await healFaults(safety, recorder);
     return buildAbortedReport(identity, toAbortReason(error, signal), undone !== 'failed');
   } finally {
-    await cleanLedgers(ledgers, cleanupEntry, safety, recorder);
+    await stopAndCleanLedgers(ledgers, cleanupEntry, safety, recorder);
   }
 }
 
@@ -239,7 +239,7 @@ async function openLedgers(
   const options = { ...ledgerOptions, timeoutMs: Math.round(attemptTimeoutMs * latencyMultiplier()), maxAttempts };
   for (const system of systems) {
     const isProxy = backendSystemOf(system) !== system;
-    const ledger = await (isProxy ? openProxyLedger(system, options) : openLedger(system, options));
+    const ledger = await (isProxy ? tryOpenProxyLedger(system, options) : openLedger(system, options));
     if (typeof ledger === 'string') {
       const text = `${system} is not measured: ${ledger}`;
       note('paws-top', text);

@@ -1,4 +1,4 @@
-import type { App } from '../base/app.ts';
+import type { HealthCheckedApp } from '../base/app.ts';
 import { toProblem } from '../base/errors.ts';
 import type { Drill, DrillFacts, DrillPlan, DrillReport, StackState } from '../systems/kit/drills/types.ts';
 import { detectNetemSupport, emptyDrillFacts, readDrillFacts } from './facts.ts';
@@ -19,7 +19,7 @@ export type DrillRunner = {
     plan: DrillPlan,
     runOptions: Pick<DrillRunOptions, 'perSecond' | 'onProgress' | 'signal'> & {
       /** If absent or empty, the project's applications are used. */
-      readonly apps?: readonly App[];
+      readonly apps?: readonly HealthCheckedApp[];
     },
   ): Promise<DrillReport>;
 };

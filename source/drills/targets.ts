@@ -2,11 +2,11 @@ import type { Member, SystemName } from '../base/topology.ts';
 import type { DrillTarget, StackState, TargetSelector } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { drillSupportBySystem } from './drill-support.ts';
-import { membersOf, systemsInOrder } from './measured-systems.ts';
+import { membersOf, systemsInDrillOrder } from './measured-systems.ts';
 
 /** Returns all role selectors, in the form `system.role`. */
 export const roleSelectors = (): readonly Extract<TargetSelector, string>[] =>
-  systemsInOrder().flatMap((system) =>
+  systemsInDrillOrder().flatMap((system) =>
     Object.keys(drillSupportBySystem.get(system)?.roles ?? {}).map((role) => `${system}.${role}` as const),
   );
 

@@ -7,13 +7,13 @@ import { StackError } from '../base/errors.ts';
 const membersFilePrefix = 'members:';
 /** Encodes the path of a members file so that it can be used in place of an engine address. */
 export const toMembersFileAddress = (path: string): string => `${membersFilePrefix}${path}`;
-export const membersFilePathOf = (address: string | null): string | null =>
+export const parseMembersFileAddress = (address: string | null): string | null =>
   address?.startsWith(membersFilePrefix) ? address.slice(membersFilePrefix.length) : null;
 
 export const projectFileNames = ['.paws-top.yaml', '.paws-top.yml'] as const;
 
 /** Environment variables set at startup: the address of an ssh engine, and the project file that listed the hosts. */
-export const startupEnvVars = { remoteEngine: 'PAWS_TOP_FAR_ENGINE', hostsFile: 'PAWS_TOP_HOSTS_FILE' } as const;
+export const startupEnvVarNames = { remoteEngine: 'PAWS_TOP_FAR_ENGINE', hostsFile: 'PAWS_TOP_HOSTS_FILE' } as const;
 
 /** Joins several engine addresses into one string, for places that store a single address, such as the journal. */
 export function joinEngineAddresses(hosts: readonly string[]): string {
@@ -24,7 +24,7 @@ export function joinEngineAddresses(hosts: readonly string[]): string {
 export const splitEngineAddresses = (address: string): readonly string[] => address.split(/,(?=\w+:\/\/)/);
 
 /** Returns the host name in an address; null for a local socket. */
-export const engineHostOf = (address: string): string | null =>
+export const parseEngineHostname = (address: string): string | null =>
   /^(unix|npipe):/.test(address) ? null : URL.parse(address)?.hostname.replace(/^\[|\]$/g, '') || null;
 
 /** Parses `ssh://[user@]host[:port][/socket]` into ssh arguments. @throws StackError `usage` */
@@ -41,7 +41,7 @@ export function parseSshAddress(address: string): { login: readonly string[]; ho
 }
 
 /** An address at which an engine may be listening, and where that address came from. */
-export type EngineCandidate = {
+export type EngineAddressCandidate = {
   /** `unix:///var/run/docker.sock`, `ssh://ann@host`, `tcp://host:2375`, `https://host:2376`, `npipe:////./pipe/docker_engine`. */
   readonly address: string;
   /** `--host`, `DOCKER_HOST`, `context NAME`, `default`. */
@@ -62,7 +62,7 @@ export type EngineSearchContext = {
  * Returns the engine addresses to try: a configured one alone (silently showing another engine is worse than failing),
  * else the default sockets. Precedence as in docker/cli cli/command/cli.go: --host, DOCKER_HOST, DOCKER_CONTEXT, config.
  */
-export function engineCandidates(host: string | null, search: EngineSearchContext): EngineCandidate[] {
+export function engineAddressCandidates(host: string | null, search: EngineSearchContext): EngineAddressCandidate[] {
   const { env, home, uid } = search;
   const named = host ?? (env.DOCKER_HOST || null);
   if (named !== null) {
@@ -77,7 +77,7 @@ export function engineCandidates(host: string | null, search: EngineSearchContex
 }
 
 /** The endpoint of the current context (docker/cli cli/context/store: folders are named by the SHA-256 of the name). */
-function contextCandidate({ env, home, read }: EngineSearchContext): EngineCandidate | null {
+function contextCandidate({ env, home, read }: EngineSearchContext): EngineAddressCandidate | null {
   const folder = env.DOCKER_CONFIG || join(home, '.docker');
   const name = env.DOCKER_CONTEXT || jsonStringAt(read(join(folder, 'config.json')), ['currentContext']);
   if (name === null || name === '' || name === 'default') return null;
@@ -93,7 +93,7 @@ function contextCandidate({ env, home, read }: EngineSearchContext): EngineCandi
   return { address, source: `context ${name}`, certificates: secured ? certificates : null };
 }
 
-function defaultSockets(env: EngineSearchContext['env'], home: string, uid: number | null): EngineCandidate[] {
+function defaultSockets(env: EngineSearchContext['env'], home: string, uid: number | null): EngineAddressCandidate[] {
   const runtime = env.XDG_RUNTIME_DIR || (uid === null ? null : `/run/user/${uid}`);
   const sockets = [
     '/var/run/docker.sock',

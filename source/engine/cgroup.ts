@@ -19,7 +19,7 @@ export type CgroupFiles = { read(): CumulativeUsage; close(): void };
  * Opens a container's usage files: cgroup v1 or v2, and /proc/PID/net/dev. Returns null if a file is missing or /proc/PID
  * is not the container's (the engine is remote or the process has exited). `root` replaces `/` in tests.
  */
-export function openCgroup(id: string, pid: number, root = '/'): CgroupFiles | null {
+export function openCgroupFiles(id: string, pid: number, root = '/'): CgroupFiles | null {
   const opened: OpenFile[] = [];
   const open = (path: string) => {
     const file = openFile(path);
@@ -43,7 +43,7 @@ export function openCgroup(id: string, pid: number, root = '/'): CgroupFiles | n
  * Counts the container's processes that the kernel OOM-killed since the container started (`docker inspect` reports
  * only on its first process). Returns null if the count is not available on this machine.
  */
-export function outOfMemoryKills(id: string, pid: number, root = '/'): number | null {
+export function readOomKillCount(id: string, pid: number, root = '/'): number | null {
   try {
     const { paths, pathOf } = locateCgroups(pid, root);
     const isCgroupV1 = paths.get('memory')?.includes(id);
@@ -58,7 +58,7 @@ export function outOfMemoryKills(id: string, pid: number, root = '/'): number | 
 
 function locateCgroups(pid: number, root: string) {
   const paths = cgroupPaths(readFileSync(join(root, `proc/${pid}/cgroup`), 'utf8'));
-  const mounts = cgroupMounts(readFileSync(join(root, 'proc/self/mountinfo'), 'utf8'));
+  const mounts = parseCgroupMounts(readFileSync(join(root, 'proc/self/mountinfo'), 'utf8'));
   const pathOf = (controller: string, name: string): string => {
     const [mount, path] = [mounts.get(controller), paths.get(controller)];
     if (mount === undefined || path === undefined) throw Object.assign(new Error(), { code: 'ENOENT' });
@@ -76,7 +76,7 @@ function createReader(
   const { paths, pathOf } = locateCgroups(pid, root);
   const file = (controller: string, name: string) => open(pathOf(controller, name));
   const net = open(join(root, `proc/${pid}/net/dev`));
-  const network = () => networkBytes(net.read());
+  const network = () => parseNetworkBytes(net.read());
   if (paths.get('memory')?.includes(id)) {
     const cpu = file('cpuacct', 'cpuacct.usage');
     const [memory, stat] = [file('memory', 'memory.usage_in_bytes'), file('memory', 'memory.stat')];
@@ -111,7 +111,7 @@ function cgroupPaths(text: string): Map<string, string> {
 }
 
 /** Maps each controller to its mount point and mounted subtree, from /proc/self/mountinfo (proc(5)). */
-export function cgroupMounts(text: string): Map<string, { point: string; root: string }> {
+export function parseCgroupMounts(text: string): Map<string, { point: string; root: string }> {
   const mounts = new Map<string, { point: string; root: string }>();
   for (const line of text.split('\n')) {
     const [before = '', after = ''] = line.split(' - ');
@@ -134,7 +134,7 @@ export function parseStatField(text: string, name: string): number | null {
 }
 
 /** Sums the bytes of all non-loopback interfaces in /proc/PID/net/dev (proc(5)); null if there are none. */
-export function networkBytes(text: string): { received: number | null; sent: number | null } {
+export function parseNetworkBytes(text: string): { received: number | null; sent: number | null } {
   let [received, sent, hasInterface] = [0, 0, false];
   for (const line of text.split('\n')) {
     const match = /^\s*([^:\s]+):\s*(.+)$/.exec(line);

@@ -6,11 +6,14 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
-import { type EngineCandidate, engineHostOf, readTextOrNull } from './address.ts';
+import { type EngineAddressCandidate, parseEngineHostname, readTextOrNull } from './address.ts';
 import type { SshConnection } from './ssh/connection.ts';
 
 /** Creates a Docker client. Options that docker-modem would take from DOCKER_HOST are all set, even if to undefined. */
-export function createDockerClient({ address, certificates }: EngineCandidate, tunnel: SshConnection | null): Docker {
+export function createDockerClient(
+  { address, certificates }: EngineAddressCandidate,
+  tunnel: SshConnection | null,
+): Docker {
   const unset = { host: undefined, port: undefined, socketPath: undefined };
   const client = (options: object, agent: Agent): Docker =>
     new Docker({ ...unset, ...options, agent: uninspectable(agent) } as object);
@@ -20,7 +23,7 @@ export function createDockerClient({ address, certificates }: EngineCandidate, t
       tunnel === null ? socketAgent(async () => pipe, 4) : socketAgent(async () => (await tunnel.open()).socket, 16);
     return client({ protocol: 'http', socketPath: pipe }, agent);
   }
-  const target = { host: engineHostOf(address), port: new URL(address).port || '443', pathPrefix: '/' };
+  const target = { host: parseEngineHostname(address), port: new URL(address).port || '443', pathPrefix: '/' };
   // Keep connections alive: with a remote engine, each new one costs at least one round trip.
   const keepAliveOptions = { keepAlive: true, maxFreeSockets: 16 };
   if (address.startsWith('tcp:')) return client({ ...target, protocol: 'http' }, new Agent(keepAliveOptions));
@@ -34,7 +37,7 @@ export function createDockerClient({ address, certificates }: EngineCandidate, t
 
 /** Points the docker and podman CLIs at this engine. They reject `https://`, and would log in again for `ssh://`. */
 export async function dockerCliEnvironment(
-  { address, certificates }: EngineCandidate,
+  { address, certificates }: EngineAddressCandidate,
   tunnel: SshConnection | null,
 ): Promise<Readonly<Record<string, string>>> {
   const host = tunnel === null ? address.replace(/^https:/, 'tcp:') : `unix://${(await tunnel.open()).socket}`;

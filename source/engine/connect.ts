@@ -2,15 +2,15 @@ import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
 import { recordRoundTrip } from '../base/timeout-multiplier.ts';
 import {
-  type EngineCandidate,
-  engineCandidates,
+  type EngineAddressCandidate,
+  engineAddressCandidates,
   engineSearchContext,
-  membersFilePathOf,
+  parseMembersFileAddress,
   splitEngineAddresses,
 } from './address.ts';
 import { createDockerClient, dockerCliEnvironment } from './client.ts';
-import { dockerEngine, formatEngineVersion } from './docker.ts';
-import { type EngineInfoResponse, locateEngine } from './machine.ts';
+import { createDockerEngine, formatEngineVersion } from './docker.ts';
+import { detectEngineMachine, type EngineInfoResponse } from './machine.ts';
 import { getBytes, getJson } from './request.ts';
 import type { Engine } from './types.ts';
 
@@ -22,33 +22,35 @@ const pingTimeoutMs = 3000;
 const versionTimeoutMs = 20_000;
 
 /**
- * Connects to the first of the `engineCandidates` that responds.
+ * Connects to the first of the `engineAddressCandidates` that responds.
  * @throws StackError `no-engine` listing the addresses tried, `not-permitted` with a fix, or `usage` for a bad address
  */
 export async function connectEngine({ host, env }: Options): Promise<Engine> {
-  const path = membersFilePathOf(host);
+  const path = parseMembersFileAddress(host);
   if (path !== null) return (await import('./members-file-engine.ts')).openMembersFileEngine(path, env);
   const nodes = new Map<string, Engine>();
   const engine = await connectAll({ host, env }, async (named) => {
-    const single = await connectToFirstEngine(engineCandidates(named, engineSearchContext(env)), env);
+    const single = await connectToFirstEngine(engineAddressCandidates(named, engineSearchContext(env)), env);
     if (single.node !== undefined) nodes.set(single.address, single);
     return single;
   });
-  return nodes.size === 0 ? engine : (await import('./swarm/swarm.ts')).swarmEngine(engine, () => [...nodes.values()]);
+  return nodes.size === 0
+    ? engine
+    : (await import('./swarm/swarm.ts')).createSwarmEngine(engine, () => [...nodes.values()]);
 }
 
 async function connectAll({ host, env }: Options, open: (named: string | null) => Promise<Engine>): Promise<Engine> {
   const several = splitEngineAddresses(host ?? '');
   if (several.length === 1) return open(host);
   const addresses = several.flatMap((named) =>
-    engineCandidates(named, engineSearchContext(env)).map(({ address }) => address),
+    engineAddressCandidates(named, engineSearchContext(env)).map(({ address }) => address),
   );
-  return (await import('./hosts/multi-host-engine.ts')).joinEngines(addresses, open);
+  return (await import('./hosts/multi-host-engine.ts')).connectMultiHostEngine(addresses, open);
 }
 
 /** Connects to the first candidate that responds; throws like `connectEngine`. */
 export async function connectToFirstEngine(
-  candidates: readonly EngineCandidate[],
+  candidates: readonly EngineAddressCandidate[],
   env: Options['env'] = {},
 ): Promise<Engine> {
   const tried: FailedConnection[] = [];
@@ -62,9 +64,9 @@ export async function connectToFirstEngine(
   throw toConnectError(tried);
 }
 
-type FailedConnection = { readonly candidate: EngineCandidate; readonly error: StackError };
+type FailedConnection = { readonly candidate: EngineAddressCandidate; readonly error: StackError };
 
-async function connect(candidate: EngineCandidate, env: Options['env']): Promise<Engine> {
+async function connect(candidate: EngineAddressCandidate, env: Options['env']): Promise<Engine> {
   const { address } = candidate;
   if (address.startsWith('unix://') && !existsSync(address.slice('unix://'.length))) {
     throw new StackError('no-engine', 'socket not found');
@@ -92,9 +94,9 @@ async function connect(candidate: EngineCandidate, env: Options['env']): Promise
   ]);
   const version = formatEngineVersion(versionResponse);
   const { NodeID, ControlAvailable } = info.Swarm ?? {};
-  const location = await locateEngine(docker, address, info, ssh);
+  const location = await detectEngineMachine(docker, address, info, ssh);
   if (!location.local) recordRoundTrip(address, roundTripMs);
-  return dockerEngine(docker, {
+  return createDockerEngine(docker, {
     address,
     ...location,
     ...(NodeID ? { node: { id: NodeID, isManager: ControlAvailable === true, docker } } : {}),

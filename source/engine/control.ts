@@ -2,9 +2,9 @@ import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
 import { readFramedOutput } from './demux.ts';
-import { type InspectResponse, isPodmanInspect } from './details.ts';
-import { getJson, isNotFound, sendEngineRequest, sendForStream, withEngineTimeout } from './request.ts';
-import type { ContainerControl, NetworkSettings } from './types.ts';
+import { type ContainerInspectResponse, isPodmanInspect } from './details.ts';
+import { getJson, isNotFound, postForStream, sendMutatingRequest, withEngineTimeout } from './request.ts';
+import type { ContainerControl, NetworkAttachment } from './types.ts';
 
 const timeoutMs = 10_000;
 /** The engine waits up to 10 s for a killed process to exit (moby daemon/kill.go). */
@@ -15,12 +15,12 @@ const helperTimeoutMs = 30_000;
 const outputLimit = 1024 * 1024;
 
 /** Implements the operations that change containers, using the HTTP API common to Docker and Podman. */
-export function dockerControl(docker: Docker): ContainerControl {
+export function createContainerControl(docker: Docker): ContainerControl {
   const pathOf = (id: string, rest: string) => `/containers/${encodeURIComponent(id)}${rest}`;
   const get = <T>(operation: string, path: string) => getJson(docker, { operation, path, timeoutMs }) as Promise<T>;
-  const inspect = async (id: string) => get<InspectResponse>('inspect container', pathOf(id, '/json'));
+  const inspect = async (id: string) => get<ContainerInspectResponse>('inspect container', pathOf(id, '/json'));
   const post = (operation: string, path: string, more: { query?: Query; body?: object; timeoutMs?: number } = {}) =>
-    sendEngineRequest(docker, { method: 'POST', operation, path, timeoutMs, ...more }).catch((error: unknown) => {
+    sendMutatingRequest(docker, { method: 'POST', operation, path, timeoutMs, ...more }).catch((error: unknown) => {
       throw asNotRunning(error, operation);
     });
 
@@ -70,7 +70,7 @@ export function dockerControl(docker: Docker): ContainerControl {
       try {
         const query = { stream: true, stdout: true, stderr: true };
         const attach = { method: 'POST', operation: 'attach to helper', path: pathOf(Id, '/attach'), query } as const;
-        const output = readOutput('run helper', await sendForStream(docker, { ...attach, timeoutMs }), helperTimeoutMs);
+        const output = readOutput('run helper', await postForStream(docker, { ...attach, timeoutMs }), helperTimeoutMs);
         const waitOptions = { query: { condition: 'next-exit' }, timeoutMs: helperTimeoutMs };
         const ended = post('wait for helper', pathOf(Id, '/wait'), waitOptions);
         ended.catch(() => {}); // awaited below, unless the start fails
@@ -91,7 +91,7 @@ export function dockerControl(docker: Docker): ContainerControl {
       const { Id = '' } = (await post(operation, pathOf(id, '/exec'), { body: create })) as { Id?: string };
       const path = `/exec/${encodeURIComponent(Id)}`;
       const start = { method: 'POST', operation, path: `${path}/start`, body: { Detach: false, Tty: false } } as const;
-      const stream = await sendForStream(docker, { ...start, timeoutMs }).catch((error: unknown) => {
+      const stream = await postForStream(docker, { ...start, timeoutMs }).catch((error: unknown) => {
         throw asNotRunning(error, operation);
       });
       const output = await readOutput(operation, stream, timeoutMs);
@@ -111,7 +111,7 @@ const createdAtLabel = 'paws-top.made';
 const orphanedAfterMs = 1_500;
 
 /** Returns a container's configured network attachments, excluding the `host` and `none` networks. */
-function toNetworkSettings(raw: InspectResponse): readonly NetworkSettings[] {
+function toNetworkSettings(raw: ContainerInspectResponse): readonly NetworkAttachment[] {
   const shortId = (raw.Id ?? '').slice(0, 12);
   // Podman does not report whether an address is static, so the current address is always restored.
   const podmanAddress = (address: string | undefined) => (isPodmanInspect(raw) && address) || null;
@@ -126,7 +126,7 @@ function toNetworkSettings(raw: InspectResponse): readonly NetworkSettings[] {
     }));
 }
 
-function toEndpoint({ ipv4, ipv6, aliases, links }: NetworkSettings): object {
+function toEndpoint({ ipv4, ipv6, aliases, links }: NetworkAttachment): object {
   const addresses = {
     ...(ipv4 === null ? {} : { IPv4Address: ipv4 }),
     ...(ipv6 === null ? {} : { IPv6Address: ipv6 }),
@@ -159,7 +159,7 @@ function readOutput(what: string, stream: Readable, timeoutMs: number): Promise<
 async function remove(docker: Docker, path: string): Promise<void> {
   const query = { force: true, v: true };
   const call = { method: 'DELETE', operation: 'remove helper', path, query, timeoutMs } as const;
-  await sendEngineRequest(docker, call).catch((error: unknown) => {
+  await sendMutatingRequest(docker, call).catch((error: unknown) => {
     if (!isNotFound(error) && !(error instanceof StackError && error.kind === 'not-running')) throw error;
   });
 }

@@ -1,11 +1,11 @@
-import type { ContainerState, Health } from '../base/topology.ts';
+import type { ContainerHealth, ContainerState } from '../base/topology.ts';
 import type { ContainerDetails } from './types.ts';
 
 /**
  * The fields of an inspect response that are used. Docker and Podman omit or null the fields that do not apply, so all
  * are optional (docs.docker.com/reference/api/engine, ContainerInspect).
  */
-export type InspectResponse = Partial<{
+export type ContainerInspectResponse = Partial<{
   Id: string;
   Name: string | null;
   Path: string | null;
@@ -54,7 +54,7 @@ type RawNetwork = Partial<{
 }>;
 
 /** Converts an inspect response. Never throws on missing fields; a container without a name gets its short ID. */
-export function toContainerDetails(raw: InspectResponse): ContainerDetails {
+export function toContainerDetails(raw: ContainerInspectResponse): ContainerDetails {
   const id = raw.Id ?? '';
   const labels = raw.Config?.Labels ?? {};
   const state = toState(raw.State?.Status ?? '');
@@ -65,7 +65,7 @@ export function toContainerDetails(raw: InspectResponse): ContainerDetails {
       id,
       name: (raw.Name ?? '').replace(/^\//, '') || id.slice(0, 12),
       service: serviceOf(labels),
-      project: projectOf(labels),
+      project: projectFromLabels(labels),
       image: raw.Config?.Image || (raw.Image ?? ''),
       state,
       // Health checks run only while the container is running.
@@ -95,7 +95,7 @@ export function toContainerDetails(raw: InspectResponse): ContainerDetails {
 export type Labels = Readonly<Record<string, string>>;
 
 /** Returns the Compose project or Swarm stack that a container belongs to, or null. */
-export function projectOf(labels: Labels): string | null {
+export function projectFromLabels(labels: Labels): string | null {
   const compose = isCreatedByCompose(labels) ? labels['com.docker.compose.project'] : undefined;
   return compose || labels['io.podman.compose.project'] || labels['com.docker.stack.namespace'] || null;
 }
@@ -117,16 +117,16 @@ function toState(status: string): ContainerState {
 }
 
 /** Detects Podman, whose response mimics Docker's except for the container's file paths (seen with 4.3 and 5.4). */
-export const isPodmanInspect = (raw: InspectResponse): boolean =>
+export const isPodmanInspect = (raw: ContainerInspectResponse): boolean =>
   raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
 
-const healthOf = (raw: InspectResponse): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
+const healthOf = (raw: ContainerInspectResponse): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
 
 /** If the first health check is overdue by this long, assume that health checks are not being run. */
 const overdueMs = 10_000;
 
 /** Podman runs health checks through systemd timers. Without systemd none run, and containers stay `starting` forever. */
-function isUnchecked(raw: InspectResponse): boolean {
+function isUnchecked(raw: ContainerInspectResponse): boolean {
   const { Status, Log } = healthOf(raw);
   if (!isPodmanInspect(raw) || Status !== 'starting') return false;
   const startedAt = toTime(raw.State?.StartedAt) ?? 0;
@@ -136,7 +136,7 @@ function isUnchecked(raw: InspectResponse): boolean {
 }
 
 /** Docker reports `unhealthy` from a pause until the next check (moby container/health.go, CloseMonitorChannel). */
-function toHealth({ Status: status = '', FailingStreak: failed }: RawHealth): Health {
+function toHealth({ Status: status = '', FailingStreak: failed }: RawHealth): ContainerHealth {
   if (status === 'unhealthy' && failed === 0) return 'starting';
   return status === 'starting' || status === 'healthy' || status === 'unhealthy' ? status : 'none';
 }
@@ -159,7 +159,7 @@ function toEnv(lines: readonly string[]): Record<string, string> {
  * Returns the published ports (the configured ones if the container is stopped), plus ports that are only exposed. A
  * running container that was disconnected from its network publishes none, whatever is configured.
  */
-function toPorts(raw: InspectResponse): ContainerDetails['ports'] {
+function toPorts(raw: ContainerInspectResponse): ContainerDetails['ports'] {
   const bound = new Map<number, { hostIp: string | null; hostPort: number | null }>();
   const alive = raw.State?.Pid ? raw.NetworkSettings?.Ports : null;
   for (const [key, bindings] of Object.entries(alive ?? raw.HostConfig?.PortBindings ?? {})) {
@@ -182,7 +182,7 @@ function tcpPort(key: string): number | null {
 }
 
 /** Uses the current address, or else the static address that the container will get when it runs. */
-function toNetworks(raw: InspectResponse): ContainerDetails['networks'] {
+function toNetworks(raw: ContainerInspectResponse): ContainerDetails['networks'] {
   const networks = Object.entries(raw.NetworkSettings?.Networks ?? {}).map(([name, network]) => ({
     name,
     address:
@@ -200,7 +200,7 @@ function toNetworks(raw: InspectResponse): ContainerDetails['networks'] {
 }
 
 /** Sorted by destination, because the engine's order changes between responses. */
-function toMounts(raw: NonNullable<InspectResponse['Mounts']>): NonNullable<ContainerDetails['mounts']> {
+function toMounts(raw: NonNullable<ContainerInspectResponse['Mounts']>): NonNullable<ContainerDetails['mounts']> {
   return raw
     .map(({ Destination = '', Type = '', Name }) => ({ destination: Destination, type: Type, name: Name ?? null }))
     .toSorted((a, b) => (a.destination < b.destination ? -1 : 1));

@@ -2,24 +2,24 @@ import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { type ProblemKind, StackError } from '../base/errors.ts';
 import { recordRoundTrip } from '../base/timeout-multiplier.ts';
-import { dockerControl } from './control.ts';
+import { createContainerControl } from './control.ts';
 import { demuxExecStream } from './demux.ts';
-import { type InspectResponse, type Labels, toContainerDetails } from './details.ts';
-import { createRepeatedHealthFilter, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
-import { openLog } from './logs.ts';
+import { type ContainerInspectResponse, type Labels, toContainerDetails } from './details.ts';
+import { createHealthEventDeduplicator, parseEngineEvent, readStreamLines, watchedEventActions } from './events.ts';
+import { openContainerLog } from './logs.ts';
 import {
   parseListeningPorts,
   parsePeerAddresses,
+  parseTopResponse,
   psArguments,
   readProcessTree,
   readTcpSocketTables,
-  toProcesses,
 } from './processes.ts';
 import { getBytes, getJson, getStream, isNotFound, withEngineTimeout } from './request.ts';
 import { firstTarEntry, listArchivedFolder } from './tar.ts';
 import { closeTunnels } from './tunnel.ts';
 import type { ClockSkew, ContainerDetails, Engine, EngineEvent, ExecOptions, LogRange, LogStream } from './types.ts';
-import { hasCgroup2, unsupportedUsageSampler, usageSampler } from './usage.ts';
+import { createUsageSampler, hasCgroup2, unsupportedUsageSampler } from './usage.ts';
 
 const timeoutMs = 5000;
 const inspectTimeoutMs = 2000;
@@ -34,18 +34,18 @@ type EngineConnectionInfo = Pick<
   'address' | 'local' | 'machine' | 'node' | 'rootless' | 'version' | 'clientEnvironment'
 >;
 
-export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): Engine {
+export function createDockerEngine(docker: Docker, connection: EngineConnectionInfo): Engine {
   const { address, local, rootless } = connection;
   let known: ReadonlyMap<string, ContainerDetails> = new Map();
   /** Caches whether each container has a TTY, which never changes. */
   const terminals = new Map<string, boolean>();
-  const samplers: ReturnType<typeof usageSampler>[] = [];
+  const samplers: ReturnType<typeof createUsageSampler>[] = [];
 
   async function inspect(id: string): Promise<ContainerDetails | null> {
     const path = `/containers/${encodeURIComponent(id)}/json`;
     const call = { operation: 'inspect container', path, timeoutMs: inspectTimeoutMs };
     try {
-      return toContainerDetails((await getJson(docker, call)) as InspectResponse);
+      return toContainerDetails((await getJson(docker, call)) as ContainerInspectResponse);
     } catch (error) {
       if (isNotFound(error)) return null;
       throw error;
@@ -91,7 +91,7 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
   async function pastEvents(since: number, until: number): Promise<readonly EngineEvent[]> {
     const query = { filters, since: toApiTimestamp(since), until: toApiTimestamp(until) };
     const body = await getBytes(docker, { operation: 'read events', path: '/events', query, timeoutMs }, eventsLimit);
-    const isNew = createRepeatedHealthFilter();
+    const isNew = createHealthEventDeduplicator();
     return body
       .toString()
       .split('\n')
@@ -104,7 +104,7 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
     try {
       const stream = await getStream(docker, { operation, path: '/events', query: { filters }, timeoutMs }, signal);
       opened();
-      const isNew = createRepeatedHealthFilter();
+      const isNew = createHealthEventDeduplicator();
       for await (const line of readStreamLines(stream)) {
         const event = parseEngineEvent(line, nameOf);
         if (event !== null && isNew(event)) yield event;
@@ -122,7 +122,7 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
       tty = (await inspect(id))?.tty === true;
       terminals.set(id, tty);
     }
-    return openLog(docker, { id, tty }, range, signal);
+    return openContainerLog(docker, { id, tty }, range, signal);
   }
 
   function exec(id: string, argv: readonly string[], options: ExecOptions = {}): Promise<Duplex> {
@@ -166,7 +166,7 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
     return listArchivedFolder(archive);
   }
 
-  const control = dockerControl(docker);
+  const control = createContainerControl(docker);
   const remoteCommand = local ? null : control.command;
   const engine: Engine = {
     ...connection,
@@ -195,7 +195,7 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
       if (fromProc !== null) return fromProc;
       const path = `/containers/${encodeURIComponent(id)}/top`;
       const query = { ps_args: psArguments };
-      return toProcesses(await getJson(docker, { operation: 'list processes', path, query, timeoutMs }));
+      return parseTopResponse(await getJson(docker, { operation: 'list processes', path, query, timeoutMs }));
     },
     listeningPorts: async (container) => parseListeningPorts(await readTcpSocketTables(container, remoteCommand)),
     peers: async (container) => parsePeerAddresses(await readTcpSocketTables(container, remoteCommand)),
@@ -204,7 +204,7 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
     logs,
     usage: () => {
       if (local && rootless && !hasCgroup2()) return unsupportedUsageSampler;
-      const sampler = usageSampler(docker, local);
+      const sampler = createUsageSampler(docker, local);
       samplers.push(sampler);
       return sampler;
     },

@@ -1,5 +1,5 @@
 import { StackError } from '../base/errors.ts';
-import { interpolateVariables, type Variables } from './compose/compose-variables.ts';
+import { type ComposeVariables, interpolateVariables } from './compose/compose-variables.ts';
 import { decodeText, maxFileBytes, readBytes } from './text-file.ts';
 
 /**
@@ -7,7 +7,7 @@ import { decodeText, maxFileBytes, readBytes } from './text-file.ts';
  * in a password. `env` holds the environment variables, which take precedence.
  * @throws StackError `usage` with the number of a line that Compose also rejects; never its value (a possible secret)
  */
-export async function readEnvFile(path: string, env: Variables): Promise<Record<string, string>> {
+export async function readEnvFile(path: string, env: ComposeVariables): Promise<Record<string, string>> {
   const text = new TextDecoder().decode(await readBytes(path)); // Compose also accepts invalid UTF-8
   const entries = [...envEntries(text, env)].map((entry) => {
     if ('value' in entry) return [entry.name, entry.value];
@@ -18,7 +18,11 @@ export async function readEnvFile(path: string, env: Variables): Promise<Record<
 }
 
 /** The entries whose names start with `prefix`, from a file that may belong to another program and follow other rules. */
-export async function readEnvEntries(path: string, env: Variables, prefix: string): Promise<readonly EnvEntry[]> {
+export async function readEnvEntries(
+  path: string,
+  env: ComposeVariables,
+  prefix: string,
+): Promise<readonly EnvEntry[]> {
   const text = decodeText(await readBytes(path)).replace(/\r\n?/g, '\n');
   return text.includes(prefix) ? [...envEntries(text, env)].filter(({ name }) => name.startsWith(prefix)) : [];
 }
@@ -29,7 +33,7 @@ export type EnvEntry = { readonly name: string; readonly line: number } & (
 );
 
 /** After an invalid entry, parsing continues on the next line. */
-function* envEntries(text: string, env: Variables): Generator<EnvEntry> {
+function* envEntries(text: string, env: ComposeVariables): Generator<EnvEntry> {
   const variables: Record<string, string | undefined> = Object.assign(Object.create(null), env);
   let [at, line, expandedLength] = [0, 1, 0];
   const take = (pattern: RegExp): RegExpExecArray | null => {
@@ -71,7 +75,7 @@ function* envEntries(text: string, env: Variables): Generator<EnvEntry> {
 
 const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', $: '$$' };
 
-function readValue(quote: string, text: string, variables: Variables): string {
+function readValue(quote: string, text: string, variables: ComposeVariables): string {
   if (quote === "'") return text.replaceAll("\\'", "'");
   if (quote === '') return interpolateVariables(text.replace(/ #[^\n]*/, '').trimEnd(), variables);
   const unescaped = text.replace(/\\([nrt$"\\])/g, (_, letter: string) => escapes[letter] ?? letter);

@@ -1,4 +1,4 @@
-import { projectOf } from './details.ts';
+import { projectFromLabels } from './details.ts';
 import type { EngineEvent } from './types.ts';
 
 /**
@@ -43,7 +43,7 @@ export function parseEngineEvent(line: string, nameOf: (id: string) => string): 
   const action = toAction(raw?.Action ?? '', raw?.HealthStatus ?? attributes.health_status ?? '');
   if (raw?.Type !== 'container' || containerId === '' || action === null) return null;
   const name = attributes.name || nameOf(containerId) || containerId.slice(0, 12);
-  return { containerId, name, project: projectOf(attributes), action, at, attributes };
+  return { containerId, name, project: projectFromLabels(attributes), action, at, attributes };
 }
 
 /** In network events, Docker's actor is the network and Podman's is the container. Podman 4.3 omits the network name. */
@@ -79,7 +79,7 @@ export async function* readStreamLines(chunks: AsyncIterable<Uint8Array>): Async
  * Returns a filter that drops repeated health events, which Podman sends on every check. After any other event they are
  * kept: a pause silently makes a container unhealthy, and Docker reports only the next pass (moby container/health.go).
  */
-export function createRepeatedHealthFilter(): (event: EngineEvent) => boolean {
+export function createHealthEventDeduplicator(): (event: EngineEvent) => boolean {
   const last = new Map<string, string>();
   return ({ containerId, action }) => {
     const repeated = action.startsWith('health_status') && last.get(containerId) === action;

@@ -7,7 +7,7 @@ import type { LogRange, LogStream } from './types.ts';
 const timeoutMs = 5000;
 
 /** Opens a container's stdout and stderr log with timestamps. The timeout applies only until the stream starts. */
-export async function openLog(
+export async function openContainerLog(
   docker: Docker,
   { id, tty }: { readonly id: string; readonly tty: boolean },
   range: LogRange,

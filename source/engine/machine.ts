@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { homedir, hostname, networkInterfaces } from 'node:os';
 import type Docker from 'dockerode';
 import { sanitizeLine } from '../base/format.ts';
-import { engineHostOf, readTextOrNull } from './address.ts';
+import { parseEngineHostname, readTextOrNull } from './address.ts';
 import { getJson, isNotFound } from './request.ts';
 import type { SshConnection } from './ssh/connection.ts';
 import type { RemoteHostInfo } from './ssh/remote-host.ts';
@@ -32,13 +32,13 @@ export type EngineInfoResponse = {
 type EngineLocation = { readonly local: boolean; readonly machine: EngineMachine };
 
 /** Determines whether the engine is local by querying it, since a local socket or loopback port may be forwarded. */
-export async function locateEngine(
+export async function detectEngineMachine(
   docker: Docker,
   address: string,
   info: EngineInfoResponse,
   ssh: { readonly connection: SshConnection; readonly remoteHost: RemoteHostInfo } | null,
 ): Promise<EngineLocation> {
-  const host = engineHostOf(address);
+  const host = parseEngineHostname(address);
   const name = sanitizeLine(info.Name ?? '').trim() || (host ?? address);
   if (ssh !== null) {
     const resolveEndpoint = async (remote: Endpoint): Promise<Endpoint> => {

@@ -1,8 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises';
-import type { ContainerRef, Engine, Process } from './types.ts';
+import type { ContainerProcess, ContainerRef, Engine } from './types.ts';
 
 /** Parses the table from GET /containers/ID/top. Its last column is the command with its arguments. */
-export function toProcesses(response: unknown): readonly Process[] {
+export function parseTopResponse(response: unknown): readonly ContainerProcess[] {
   const { Titles, Processes } = (response ?? {}) as { Titles?: string[]; Processes?: string[][] | null };
   const column = (title: string) => (Titles ?? []).findIndex((text) => text.trim() === title);
   const [uid, gid, command] = [column('UID'), column('GID'), column('COMMAND')];
@@ -16,7 +16,7 @@ export function toProcesses(response: unknown): readonly Process[] {
  * Reads a local process and its descendants from /proc. The result matches the engine's `top` but avoids running `ps`
  * for each container. Returns null if the process has exited or the kernel does not provide the data.
  */
-export async function readProcessTree(pid: number | string): Promise<readonly Process[] | null> {
+export async function readProcessTree(pid: number | string): Promise<readonly ContainerProcess[] | null> {
   const read = (file: string) => readFile(`/proc/${pid}/${file}`, 'utf8').catch(() => null);
   const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
   const [command, status, ...lists] = await Promise.all(
@@ -41,7 +41,7 @@ export const psArguments = '-eo pid,uid,gid,args';
 export async function readProcessEnvironment(
   { control }: Engine,
   id: string,
-  { argv, owner }: Process,
+  { argv, owner }: ContainerProcess,
 ): Promise<Readonly<Record<string, string>> | null> {
   const script = `for p in /proc/[0-9]*; do [ "$(tr '\\0' ' ' <$p/cmdline)" = "$0 " ] && exec cat $p/environ; done; exit 1`;
   const command = ['sh', '-c', `{ ${script}; } 2>/dev/null`, argv.join(' ')];

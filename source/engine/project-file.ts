@@ -1,11 +1,11 @@
 import { basename, dirname, resolve } from 'node:path';
-import type { App } from '../base/app.ts';
+import type { HealthCheckedApp } from '../base/app.ts';
 import type { SslMode } from '../base/ssl-modes.ts';
 import type { SystemName } from '../base/topology.ts';
 import { warnOnce } from '../base/warnings.ts';
 import { isMapping, parseUserDocument, type YamlDocument, type YamlPath } from './files/document.ts';
 import { projectSchema, systemSchemas } from './files/project-schema.ts';
-import { findProblems, formatYamlPath, validate } from './files/validate.ts';
+import { findSchemaProblems, formatYamlPath, validateYamlDocument } from './files/validate.ts';
 
 /** Configuration for what auto-discovery cannot determine: member addresses, and the system that each service runs. */
 export type ProjectFile = {
@@ -20,7 +20,7 @@ export type ProjectFile = {
   readonly systems: Readonly<Record<string, ConfiguredSystem>>;
   readonly services: Readonly<Record<string, ConfiguredService>>;
   /** Applications that should survive a drill. */
-  readonly apps: readonly App[];
+  readonly apps: readonly HealthCheckedApp[];
   /** Prefixes a problem with the file name and line number of a service's entry. */
   readonly describeService?: (name: string, problem: string) => string;
   /** Returns an alert receiver's settings. Its variables must be set only if it is requested. @throws StackError `usage` */
@@ -60,8 +60,8 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
 
   // Receivers matter only to --notify: a mistake or an unset variable there must not stop the monitoring.
   const { notify, stack, ...rest } = tree;
-  for (const problem of findProblems(projectSchema, document, { notify })) warnOnce(problem);
-  const file = validate(projectSchema, document, { ...(expand(rest, [], env, document) as object), stack });
+  for (const problem of findSchemaProblems(projectSchema, document, { notify })) warnOnce(problem);
+  const file = validateYamlDocument(projectSchema, document, { ...(expand(rest, [], env, document) as object), stack });
 
   const resolvePaths = (settings: ConfiguredSettings): ConfiguredSettings => ({
     ...settings,

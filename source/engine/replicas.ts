@@ -2,12 +2,12 @@ import { createReplicaNamer } from '../base/replicas.ts';
 import type { ContainerDetails } from './types.ts';
 
 /** Whether `compose run` created the container. Such a console or job is not part of the stack. */
-export const isOneOff = (labels: Readonly<Record<string, string>>): boolean =>
+export const isOneOffContainer = (labels: Readonly<Record<string, string>>): boolean =>
   labels['com.docker.compose.oneoff']?.toLowerCase() === 'true';
 
 /** Sets `replica` on the containers of scaled services. The list may span several projects. */
-export function withReplicaNames(all: readonly ContainerDetails[]): readonly ContainerDetails[] {
-  const longRunning = all.flatMap(({ container, labels }) => (isOneOff(labels) ? [] : [container]));
+export function assignReplicaNames(all: readonly ContainerDetails[]): readonly ContainerDetails[] {
+  const longRunning = all.flatMap(({ container, labels }) => (isOneOffContainer(labels) ? [] : [container]));
   const projects = Map.groupBy(longRunning, ({ project }) => project);
   const namers = new Map([...projects].map(([project, containers]) => [project, createReplicaNamer(containers)]));
   return all.map((details) => {

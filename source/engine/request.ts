@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
-import { countdown } from '../base/countdown.ts';
+import { startCountdown } from '../base/countdown.ts';
 import { StackError } from '../base/errors.ts';
 import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
 
@@ -26,7 +26,7 @@ export async function withEngineTimeout<T>(
   let stop = () => {};
   const waitMs = Math.round(timeoutMs * timeoutMultiplier());
   const expired = new Promise<never>((_, reject) => {
-    stop = countdown(waitMs, () => {
+    stop = startCountdown(waitMs, () => {
       reject(new StackError('timeout', `the engine did not answer within ${waitMs / 1000} s (${what})`));
       controller.abort();
     });
@@ -69,7 +69,7 @@ export async function getStream(docker: Docker, call: Call, signal: AbortSignal)
 type MutatingCall = Call & { readonly method: 'POST' | 'DELETE'; readonly body?: object };
 
 /** Sends a POST or DELETE and returns the JSON response, or null if it is empty. 304 (not modified) is not an error. */
-export async function sendEngineRequest(docker: Docker, command: MutatingCall): Promise<unknown> {
+export async function sendMutatingRequest(docker: Docker, command: MutatingCall): Promise<unknown> {
   return withEngineTimeout(command.operation, command.timeoutMs, async (signal) => {
     const response = await dial(docker, { ...toModemOptions(command), abortSignal: signal });
     return Buffer.isBuffer(response) ? null : response;
@@ -77,7 +77,7 @@ export async function sendEngineRequest(docker: Docker, command: MutatingCall): 
 }
 
 /** Sends a POST that returns a stream. The stream must start within the timeout; the caller closes it. */
-export function sendForStream(docker: Docker, command: MutatingCall): Promise<Readable> {
+export function postForStream(docker: Docker, command: MutatingCall): Promise<Readable> {
   return withEngineTimeout(command.operation, command.timeoutMs, async (signal) => {
     return (await dial(docker, { ...toModemOptions(command), isStream: true, abortSignal: signal })) as Readable;
   });

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import { execa } from 'execa';
 
 export type SubprocessOptions = {
-  /** Added to the environment that `createRun` was given. */
+  /** Added to the environment that `createSubprocessRunner` was given. */
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
   readonly input?: string;
@@ -14,7 +14,7 @@ export type SubprocessOptions = {
   readonly onLine?: (line: string) => void;
 };
 
-export type RunResult = {
+export type SubprocessResult = {
   /** 127 means the program was not found; 124 means it timed out. */
   readonly exitCode: number;
   readonly stdout: string;
@@ -22,14 +22,14 @@ export type RunResult = {
 };
 
 /** Runs a program without a shell and without a terminal; a failure is a result, not an exception. */
-export type RunSubprocess = (argv: readonly string[], options?: SubprocessOptions) => Promise<RunResult>;
+export type RunSubprocess = (argv: readonly string[], options?: SubprocessOptions) => Promise<SubprocessResult>;
 
 /** Delay between ending a program and closing its pipes, which a child (`docker`'s Compose plugin) may keep open. */
 const graceMs = 600;
 const forceKillMs = 500;
 
 /** Creates the runner for all subprocesses that are awaited. They get `env` instead of this process's environment. */
-export function createRun(env: NodeJS.ProcessEnv): RunSubprocess {
+export function createSubprocessRunner(env: NodeJS.ProcessEnv): RunSubprocess {
   return async ([file = '', ...rest], options = {}) => {
     const { signal, onLine, timeoutMs } = options;
     signal?.throwIfAborted();
@@ -73,8 +73,8 @@ export type RunInteractive = (
   options: { readonly env: Readonly<Record<string, string>>; readonly signal: AbortSignal },
 ) => Promise<{ readonly exitCode: number }>;
 
-/** As with `createRun`, the program gets only `env` and the per-call variables. */
-export function createRunInteractive(env: NodeJS.ProcessEnv): RunInteractive {
+/** As with `createSubprocessRunner`, the program gets only `env` and the per-call variables. */
+export function createInteractiveRunner(env: NodeJS.ProcessEnv): RunInteractive {
   return async ([file = '', ...rest], options) => {
     if (options.signal.aborted) return { exitCode: 128 + constants.signals.SIGTERM };
     const result = await execa(file, rest, {
@@ -98,7 +98,7 @@ function exitCodeOf(result: { exitCode?: number | undefined; timedOut: boolean; 
 }
 
 /** Returns a program's last output lines for an error message: stderr if it is not empty, else stdout. */
-export function lastLines(result: Pick<RunResult, 'stdout' | 'stderr'>, count: number): string {
+export function lastOutputLines(result: Pick<SubprocessResult, 'stdout' | 'stderr'>, count: number): string {
   const text = result.stderr.trim() === '' ? result.stdout : result.stderr;
   return text.trimEnd().split('\n').slice(-count).join('\n');
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { readTextOrNull } from './address.ts';
 import { cidrsOverlap } from './compose/preflight-network.ts';
-import { lastLines, type RunSubprocess } from './run.ts';
+import { lastOutputLines, type RunSubprocess } from './run.ts';
 
 /** Matches a masquerade rule for a bridge with Docker's naming pattern, so other programs' rules are never touched. */
 const staleRule = /^-A (POSTROUTING -s (\S+) ! -o (br-[0-9a-f]{12}) -j MASQUERADE)$/;
@@ -39,7 +39,7 @@ export async function removeStaleNatRules(run: RunSubprocess, rules: readonly st
   for (const rule of rules) {
     const argv = ['iptables', '-w', '5', '-t', 'nat', '-D', ...rule.split(' ')];
     const removed = await run(argv, { timeoutMs: 10_000 });
-    if (removed.exitCode !== 0) return lastLines(removed, 1);
+    if (removed.exitCode !== 0) return lastOutputLines(removed, 1);
   }
   return null;
 }

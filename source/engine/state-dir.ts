@@ -4,17 +4,17 @@ import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { StackError } from '../base/errors.ts';
-import { membersFilePathOf, splitEngineAddresses } from './address.ts';
+import { parseMembersFileAddress, splitEngineAddresses } from './address.ts';
 
 /** Returns a project's persistent state directory: `$XDG_STATE_HOME/paws-top/<project>` (XDG base directories). */
-export function stateDir(env: NodeJS.ProcessEnv, project: string): string {
+export function projectStateDir(env: NodeJS.ProcessEnv, project: string): string {
   const base = env.XDG_STATE_HOME || join(env.HOME || homedir(), '.local', 'state');
   return join(base, 'paws-top', project);
 }
 
 /** The directory for the state of one stack: a project on the engine that this process was started for. */
 export const stackStateDir = (env: NodeJS.ProcessEnv, project: string, address = selectedEngine(env)): string =>
-  join(stateDir(env, project), 'engines', engineDirName(address));
+  join(projectStateDir(env, project), 'engines', engineDirName(address));
 
 /** Set at startup to the selected engine's address, so that its state can be found even while the engine is down. */
 export const selectedEngineEnvVar = 'PAWS_TOP_ENGINE';
@@ -35,7 +35,7 @@ export function engineDirName(address: string): string {
 }
 
 function withRealPath(address: string): string {
-  const path = membersFilePathOf(address) ?? /^unix:\/\/(.+)/.exec(address)?.[1];
+  const path = parseMembersFileAddress(address) ?? /^unix:\/\/(.+)/.exec(address)?.[1];
   if (path === undefined) return address;
   // Resolve the parent folder too: a stopped engine's socket may be missing while its folder (/var/run) is a link.
   const real = (name: string): string =>
@@ -47,7 +47,7 @@ const fullDisk = ['ENOSPC', 'EDQUOT'];
 const unwritable = ['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR'];
 
 /** Creates a state directory and runs `write`. @throws StackError `precondition` naming the directory if it cannot be written */
-export async function withStateDir<T>(folder: string, write: () => Promise<T>): Promise<T> {
+export async function writeInStateDir<T>(folder: string, write: () => Promise<T>): Promise<T> {
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     return await write();
@@ -66,7 +66,7 @@ export async function withStateDir<T>(folder: string, write: () => Promise<T>): 
 export async function writePrivateFile(path: string, text: string): Promise<void> {
   const folder = dirname(path);
   const partial = `${path}.${process.pid}.new`;
-  await withStateDir(folder, async () => {
+  await writeInStateDir(folder, async () => {
     const file = await open(partial, 'w', 0o600);
     try {
       await file.writeFile(text);

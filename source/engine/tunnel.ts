@@ -14,7 +14,7 @@ const spareMs = 1_200;
 const tunnels = new WeakMap<Engine, Map<string, Promise<Tunnel>>>();
 
 /** Returns a local port that forwards to `port` in the container. The port is reused until the engine is closed. */
-export async function tunnelTo(
+export async function ensureExecTunnel(
   engine: Engine,
   containerId: string,
   port: number,

@@ -15,7 +15,7 @@ export type ContainerDetails = {
   /** Entrypoint and command as one argv. */
   readonly argv: readonly string[];
   /** The container's processes; present only if discovery needed to list them. */
-  readonly processes?: readonly Process[];
+  readonly processes?: readonly ContainerProcess[];
   readonly env: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
   readonly hostname: string;
@@ -51,7 +51,7 @@ export type ContainerDetails = {
 };
 
 /** A process in a container. `owner` is its UID:GID there. Arguments that contain spaces appear split in `argv`. */
-export type Process = { readonly owner: string; readonly argv: readonly string[] };
+export type ContainerProcess = { readonly owner: string; readonly argv: readonly string[] };
 
 /** A container event from the engine, such as `kill`, `die`, `start`, `pause` or `health_status: healthy`. */
 export type EngineEvent = {
@@ -88,14 +88,14 @@ export type SslPolicy = {
 export type Credentials = { readonly username: string | null; readonly password: string | null };
 
 /** A certificate from a member's own configuration, used as a client certificate. `files` are its paths on the member. */
-export type Certificate = {
+export type ClientCertificate = {
   readonly cert: string;
   readonly key: string;
   readonly files: { readonly cert: string; readonly key: string };
 };
 
 /** Whether to use TLS, or the client certificate to use with it. */
-export type Tls = boolean | Certificate;
+export type TlsSetting = boolean | ClientCertificate;
 
 /** Connection settings for one member. Holds secrets. Can be compared as JSON to detect changes. */
 export type MemberAccess = {
@@ -111,10 +111,10 @@ export type MemberAccess = {
     /** The server is behind a pooler, which rejects startup options and may run each statement on another connection. */
     readonly pooled?: true;
     /** The client certificate, in case the server requests one. TLS support itself is negotiated with the server. */
-    readonly certificate?: Certificate;
+    readonly certificate?: ClientCertificate;
   } | null;
   /** Whether the endpoint requires TLS. */
-  readonly tls: Tls;
+  readonly tls: TlsSetting;
   /** The URL path, for systems that are queried over HTTP at a configurable path. */
   readonly path?: string;
   /** System-specific settings that are in the member's configuration but not in its responses. */
@@ -140,7 +140,7 @@ export type UsageSampler = {
 };
 
 /** A container's attachment to one network, with the settings needed to restore it. */
-export type NetworkSettings = {
+export type NetworkAttachment = {
   readonly network: string;
   /** Static addresses; null if assigned by the engine. */
   readonly ipv4: string | null;
@@ -165,9 +165,9 @@ export type ContainerControl = {
   pause(id: string): Promise<void>;
   unpause(id: string): Promise<void>;
   /** Returns the container's configured network attachments, even while it is stopped. */
-  networksOf(id: string): Promise<readonly NetworkSettings[]>;
+  networksOf(id: string): Promise<readonly NetworkAttachment[]>;
   disconnect(id: string, network: string): Promise<void>;
-  connect(id: string, settings: NetworkSettings): Promise<void>;
+  connect(id: string, settings: NetworkAttachment): Promise<void>;
   /**
    * Runs a command in a temporary helper container in the network namespace of container `id` (`host` means the
    * machine's), with only the NET_ADMIN and NET_RAW capabilities. The helper is always removed afterwards.
@@ -272,7 +272,7 @@ export type Engine = {
   pastEvents(since: number, until: number): Promise<readonly EngineEvent[]>;
   /** Starts a process in the container and returns its stdio as one stream. */
   exec(id: string, argv: readonly string[], options?: ExecOptions): Promise<Duplex>;
-  processes(container: ContainerRef): Promise<readonly Process[]>;
+  processes(container: ContainerRef): Promise<readonly ContainerProcess[]>;
   /** Returns the container's listening TCP ports, excluding loopback; empty if they cannot be read. */
   listeningPorts(container: ContainerRef): Promise<readonly number[]>;
   /** Returns the peer address of each TCP connection, such as `172.28.2.1:5432`; empty if they cannot be read. */

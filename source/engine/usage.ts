@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
 import type { ResourceUsageSample } from '../base/probe-results.ts';
-import { type CgroupFiles, type CumulativeUsage, memoryExcludingCache, openCgroup } from './cgroup.ts';
+import { type CgroupFiles, type CumulativeUsage, memoryExcludingCache, openCgroupFiles } from './cgroup.ts';
 import { getJson } from './request.ts';
 import type { ContainerRef, UsageSampler } from './types.ts';
 
@@ -16,10 +16,10 @@ const timeoutMs = 3000;
 export const remoteSampleIntervalMs = 5000;
 
 /** Samples usage from kernel files for local containers, otherwise from the engine. `close` releases the files for good. */
-export function usageSampler(
+export function createUsageSampler(
   docker: Docker,
   local: boolean,
-  open: typeof openCgroup = openCgroup,
+  open: typeof openCgroupFiles = openCgroupFiles,
 ): UsageSampler & { close(): void } {
   const watched = new Map<string, Watched>();
   let closed = false;

@@ -8,7 +8,7 @@ export const isRecord = (value: unknown): value is Record<string, unknown> =>
  * are not reported, because the parser's messages quote lines that may hold secrets. With `asTyped`, all values stay
  * strings, such as the password 0123.
  */
-export function parseYaml(text: string, { asTyped = false } = {}): Readonly<Record<string, unknown>> | null {
+export function parseYamlMapping(text: string, { asTyped = false } = {}): Readonly<Record<string, unknown>> | null {
   const lines = text.replace(/\r\n?/g, '\n'); // includes classic Mac OS line endings
   const document = parseDocument(lines, {
     ...{ merge: true, prettyErrors: false, uniqueKeys: false },

@@ -1,4 +1,4 @@
-import { countdown } from '../base/countdown.ts';
+import { startCountdown } from '../base/countdown.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { MemberAccess } from '../engine/types.ts';
 import type { WriteOutcome } from '../systems/kit/drills/ledger-store.ts';
@@ -19,7 +19,7 @@ export async function sendTestWrite(access: MemberAccess): Promise<HeartbeatStat
   const member = access.member.name;
   const key = `${access.member.system} ${member}`;
   const timeout = Promise.withResolvers<WriteOutcome>();
-  const stop = countdown(timeoutMs, () => timeout.resolve({ outcome: 'indeterminate', why: 'no answer' }));
+  const stop = startCountdown(timeoutMs, () => timeout.resolve({ outcome: 'indeterminate', why: 'no answer' }));
   try {
     let write = pending.get(key);
     if (write === undefined) {

@@ -1,6 +1,6 @@
 import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import type { MemberAccess } from '../engine/types.ts';
-import { messageOf } from '../systems/kit/failures.ts';
+import { errorMessageOf } from '../systems/kit/failures.ts';
 import type { HeartbeatConnection, OpenHeartbeatConnection } from '../systems/kit/heartbeat.ts';
 import { withMemberTimeout } from '../systems/kit/timeout.ts';
 
@@ -134,7 +134,7 @@ export function startHeartbeatWriter(
     } catch (error) {
       if (target.connection !== connection) return;
       drop(target);
-      if (target === current) markFailed(target, startedAt, messageOf(error));
+      if (target === current) markFailed(target, startedAt, errorMessageOf(error));
     } finally {
       if (target.requestedAt === startedAt) target.requestedAt = null;
     }

@@ -29,7 +29,7 @@ const controlCharacters: Record<string, string> = {
  * Converts Ink's `useInput` arguments to chords such as `j`, `G`, `ctrl+r`, `shift+tab` or `pagedown`. Returns several
  * if keys were typed faster than they were read (Ink passes them as one string), and none for unknown keys (F1, Alt+x).
  */
-export function chordsOf(input: string, key: KeyFlags): readonly string[] {
+export function parseChords(input: string, key: KeyFlags): readonly string[] {
   const name = namedKeys.find(([flag]) => key[flag])?.[1];
   if (name !== undefined) return [name];
   if (key.tab) return [key.shift ? 'shift+tab' : 'tab'];

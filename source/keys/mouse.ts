@@ -1,8 +1,8 @@
 /** A mouse event at a cell (0-based row and column). `wheelSteps` is negative for scrolling up, and 0 for a click. */
-export type MouseAction = { readonly row: number; readonly column: number; readonly wheelSteps: number };
+export type TerminalMouseEvent = { readonly row: number; readonly column: number; readonly wheelSteps: number };
 
 /** Parses an SGR mouse report; null for other reports and for ignored events such as a button release. */
-function parseMouseAction(report: string, times = 1): MouseAction | null {
+function parseMouseAction(report: string, times = 1): TerminalMouseEvent | null {
   const [, button, column, row] = /\[<(\d+);(\d+);(\d+)M$/.exec(report) ?? [];
   const steps = stepsByButton[button ?? ''];
   return steps === undefined ? null : { row: Number(row) - 1, column: Number(column) - 1, wheelSteps: steps * times };
@@ -24,11 +24,11 @@ export const mouseHelp = {
 export type MouseEmitter = {
   /** Call this with each report from the terminal and the number of times it was repeated. */
   handleReport(report: string, times: number): void;
-  subscribe(listener: (event: MouseAction) => void): () => void;
+  subscribe(listener: (event: TerminalMouseEvent) => void): () => void;
 };
 
 export function createMouseEmitter(): MouseEmitter {
-  const listeners = new Set<(event: MouseAction) => void>();
+  const listeners = new Set<(event: TerminalMouseEvent) => void>();
   return {
     handleReport(report, times) {
       const event = parseMouseAction(report, times);

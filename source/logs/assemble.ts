@@ -1,4 +1,4 @@
-import { createFrameReader, type EngineMessageCallback } from './frames.ts';
+import { createFrameReader, type LogMessageCallback } from './frames.ts';
 import { createTimestampReader } from './timestamp.ts';
 import { createTtyStreamReader, dockerLogMessageBytes } from './tty-stream.ts';
 import type { LogTimestamp } from './types.ts';
@@ -47,7 +47,7 @@ export function createLineAssembler({ framed, timestampsEachPart, onLine, now }:
   let plain: ReturnType<typeof createTtyStreamReader> | null = framed ? null : createTtyStreamReader(onMessage);
   const frames = createFrameReader(onMessage);
 
-  function onMessage(...[kind, bytes, from, to, skipped]: Parameters<EngineMessageCallback>): void {
+  function onMessage(...[kind, bytes, from, to, skipped]: Parameters<LogMessageCallback>): void {
     const text = stamp.read(bytes, from, to);
     if (text >= 0 && (stamp.ms !== last.ms || stamp.ns !== last.ns)) last = { ms: stamp.ms, ns: stamp.ns };
     const partial = open[kind];

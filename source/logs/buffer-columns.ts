@@ -42,16 +42,16 @@ export function createLogColumns(slots: number): LogColumns {
 /** Orders lines by their entry's timestamp, then by source, then by arrival. */
 export function createSlotComparator({ entryMs, entryNs, source, seq }: LogColumns): SlotComparator {
   return (a, b) => {
-    const byMs = readColumn(entryMs, a) - readColumn(entryMs, b);
+    const byMs = readColumnValue(entryMs, a) - readColumnValue(entryMs, b);
     if (byMs !== 0) return byMs < 0;
-    const byNs = readColumn(entryNs, a) - readColumn(entryNs, b);
+    const byNs = readColumnValue(entryNs, a) - readColumnValue(entryNs, b);
     if (byNs !== 0) return byNs < 0;
-    const bySource = readColumn(source, a) - readColumn(source, b);
-    return bySource !== 0 ? bySource < 0 : readColumn(seq, a) < readColumn(seq, b);
+    const bySource = readColumnValue(source, a) - readColumnValue(source, b);
+    return bySource !== 0 ? bySource < 0 : readColumnValue(seq, a) < readColumnValue(seq, b);
   };
 }
 
 /** Reads an element whose index is known to be in range. */
-export function readColumn(column: Float64Array | Int32Array | Uint8Array, index: number): number {
+export function readColumnValue(column: Float64Array | Int32Array | Uint8Array, index: number): number {
   return column[index] as number;
 }

@@ -1,5 +1,5 @@
-import { type LogColumns, readColumn, type SlotComparator } from './buffer-columns.ts';
-import type { SlotOrder } from './order.ts';
+import { type LogColumns, readColumnValue, type SlotComparator } from './buffer-columns.ts';
+import type { SortedSlots } from './order.ts';
 import { type LogLevel, logLevels } from './types.ts';
 
 const unknown = 0;
@@ -7,7 +7,7 @@ const none = 1;
 const firstLevelCode = 2;
 
 /** Log levels of the buffered lines, each computed on first use. */
-export type BufferLevels = {
+export type LogLevelCache = {
   of(slot: number): LogLevel | null;
   /** Call for each evicted line, oldest first. */
   dropped(slot: number): void;
@@ -16,40 +16,40 @@ export type BufferLevels = {
 };
 
 /** `parseOwnLevel` parses a slot's level from its text. A continuation line inherits its entry's level. */
-export function createBufferLevels(
+export function createLogLevelCache(
   { level, continues, entryMs, entryNs, source }: LogColumns,
-  order: SlotOrder,
+  order: SortedSlots,
   before: SlotComparator,
   parseOwnLevel: (slot: number) => LogLevel | null,
-): BufferLevels {
+): LogLevelCache {
   /** `last` is the last evicted line; `head` is the first line of its entry that was evicted in this round. */
   let last = -1;
   let head = -1;
 
   const sameEntry = (a: number, b: number) =>
-    readColumn(entryMs, a) === readColumn(entryMs, b) &&
-    readColumn(entryNs, a) === readColumn(entryNs, b) &&
-    readColumn(source, a) === readColumn(source, b);
+    readColumnValue(entryMs, a) === readColumnValue(entryMs, b) &&
+    readColumnValue(entryNs, a) === readColumnValue(entryNs, b) &&
+    readColumnValue(source, a) === readColumnValue(source, b);
   /** Level code of an entry's first buffered line. A continuation line here has lost its first line, so it has no level. */
   const first = (slot: number) => {
-    const known = readColumn(level, slot);
+    const known = readColumnValue(level, slot);
     if (known !== unknown) return known;
-    const found = readColumn(continues, slot) === 1 ? null : parseOwnLevel(slot);
+    const found = readColumnValue(continues, slot) === 1 ? null : parseOwnLevel(slot);
     const code = found === null ? none : logLevels.indexOf(found) + firstLevelCode;
     level[slot] = code;
     return code;
   };
   /** Caches the entry's level on all its lines up to this one, so that a long stack trace is traversed only once. */
   const entry = (slot: number) => {
-    let code = readColumn(level, slot);
-    if (code !== unknown || readColumn(continues, slot) === 0) return first(slot);
+    let code = readColumnValue(level, slot);
+    if (code !== unknown || readColumnValue(continues, slot) === 0) return first(slot);
     const position = order.search((other) => before(other, slot));
     let walked = position;
     while (code === unknown) {
       const previous = walked > 0 ? order.slotAt(walked - 1) : -1;
       if (previous === -1 || !sameEntry(previous, slot)) break;
       walked -= 1;
-      code = readColumn(continues, previous) === 1 ? readColumn(level, previous) : first(previous);
+      code = readColumnValue(continues, previous) === 1 ? readColumnValue(level, previous) : first(previous);
     }
     if (code === unknown) code = none;
     for (; walked <= position; walked += 1) level[order.slotAt(walked)] = code;
@@ -59,11 +59,11 @@ export function createBufferLevels(
   return {
     of: (slot) => logLevels[entry(slot) - firstLevelCode] ?? null,
     dropped(slot) {
-      if (last === -1 || readColumn(continues, slot) === 0 || !sameEntry(last, slot)) head = slot;
+      if (last === -1 || readColumnValue(continues, slot) === 0 || !sameEntry(last, slot)) head = slot;
       last = slot;
     },
     oldest(slot) {
-      if (last !== -1 && readColumn(continues, slot) === 1 && sameEntry(last, slot)) level[slot] = first(head);
+      if (last !== -1 && readColumnValue(continues, slot) === 1 && sameEntry(last, slot)) level[slot] = first(head);
       last = -1;
     },
   };

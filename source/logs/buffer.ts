@@ -1,8 +1,8 @@
-import { createLogColumns, createSlotComparator, readColumn } from './buffer-columns.ts';
-import { createBufferLevels } from './buffer-levels.ts';
-import { chunkBytes, createTextChunks } from './chunks.ts';
+import { createLogColumns, createSlotComparator, readColumnValue } from './buffer-columns.ts';
+import { createLogLevelCache } from './buffer-levels.ts';
+import { chunkBytes, createChunkedTextStore } from './chunks.ts';
 import { parseLogLevel } from './levels.ts';
-import { createSlotOrder } from './order.ts';
+import { createSortedSlots } from './order.ts';
 import { createSlotSorter } from './order-runs.ts';
 import { type LogBuffer, type LogBufferBounds, type LogLine, type LogLineId, lineKinds } from './types.ts';
 
@@ -22,10 +22,10 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
   const columns = createLogColumns(capacity);
   const { ms, ns, entryMs, entryNs, source, kind, continues, cut, level, length, seq } = columns;
   const before = createSlotComparator(columns);
-  const chunks = createTextChunks(columns);
-  const order = createSlotOrder(bounds.lines, before);
+  const chunks = createChunkedTextStore(columns);
+  const order = createSortedSlots(bounds.lines, before);
   const sortRuns = createSlotSorter(batch.lines, before);
-  const levels = createBufferLevels(columns, order, before, (slot) => levelOf(chunks.text(slot)));
+  const levels = createLogLevelCache(columns, order, before, (slot) => levelOf(chunks.text(slot)));
 
   /** Free list of slots. Slots from `untouched` on have never been used, so they cost no memory yet. */
   const freeSlots = new Int32Array(capacity);
@@ -61,7 +61,7 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
   };
   const add = (line: LogLine) => {
     const text = line.text.length > chunkBytes ? line.text.subarray(0, chunkBytes) : line.text;
-    const slot = free > 0 ? readColumn(freeSlots, --free) : untouched++;
+    const slot = free > 0 ? readColumnValue(freeSlots, --free) : untouched++;
     ms[slot] = line.at.ms;
     ns[slot] = line.at.ns;
     entryMs[slot] = line.entry.ms;
@@ -87,17 +87,17 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
     let kept = order.size + waiting;
     let bytes = keptBytes + waitingBytes;
     const isFresh = () =>
-      fresh < waiting && (old === order.size || before(readColumn(pending, fresh), order.slotAt(old)));
+      fresh < waiting && (old === order.size || before(readColumnValue(pending, fresh), order.slotAt(old)));
     while (kept > bounds.lines || bytes > bounds.bytes) {
-      const slot = isFresh() ? readColumn(pending, fresh++) : order.slotAt(old++);
+      const slot = isFresh() ? readColumnValue(pending, fresh++) : order.slotAt(old++);
       levels.dropped(slot);
       kept -= 1;
-      bytes -= readColumn(length, slot);
+      bytes -= readColumnValue(length, slot);
       chunks.free(slot);
       seq[slot] = 0;
       freeSlots[free++] = slot;
     }
-    if (kept > 0) levels.oldest(isFresh() ? readColumn(pending, fresh) : order.slotAt(old));
+    if (kept > 0) levels.oldest(isFresh() ? readColumnValue(pending, fresh) : order.slotAt(old));
     order.drop(old);
     evicted += old + fresh;
     keptBytes = bytes;
@@ -124,7 +124,7 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
     let count = 0;
     for (let position = 0; position < order.size; position += 1) {
       const slot = order.slotAt(position);
-      if (readColumn(seq, slot) > since) all[count++] = slot;
+      if (readColumnValue(seq, slot) > since) all[count++] = slot;
     }
     return all.slice(0, count);
   };
@@ -139,15 +139,15 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
     },
     slotAt: order.slotAt,
     positionOf: (line) => (contains(line) ? order.search((slot) => before(slot, line.slot)) : null),
-    positionAt: (moment) => order.search((slot) => readColumn(entryMs, slot) < moment),
-    idOf: (slot) => ({ slot, seq: readColumn(seq, slot) }),
+    positionAt: (moment) => order.search((slot) => readColumnValue(entryMs, slot) < moment),
+    idOf: (slot) => ({ slot, seq: readColumnValue(seq, slot) }),
     contains,
-    ms: (slot) => readColumn(ms, slot),
-    ns: (slot) => readColumn(ns, slot),
-    source: (slot) => readColumn(source, slot),
-    kind: (slot) => lineKinds[readColumn(kind, slot)] ?? 'out',
-    cut: (slot) => readColumn(cut, slot),
-    continues: (slot) => readColumn(continues, slot) === 1,
+    ms: (slot) => readColumnValue(ms, slot),
+    ns: (slot) => readColumnValue(ns, slot),
+    source: (slot) => readColumnValue(source, slot),
+    kind: (slot) => lineKinds[readColumnValue(kind, slot)] ?? 'out',
+    cut: (slot) => readColumnValue(cut, slot),
+    continues: (slot) => readColumnValue(continues, slot) === 1,
     level: levels.of,
     bytes: chunks.bytes,
     text: chunks.text,

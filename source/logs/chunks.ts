@@ -1,4 +1,4 @@
-import { type LogColumns, readColumn } from './buffer-columns.ts';
+import { type LogColumns, readColumnValue } from './buffer-columns.ts';
 
 /** The chunk size, which also limits a text's length. It is many times the longest line, so little space is wasted. */
 export const chunkBytes = 1024 * 1024;
@@ -7,7 +7,7 @@ export const chunkBytes = 1024 * 1024;
 const slack = 2;
 
 /** Stores line texts in shared memory chunks. A chunk is reused once all its lines have been evicted. */
-export type TextChunks = {
+export type ChunkedTextStore = {
   /** All allocated chunks. The list never shrinks. */
   readonly all: readonly SharedArrayBuffer[];
   /** Copies in a slot's text, at most `chunkBytes`. The caller sets the slot's seq afterwards. */
@@ -23,7 +23,7 @@ export type TextChunks = {
  * Lines are evicted by timestamp but stored in arrival order, so chunks can become fragmented. When the chunks take
  * more than 1.2 times the size of their texts, the sparse ones are compacted.
  */
-export function createTextChunks({ chunk, offset, length, seq }: LogColumns): TextChunks {
+export function createChunkedTextStore({ chunk, offset, length, seq }: LogColumns): ChunkedTextStore {
   const all: SharedArrayBuffer[] = [];
   const buffers: Buffer[] = [];
   const lines: number[] = [];
@@ -58,10 +58,10 @@ export function createTextChunks({ chunk, offset, length, seq }: LogColumns): Te
     else unused.push(index);
   };
   const move = (slot: number) => {
-    const size = readColumn(length, slot);
+    const size = readColumnValue(length, slot);
     if (!fits(size)) startChunk();
-    const from = readColumn(chunk, slot);
-    const start = readColumn(offset, slot);
+    const from = readColumnValue(chunk, slot);
+    const start = readColumnValue(offset, slot);
     buffers[from]?.copy(buffers[current] as Buffer, filled, start, start + size);
     Atomics.store(offset, slot, -1);
     Atomics.store(chunk, slot, current);
@@ -74,7 +74,7 @@ export function createTextChunks({ chunk, offset, length, seq }: LogColumns): Te
     bytesSinceCompaction = 0;
     const sparse = bytes.map((size, index) => index !== current && size < 0.8 * chunkBytes);
     for (let slot = 0; slot < seq.length; slot += 1)
-      if (readColumn(seq, slot) !== 0 && sparse[readColumn(chunk, slot)] === true) move(slot);
+      if (readColumnValue(seq, slot) !== 0 && sparse[readColumnValue(chunk, slot)] === true) move(slot);
   };
   const isFragmented = () =>
     (all.length - unused.length - slack) * chunkBytes > 1.2 * kept &&
@@ -94,14 +94,18 @@ export function createTextChunks({ chunk, offset, length, seq }: LogColumns): Te
       bytesSinceCompaction += size;
       count(current, 1, size);
     },
-    free: (slot) => forget(readColumn(chunk, slot), readColumn(length, slot)),
+    free: (slot) => forget(readColumnValue(chunk, slot), readColumnValue(length, slot)),
     bytes(slot) {
-      const start = readColumn(offset, slot);
-      return (buffers[readColumn(chunk, slot)] as Buffer).subarray(start, start + readColumn(length, slot));
+      const start = readColumnValue(offset, slot);
+      return (buffers[readColumnValue(chunk, slot)] as Buffer).subarray(start, start + readColumnValue(length, slot));
     },
     text(slot) {
-      const start = readColumn(offset, slot);
-      return (buffers[readColumn(chunk, slot)] as Buffer).toString('utf8', start, start + readColumn(length, slot));
+      const start = readColumnValue(offset, slot);
+      return (buffers[readColumnValue(chunk, slot)] as Buffer).toString(
+        'utf8',
+        start,
+        start + readColumnValue(length, slot),
+      );
     },
     clear() {
       lines.fill(0);

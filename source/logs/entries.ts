@@ -18,7 +18,7 @@ type Mode = 'any' | 'frames' | 'traced' | 'go';
  * traces, and PostgreSQL's DETAIL and similar lines. The tracker returns `at` itself for an entry's first line,
  * otherwise the timestamp of that first line. Use one tracker per stream (stdout or stderr of one container).
  */
-export function createEntryTracker(): (text: Uint8Array, at: LogTimestamp) => LogTimestamp {
+export function createMultilineEntryTracker(): (text: Uint8Array, at: LogTimestamp) => LogTimestamp {
   const head = new Uint8Array(inspectedBytes);
   let headLength = 0;
   let entry: LogTimestamp | null = null;

@@ -2,7 +2,7 @@
  * Receives one engine message: a timestamp followed by a line or part of a line. The bytes are valid only during the
  * call. `skipped` is the number of bytes truncated from the end.
  */
-export type EngineMessageCallback = (
+export type LogMessageCallback = (
   kind: 'out' | 'err',
   bytes: Uint8Array,
   from: number,
@@ -28,7 +28,7 @@ const maxValidLength = 16 * 1024 * 1024;
  * errors), three zero bytes and the length, followed by the payload (docs.docker.com/reference/api/engine,
  * ContainerAttach, "Stream format"). Chunks may end anywhere. A frame within one chunk, the common case, is not copied.
  */
-export function createFrameReader(message: EngineMessageCallback): FrameReader {
+export function createFrameReader(message: LogMessageCallback): FrameReader {
   let carry = new Uint8Array(1024);
   /** Bytes of the incomplete frame in `carry`, including its header. */
   let carryLength = 0;

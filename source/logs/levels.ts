@@ -14,7 +14,7 @@ const levelsByName = new Map(logLevels.flatMap((level) => namesByLevel[level].sp
 const redisMarks: Readonly<Record<string, LogLevel>> = { '.': 'debug', '-': 'info', '*': 'notice', '#': 'warning' };
 const klogLetters: Readonly<Record<string, LogLevel>> = { I: 'info', W: 'warning', E: 'error', F: 'fatal' };
 /** JSON keys that hold a log level. */
-export const levelKeys: ReadonlySet<string> = new Set(
+export const jsonLevelKeys: ReadonlySet<string> = new Set(
   'level severity lvl levelname loglevel log_level log.level Level Severity @level @l'.split(' '),
 );
 
@@ -79,7 +79,7 @@ function levelOfName(name: string | undefined): LogLevel | null {
 function levelOfJson(text: string): LogLevel | null {
   let level: LogLevel | null = null;
   forEachJsonPair(text.length > jsonLength ? text.slice(0, jsonLength) : text, (key, from, to) => {
-    if (!levelKeys.has(key)) return false;
+    if (!jsonLevelKeys.has(key)) return false;
     level = parseJsonLevelValue(jsonValueText(text, from, to));
     return true;
   });

@@ -1,4 +1,4 @@
-import { readColumn, type SlotComparator } from './buffer-columns.ts';
+import { readColumnValue, type SlotComparator } from './buffer-columns.ts';
 
 /** Sorts the first `count` slots in place. */
 export type SlotSorter = (slots: Int32Array, count: number) => void;
@@ -15,7 +15,7 @@ export function createSlotSorter(capacity: number, before: SlotComparator): Slot
   const findRuns = (slots: Int32Array, count: number) => {
     let runs = 0;
     for (let index = 1; index < count; index += 1)
-      if (before(readColumn(slots, index), readColumn(slots, index - 1))) ends[runs++] = index;
+      if (before(readColumnValue(slots, index), readColumnValue(slots, index - 1))) ends[runs++] = index;
     ends[runs++] = count;
     return runs;
   };
@@ -23,8 +23,9 @@ export function createSlotSorter(capacity: number, before: SlotComparator): Slot
     let left = start;
     let right = middle;
     for (let target = start; target < end; target += 1) {
-      const takeLeft = left < middle && (right === end || !before(readColumn(from, right), readColumn(from, left)));
-      to[target] = takeLeft ? readColumn(from, left++) : readColumn(from, right++);
+      const takeLeft =
+        left < middle && (right === end || !before(readColumnValue(from, right), readColumnValue(from, left)));
+      to[target] = takeLeft ? readColumnValue(from, left++) : readColumnValue(from, right++);
     }
   };
 
@@ -37,8 +38,8 @@ export function createSlotSorter(capacity: number, before: SlotComparator): Slot
       let start = 0;
       let merged = 0;
       for (let run = 0; run < runs; run += 2) {
-        const middle = readColumn(ends, run);
-        const end = run + 1 < runs ? readColumn(ends, run + 1) : middle;
+        const middle = readColumnValue(ends, run);
+        const end = run + 1 < runs ? readColumnValue(ends, run + 1) : middle;
         merge(from, to, start, middle, end);
         ends[merged++] = end;
         start = end;

@@ -1,7 +1,7 @@
-import { readColumn, type SlotComparator } from './buffer-columns.ts';
+import { readColumnValue, type SlotComparator } from './buffer-columns.ts';
 
 /** The buffer's slots, sorted by the order of their lines. */
-export type SlotOrder = {
+export type SortedSlots = {
   readonly size: number;
   slotAt(position: number): number;
   /** Binary search: returns the first position for which `left` is false. It must be false for all later positions too. */
@@ -14,7 +14,7 @@ export type SlotOrder = {
 };
 
 /** Keeps the slots in a window that slides through an array of twice the capacity and moves back when it hits the end. */
-export function createSlotOrder(capacity: number, before: SlotComparator): SlotOrder {
+export function createSortedSlots(capacity: number, before: SlotComparator): SortedSlots {
   const slots = new Int32Array(Math.max(2 * capacity, 1024));
   let start = 0;
   let end = 0;
@@ -22,13 +22,13 @@ export function createSlotOrder(capacity: number, before: SlotComparator): SlotO
     get size() {
       return end - start;
     },
-    slotAt: (position) => readColumn(slots, start + position),
+    slotAt: (position) => readColumnValue(slots, start + position),
     search(left) {
       let low = start;
       let high = end;
       while (low < high) {
         const middle = (low + high) >>> 1;
-        if (left(readColumn(slots, middle))) low = middle + 1;
+        if (left(readColumnValue(slots, middle))) low = middle + 1;
         else high = middle;
       }
       return low - start;
@@ -47,8 +47,9 @@ export function createSlotOrder(capacity: number, before: SlotComparator): SlotO
       let target = end + added;
       end += sorted.length;
       while (added >= 0) {
-        const slot = readColumn(sorted, added);
-        while (kept >= start && before(slot, readColumn(slots, kept))) slots[target--] = readColumn(slots, kept--);
+        const slot = readColumnValue(sorted, added);
+        while (kept >= start && before(slot, readColumnValue(slots, kept)))
+          slots[target--] = readColumnValue(slots, kept--);
         slots[target--] = slot;
         added -= 1;
       }

@@ -1,4 +1,4 @@
-import { levelKeys, parseJsonLevelValue, parseLogLevel } from './levels.ts';
+import { jsonLevelKeys, parseJsonLevelValue, parseLogLevel } from './levels.ts';
 import { forEachJsonPair, jsonValueText } from './scan-json.ts';
 import type { LogLevel } from './types.ts';
 
@@ -38,7 +38,7 @@ function parseJsonObjectLine(text: string): ParsedLogLine | null {
   let level: LogLevel | null = null;
   let numbered = false;
   const whole = forEachJsonPair(text, (key, from, to) => {
-    if (levelKeys.has(key)) {
+    if (jsonLevelKeys.has(key)) {
       const found = parseJsonLevelValue(jsonValueText(text, from, to));
       level ??= found;
       numbered ||= text.charCodeAt(from) !== 0x22;

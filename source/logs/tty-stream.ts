@@ -1,4 +1,4 @@
-import type { EngineMessageCallback } from './frames.ts';
+import type { LogMessageCallback } from './frames.ts';
 import { createTimestampReader } from './timestamp.ts';
 
 /** Docker splits longer lines into parts of this many bytes (moby daemon/logger/copier.go, defaultBufSize). */
@@ -14,7 +14,7 @@ const lastFractionDigit = 28;
  * engines send each message in its own chunk. In a flood, chunks can start anywhere, even at a time that the program
  * itself logged, but that rarely has nine digits and is older than the engine's preceding timestamp.
  */
-export function createTtyStreamReader(message: EngineMessageCallback): { push(chunk: Uint8Array): void; end(): void } {
+export function createTtyStreamReader(message: LogMessageCallback): { push(chunk: Uint8Array): void; end(): void } {
   const stamp = createTimestampReader();
   const carry = new Uint8Array(dockerLogMessageBytes + maxTimestampLength);
   let carryLength = 0;

@@ -5,7 +5,7 @@ import type { Incident } from '../stack/incidents.ts';
 import type { DrillReport, DrillVerdict } from '../systems/kit/drills/types.ts';
 import { systemByName } from '../systems/systems.ts';
 import type { MetricFamily, MetricLabels, MetricSample } from './exposition.ts';
-import { createGauge, labelledClustersOf } from './gauges.ts';
+import { clustersWithMetricLabels, createGauge } from './gauges.ts';
 
 /** Fixed label values. A cause's own text contains member names and would create an unbounded number of series. */
 const faultByCode: Readonly<Record<string, string>> = {
@@ -72,7 +72,7 @@ export function createMetricCounters(): MetricCounters {
     observe({ report, incidents }, at) {
       for (const labels of before.down) unwritable.add(labels, Math.round(at - before.at) / 1_000);
       const down: MetricLabels[] = [];
-      for (const { labels, report: own } of labelledClustersOf(report)) {
+      for (const { labels, report: own } of clustersWithMetricLabels(report)) {
         initSystemSeries(labels.system);
         if (isWriteTarget(labels.system)) unwritable.add(labels, 0);
         if (isWritable(labels.system, own) === false) down.push(labels);

@@ -3,7 +3,7 @@ import type { SystemName as Name } from '../base/topology.ts';
 import type { StackView } from '../monitor/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import { isWritable } from '../stack/components.ts';
-import type { Report, RowReading } from '../stack/report.ts';
+import type { MemberRowBase, Report } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -15,7 +15,7 @@ type Cluster = {
   readonly report: SystemTypes['report'];
 };
 
-export const labelledClustersOf = (stack: Report): readonly Cluster[] =>
+export const clustersWithMetricLabels = (stack: Report): readonly Cluster[] =>
   systemNames.flatMap((system) =>
     clustersIn(stack, system).map(({ name: cluster, report }) => ({
       labels: { system, cluster },
@@ -32,12 +32,12 @@ const verdictLegend = Object.entries(levelRanks)
   .map(([level, rank]) => `${rank} ${level}`)
   .join(', ');
 
-export function stackGaugesOf(view: Pick<StackView, 'report' | 'snapshot'>): readonly MetricFamily[] {
+export function buildStackGauges(view: Pick<StackView, 'report' | 'snapshot'>): readonly MetricFamily[] {
   const { report: stack, snapshot } = view;
-  const clusters = labelledClustersOf(stack);
+  const clusters = clustersWithMetricLabels(stack);
   const perCluster = (read: (cluster: Cluster) => MetricSample[1]) =>
     clusters.map((cluster): MetricSample => [cluster.labels, read(cluster)]);
-  const perMember = (read: (row: RowReading, cluster: Cluster) => MetricSample[1]) =>
+  const perMember = (read: (row: MemberRowBase, cluster: Cluster) => MetricSample[1]) =>
     clusters.flatMap((cluster) =>
       cluster.report.members.map((row): MetricSample => [{ ...cluster.labels, member: row.name }, read(row, cluster)]),
     );

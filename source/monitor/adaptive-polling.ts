@@ -3,7 +3,7 @@ import type { Report } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { metricKinds, trackedMetrics } from './tracked-metrics.ts';
+import { metricRowKinds, trackedMetrics } from './tracked-metrics.ts';
 
 const fastIntervalMs = 150;
 /** Fast polling lasts this long after the last sign of a problem, unless the stack recovers sooner. */
@@ -63,7 +63,7 @@ export function createAdaptivePolling() {
 /** Report fields that change on every poll: timestamps, metrics and counters. */
 const volatileFields: ReadonlySet<string> = new Set([
   ...['at', 'ageMs', 'uptimeMs', 'unwrittenMs'],
-  ...metricKinds.flatMap((kind) => trackedMetrics[kind].map(({ field }) => field)),
+  ...metricRowKinds.flatMap((kind) => trackedMetrics[kind].map(({ field }) => field)),
   ...Object.values<System>(systems).flatMap(({ counters = [] }) => counters),
 ]);
 

@@ -1,12 +1,12 @@
 import { toProblem } from '../base/errors.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../engine/types.ts';
-import type { EngineView } from '../stack/snapshot.ts';
+import type { EngineConnectionStatus } from '../stack/snapshot.ts';
 import { applyContainerEvent, sigkillToDieEvent } from './engine-times.ts';
 
 /** The engine's containers, kept up to date from its event stream. */
 export type EngineWatch = {
   readonly engine: Engine | null;
-  readonly view: EngineView;
+  readonly view: EngineConnectionStatus;
   readonly details: readonly ContainerDetails[];
   /** Retries the inspection of containers that could not be inspected when they changed. */
   resync(): Promise<void>;
@@ -43,7 +43,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
   const dying = new Set<string>();
   let engine: Engine | null = null;
   let details: readonly ContainerDetails[] = [];
-  let view: EngineView = { state: 'reconnecting', version: null, since: now(), problem: null };
+  let view: EngineConnectionStatus = { state: 'reconnecting', version: null, since: now(), problem: null };
   let failures = 0;
   let pingNow = () => {};
 

@@ -7,7 +7,7 @@ import { buildRecordBySystem } from '../systems/by-system.ts';
 import type { MembersBySystem } from '../systems/systems.ts';
 
 /** Restricts a snapshot to one cluster. An unknown name yields a usage problem that lists the existing clusters. */
-export function focusOnCluster(cluster: string | null | undefined, snapshot: Snapshot): Snapshot {
+export function selectClusterInSnapshot(cluster: string | null | undefined, snapshot: Snapshot): Snapshot {
   if (cluster == null || snapshot.stack === '') return snapshot;
   const only = narrowSnapshotToCluster(snapshot, cluster);
   if (only !== null) return only;

@@ -18,7 +18,7 @@ export type HeartbeatOptions = {
 };
 
 /** Keeps the heartbeat writer pointed at the current members. */
-export function createHeartbeat(
+export function createHeartbeatController(
   options: HeartbeatOptions | null,
   emit: (result: EventInput) => void,
   tunnelProblemOf: TunnelProblemCheck,

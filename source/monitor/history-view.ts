@@ -1,7 +1,7 @@
 import type { GraphSpan, MetricGraph, MetricHistory } from './types.ts';
 
 /** The duration of one sparkline point; 60 points cover five minutes. */
-export const bucketMs = 5_000;
+export const sparklinePointMs = 5_000;
 const bucketSeconds = 5;
 const keptBuckets = 120;
 

@@ -1,7 +1,7 @@
 import type { Report } from '../stack/report.ts';
 import { createMetricSeries, createTimeGrid, type MetricSeries, meanOfSlots, seriesByteSize } from './history-rings.ts';
 import { createHistoryView } from './history-view.ts';
-import { forEachMetricRow, type MetricKind, metricKinds, trackedMetrics } from './tracked-metrics.ts';
+import { forEachMetricRow, type MetricRowKind, metricRowKinds, trackedMetrics } from './tracked-metrics.ts';
 
 const tierOf = { 1: 0, 10: 1, 60: 2 } as const;
 
@@ -12,12 +12,12 @@ const keptSeconds = 86_400;
 const maxRemovedOwners = 100;
 
 /** Maps a metric key to its kind and index; e.g. `tps` in `tps:patroni1` is Patroni's first metric. */
-const metricLocations: ReadonlyMap<string, { readonly kind: MetricKind; readonly index: number }> = new Map(
-  metricKinds.flatMap((kind) => trackedMetrics[kind].map(({ key }, index) => [key, { kind, index }] as const)),
+const metricLocations: ReadonlyMap<string, { readonly kind: MetricRowKind; readonly index: number }> = new Map(
+  metricRowKinds.flatMap((kind) => trackedMetrics[kind].map(({ key }, index) => [key, { kind, index }] as const)),
 );
 
 /** Creates a bounded history of metric averages. A value covers the time since the previous poll, `intervalMs` ago. */
-export function createHistory(intervalMs = 1_000) {
+export function createMetricHistory(intervalMs = 1_000) {
   const grid = createTimeGrid();
   const owners = new Map<string, Owner>();
   let prunedInMinute = 0;

@@ -7,7 +7,7 @@ export const mergeDiscovery = (before: DiscoveredStack | null, found: Discovered
   before === null ? found : keepOldAddresses(before, keepMissingMembers(before, found));
 
 /** Updates the container states without a new discovery. Returns the same object if nothing has changed. */
-export function withContainerStates(known: DiscoveredStack, details: readonly ContainerDetails[]): DiscoveredStack {
+export function updateContainerStates(known: DiscoveredStack, details: readonly ContainerDetails[]): DiscoveredStack {
   const byId = new Map(details.map(({ container }) => [container.id, container]));
   let changed = false;
   const containers = known.topology.containers.map((before) => {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { countdown } from '../base/countdown.ts';
+import { startCountdown } from '../base/countdown.ts';
 import { toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
 import { latencyMultiplier, timeoutMultiplier } from '../base/timeout-multiplier.ts';
@@ -17,16 +17,16 @@ import { createDeferredCall } from './deferred-call.ts';
 import { createShutdownTracker } from './engine-times.ts';
 import { watchEngine } from './engine-watch.ts';
 import { createEventLog } from './event-log.ts';
-import { focusOnCluster, restrictAccessToCluster } from './focus.ts';
-import { createHeartbeat } from './heartbeat.ts';
-import { createHistory } from './history.ts';
+import { restrictAccessToCluster, selectClusterInSnapshot } from './focus.ts';
+import { createHeartbeatController } from './heartbeat.ts';
+import { createMetricHistory } from './history.ts';
 import { createMemberPollers, isContainerUp } from './members/members.ts';
 import { createTunnelProblemCheck } from './members/tunnel-problem.ts';
-import { mergeDiscovery, withContainerStates } from './merge-discovery.ts';
+import { mergeDiscovery, updateContainerStates } from './merge-discovery.ts';
 import { createPollScheduler } from './poll-scheduler.ts';
 import { createPushReceiver } from './pushes.ts';
 import { createSnapshotHistory } from './recording/snapshot-history.ts';
-import { requestTimesOf } from './request-times.ts';
+import { createRequestTimeLookup } from './request-times.ts';
 import { createResourceUsageTracker } from './resource-usage.ts';
 import { createStore } from './store.ts';
 import { createStrandedClientTracker } from './stranded.ts';
@@ -39,7 +39,7 @@ const lateMs = 100;
 export function createMonitor(options: MonitorOptions): Monitor {
   const { connect, discover, openProbe, loadSubscriptions = null, intervalMs, timeoutMs, now } = options;
   const store = createStore();
-  const history = createHistory(intervalMs);
+  const history = createMetricHistory(intervalMs);
   const log = createEventLog();
   const past = createSnapshotHistory();
   const scheduler = createPollScheduler(intervalMs, (quick) => void pollRound(quick));
@@ -54,7 +54,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     now,
   );
   const tunnelProblemOf = createTunnelProblemCheck(() => ({ view: watch?.view, containers }));
-  const heartbeat = createHeartbeat(options.heartbeat ?? null, addEvent, tunnelProblemOf);
+  const heartbeat = createHeartbeatController(options.heartbeat ?? null, addEvent, tunnelProblemOf);
   const members = createMemberPollers(openProbe, timeoutMs, now, tunnelProblemOf);
   const usage = createResourceUsageTracker(now);
   const shutdowns = createShutdownTracker();
@@ -89,7 +89,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   function rediscover(events: readonly EngineEvent[]): void {
     const { details = [], view } = watch ?? {};
     const updated =
-      view?.state === 'connected' && discovered !== null ? withContainerStates(discovered, details) : discovered;
+      view?.state === 'connected' && discovered !== null ? updateContainerStates(discovered, details) : discovered;
     if (updated !== null && updated !== discovered) {
       setDiscovered(updated);
       if (events.some(({ name }) => containers.has(name))) startFastPolling();
@@ -123,7 +123,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
 
   /** Applies a discovery result, merged with the current container states, which may be newer. */
   function applyDiscovery(found: DiscoveredStack): void {
-    setDiscovered(withContainerStates(mergeDiscovery(discovered, found), watch?.details ?? []));
+    setDiscovered(updateContainerStates(mergeDiscovery(discovered, found), watch?.details ?? []));
     const { topology, access } = discovered ?? found;
     usage.keepOnly(new Set(topology.containers.map(({ id }) => id)));
     members.update(access);
@@ -160,13 +160,13 @@ export function createMonitor(options: MonitorOptions): Monitor {
   function publish(events: readonly EngineEvent[], quick = false): void {
     if (watch === null) return; // already stopped
     const at = now();
-    const current = focusOnCluster(options.cluster, snapshot(at));
+    const current = selectClusterInSnapshot(options.cluster, snapshot(at));
     const report = assessSnapshot(current);
     const known = log.events;
     if (settled) {
       const changes = eventsBetween(previous, report, at);
       const attributed = changes.events.map((event) => attributeContainerEvent(event, events));
-      log.add(attributed, at, requestTimesOf(current));
+      log.add(attributed, at, createRequestTimeLookup(current));
       previous = changes.known;
       heartbeat.updateTargets(report);
       scheduler.onReport(report);
@@ -185,7 +185,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   function scheduleAging(at: number): void {
     cancelAging();
     const change = started ? members.nextChange(at, intervalMs * timeoutMultiplier()) : null;
-    cancelAging = change === null ? () => {} : countdown(change - at, () => publish([]));
+    cancelAging = change === null ? () => {} : startCountdown(change - at, () => publish([]));
   }
 
   /** Polls every member once, and publishes when all have responded or the round times out. */

@@ -13,7 +13,7 @@ const settleMs = 2_000;
  * Returns, per source, when the oldest response behind its state was requested, in epoch ms. Pushed data counts as
  * current. Engine events override inspected container state, unless none came recently or the stream was lost.
  */
-export function requestTimesOf(snapshot: Snapshot): RequestTimeLookup {
+export function createRequestTimeLookup(snapshot: Snapshot): RequestTimeLookup {
   const requestedAt = ({ status, at, tookMs }: Reading<unknown>): readonly number[] =>
     status === 'ok' && at !== null ? [at - (tookMs ?? 0)] : [];
   const { engine } = snapshot;

@@ -4,7 +4,7 @@ import { toProblem } from '../base/errors.ts';
 import type { EventCode, EventInput } from '../base/events.ts';
 import { displayName } from '../base/replicas.ts';
 import type { SystemName as Name } from '../base/topology.ts';
-import { withReplicaNames } from '../engine/replicas.ts';
+import { assignReplicaNames } from '../engine/replicas.ts';
 import type { DiscoveredStack, MemberAccess } from '../engine/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
@@ -212,7 +212,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
       const { details = [], discovered } = getState();
       // Skip members and proxies: connections from them are better identified by the name that the client reports.
       const members = new Set(discovered?.topology.members.map(({ container }) => container));
-      const clients = withReplicaNames(details)
+      const clients = assignReplicaNames(details)
         .filter(({ container }) => container.project === discovered?.topology.stack && !members.has(container.name))
         .flatMap(({ container, networks }) =>
           networks.flatMap(({ address }) => (address === null ? [] : [[address, displayName(container)]])),

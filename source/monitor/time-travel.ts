@@ -1,6 +1,6 @@
 import type { StackEvent } from '../base/events.ts';
 import { assessSnapshot } from '../stack/assess.ts';
-import { type Incident, incidentsOf } from '../stack/incidents.ts';
+import { deriveIncidents, type Incident } from '../stack/incidents.ts';
 import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './time-steps.ts';
 import type { Monitor, StackView, TimeTravel } from './types.ts';
 
@@ -67,7 +67,7 @@ function incidentsUntil(at: number, incidents: readonly Incident[], events: read
   const begun = incidents.filter(({ from }) => from <= at);
   const isOver = ({ to }: Incident): boolean => to !== null && to <= at;
   if (begun.every(isOver)) return begun;
-  const rebuilt = incidentsOf(events);
+  const rebuilt = deriveIncidents(events);
   // An incident whose first events have been evicted from the log cannot be rebuilt.
   return begun.flatMap((known) => (isOver(known) ? known : (rebuilt.find(({ id }) => id === known.id) ?? [])));
 }

@@ -8,8 +8,8 @@ type Rows = { readonly containers: ContainerRow } & {
   readonly [Kind in SystemName]: ReportsBySystem[Kind]['members'][number];
 };
 /** The kind of row that a metric belongs to: containers, or the members of one system. */
-export type MetricKind = keyof Rows;
-type MetricsByKind = { readonly [Kind in MetricKind]: readonly RowMetric<Rows[Kind]>[] };
+export type MetricRowKind = keyof Rows;
+type MetricsByKind = { readonly [Kind in MetricRowKind]: readonly RowMetric<Rows[Kind]>[] };
 
 const containers: MetricsByKind['containers'] = [
   rowMetric('cpuPercent', { key: 'cpu', label: 'cpu', unit: 'percent', minScale: 10 }),
@@ -24,7 +24,7 @@ export const trackedMetrics = {
   ...Object.fromEntries(Object.entries(systems).map(([name, system]) => [name, system.metrics])),
 } as MetricsByKind;
 
-export const metricKinds = Object.keys(trackedMetrics) as readonly MetricKind[];
+export const metricRowKinds = Object.keys(trackedMetrics) as readonly MetricRowKind[];
 
 /** Returns the key for a row's metrics: its name, or its ID for a container without a name. */
 export const metricOwnerOf = (row: { readonly name: string; readonly id?: string }): string =>
@@ -33,18 +33,18 @@ export const metricOwnerOf = (row: { readonly name: string; readonly id?: string
 /** Calls `visit` for each row of a report, with a function that reads the row's metrics by their index in the list. */
 export function forEachMetricRow(
   report: Report,
-  visit: (kind: MetricKind, owner: string, read: (metricIndex: number) => number | null) => void,
+  visit: (kind: MetricRowKind, owner: string, read: (metricIndex: number) => number | null) => void,
 ): void {
-  const visitRows = <Kind extends MetricKind>(kind: Kind, rows: readonly (Rows[Kind] & { name: string })[]) => {
+  const visitRows = <Kind extends MetricRowKind>(kind: Kind, rows: readonly (Rows[Kind] & { name: string })[]) => {
     const list = trackedMetrics[kind];
     for (const row of rows) visit(kind, metricOwnerOf(row), (metricIndex) => list[metricIndex]?.read(row) ?? null);
   };
   visitRows('containers', report.containers);
-  for (const kind of metricKinds) if (kind !== 'containers') visitRows(kind, membersIn(report, kind));
+  for (const kind of metricRowKinds) if (kind !== 'containers') visitRows(kind, membersIn(report, kind));
 }
 
 /** Returns one owner's metric values from a report, in list order. Empty if the report has no such row. */
-export function metricValuesOf(report: Report, ownerKind: MetricKind, owner: string): readonly (number | null)[] {
+export function metricValuesOf(report: Report, ownerKind: MetricRowKind, owner: string): readonly (number | null)[] {
   let found: readonly (number | null)[] = [];
   forEachMetricRow(report, (kind, name, read) => {
     if (kind === ownerKind && name === owner) found = trackedMetrics[kind].map((_, index) => read(index));

@@ -1,5 +1,5 @@
 import { uptime } from 'node:os';
-import { findMemberByAddress, hostOf } from '../base/members.ts';
+import { findMemberByAddress, hostOfAddress } from '../base/members.ts';
 import type { Engine, MemberAccess } from '../engine/types.ts';
 import {
   accessForPeer,
@@ -9,12 +9,12 @@ import {
   programsBySession,
 } from '../monitor/clients/names.ts';
 import { createLocalProgramFinder } from '../monitor/clients/programs.ts';
-import type { MemberConnections } from '../systems/kit/connection-strings.ts';
+import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
 import type { Session } from '../systems/kit/sessions.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
-export type SessionContext = MemberConnections & { readonly engine: Pick<Engine, 'peers'> };
+export type SessionContext = ConnectionStringInput & { readonly engine: Pick<Engine, 'peers'> };
 
 /** Names the clients of one member: by container, otherwise by local program, otherwise by address. */
 export function createClientNamer(memberAccess: MemberAccess) {
@@ -51,9 +51,11 @@ export function createClientNamer(memberAccess: MemberAccess) {
       const own = ownAddresses();
       const byAddress = containersByAddress(containers);
       const peers = await engine.peers({ id: details.container.id, pid: details.pid });
-      const others = peers.map(hostOf).filter((host) => !own.has(host) && findMemberByAddress(backends, host) === null);
+      const others = peers
+        .map(hostOfAddress)
+        .filter((host) => !own.has(host) && findMemberByAddress(backends, host) === null);
       const here = await programs((peer) =>
-        own.has(hostOf(peer))
+        own.has(hostOfAddress(peer))
           ? details.ports.some(({ hostPort }) => peer.endsWith(`:${hostPort}`))
           : accessForPeer([memberAccess], peer, own) !== undefined,
       );

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
-import { roleName } from '../base/format.ts';
+import { roleDisplayName } from '../base/format.ts';
 import type { Member } from '../base/topology.ts';
 import type { MemberAccess } from '../engine/types.ts';
 import { createStore } from '../monitor/store.ts';
@@ -31,7 +31,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
   let discovered: SessionContext | null = null;
 
   async function watch(view: SessionView, isPaused: () => boolean, signal: AbortSignal): Promise<void> {
-    const { mergeSessionData, unnamedClientAddresses } = await import('./views.ts');
+    const { mergeSessionData, unnamedClientsFingerprint } = await import('./views.ts');
     const opened: OpenSources = new Map();
     const close = (): void => {
       for (const { source } of opened.values()) source.close();
@@ -59,7 +59,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
         answers.flatMap((answer) => (answer.status === 'rejected' ? [toProblem(answer.reason).message] : [])),
       );
       const running = report()?.containers.filter(({ state }) => state === 'running');
-      const fingerprint = `${running?.map(({ name }) => name)} ${unnamedClientAddresses(state)}`;
+      const fingerprint = `${running?.map(({ name }) => name)} ${unnamedClientsFingerprint(state)}`;
       const mayHaveChanged = state.readFailures.length > 0 || fingerprint !== discoveredFingerprint;
       if (mayHaveChanged && performance.now() - discoveredAt >= rediscoverEveryMs) {
         discoveredFingerprint = fingerprint;
@@ -132,6 +132,7 @@ function describeMember({ system, name }: Member, report: Report | null): Omit<R
     system,
     member: name,
     isLeader: report !== null && clustersIn(report, system).some((cluster) => leader?.(cluster.report) === name),
-    role: writes?.backend === undefined ? roleName(row !== undefined && 'role' in row ? row.role : null) : 'proxy',
+    role:
+      writes?.backend === undefined ? roleDisplayName(row !== undefined && 'role' in row ? row.role : null) : 'proxy',
   };
 }

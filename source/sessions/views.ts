@@ -136,7 +136,7 @@ export const mergeSessionData = (
 });
 
 /** Returns the client addresses that have no name. Each may belong to a container started since the last discovery. */
-export const unnamedClientAddresses = ({ rows, connectionGroups = [], slow = [] }: SessionsState): string =>
+export const unnamedClientsFingerprint = ({ rows, connectionGroups = [], slow = [] }: SessionsState): string =>
   [...new Set([...rows, ...connectionGroups, ...slow].map(({ client }) => client))]
     .filter((client) => isIP(client) > 0)
     .sort()

@@ -7,11 +7,11 @@ import type { Cluster } from '../systems/kit/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
 import { type ReportsBySystem, systems } from '../systems/systems.ts';
 import { assessContainers } from './container-rules.ts';
-import { hostReasons, withHosts } from './hosts.ts';
+import { addHostRows, hostReasons } from './hosts.ts';
 import type { ClusterReport, Reason, Report } from './report.ts';
 import type { Snapshot, UnhealedFault } from './snapshot.ts';
 import { strandedReasons } from './stranded.ts';
-import { isSnapshotStale, verdictOf } from './verdict.ts';
+import { isSnapshotStale, overallVerdict } from './verdict.ts';
 
 /** Builds the rows, and the verdicts of each system and the whole stack. It is pure: its only clock is `snapshot.at`. */
 export function assessSnapshot(snapshot: Snapshot): Report {
@@ -36,7 +36,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     at: new Date(snapshot.at).toISOString(),
     stack: snapshot.stack,
     profile: snapshot.profile,
-    verdict: verdictOf(snapshot, [
+    verdict: overallVerdict(snapshot, [
       ...hostReasons(snapshot),
       ...reasons,
       ...containers.reasons,
@@ -50,7 +50,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ...(several.length === 0 ? {} : { clusters: clusterReports }),
     ...buildRecordBySystem<ReportsBySystem>((name) => withUnknownIfStale(assessed.get(name)?.[0]?.assessment, isStale)),
   };
-  return withHosts(result, snapshot);
+  return addHostRows(result, snapshot);
 }
 
 const unhealedReasons = ({ unhealed = [] }: Snapshot): readonly Reason[] =>

@@ -4,14 +4,18 @@ import { describeStackSize } from './clusters.ts';
 import { containerDifferences } from './container-differences.ts';
 import { connectionEvent, hostDifferences } from './hosts.ts';
 import type { Report } from './report.ts';
-import { type KnownSystems, systemDifferences, updateKnownSystems } from './system-differences.ts';
+import { type LastKnownReports, systemDifferences, updateLastKnownReports } from './system-differences.ts';
 import { eventLevelByVerdict, type KnownLevels, updateKnownLevels, verdictDifferences } from './verdict-differences.ts';
 
 /** An event that has no ID or time yet. */
 export type ChangeEvent = Omit<EventInput, 'at'>;
 
 /** The previous report, plus the last known values for anything that it could not determine. */
-export type DiffBaseline = { readonly report: Report; readonly systems: KnownSystems; readonly levels: KnownLevels };
+export type DiffBaseline = {
+  readonly report: Report;
+  readonly systems: LastKnownReports;
+  readonly levels: KnownLevels;
+};
 
 /**
  * Returns the events between two reports in reading order: engine and containers, systems, then the verdict. The first
@@ -23,7 +27,7 @@ export function eventsBetween(
   at: number,
 ): { readonly events: readonly EventInput[]; readonly known: DiffBaseline } {
   const differences = before === null ? [watchingEvent(next)] : differencesBetween(before, next);
-  const [systems, levels] = [updateKnownSystems(next, before?.systems), updateKnownLevels(next, before?.levels)];
+  const [systems, levels] = [updateLastKnownReports(next, before?.systems), updateKnownLevels(next, before?.levels)];
   return { events: differences.map((difference) => ({ ...difference, at })), known: { report: next, systems, levels } };
 }
 

@@ -7,11 +7,11 @@ import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { clustersIn } from './clusters.ts';
 import type { ChangeEvent } from './differences.ts';
-import type { HostRow, Reason, Report, RowReading } from './report.ts';
+import type { HostRow, MemberRowBase, Reason, Report } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
 /** Adds host rows to the report if the stack spans several hosts. */
-export function withHosts(report: Report, { engine }: Snapshot): Report {
+export function addHostRows(report: Report, { engine }: Snapshot): Report {
   const views = new Map((engine.hosts ?? []).map((view) => [view.name, view]));
   const names = new Set([...views.keys(), ...report.containers.flatMap(({ host }) => host ?? [])]);
   if (names.size < 2) return report;
@@ -29,7 +29,7 @@ export function withHosts(report: Report, { engine }: Snapshot): Report {
 const canLoseContainers = (containers: ReadonlySet<string>, report: Report): boolean =>
   systemNames.every((system) =>
     clustersIn(report, system).every(({ report: part }) => {
-      const working = (part.members as readonly RowReading[]).filter(({ reading }) => reading !== 'absent');
+      const working = (part.members as readonly MemberRowBase[]).filter(({ reading }) => reading !== 'absent');
       const affected = working.filter(({ container }) => containers.has(container)).length;
       return affected === 0 || affected <= ((systems[system] as System).canLose?.(part) ?? working.length - 1);
     }),

@@ -14,7 +14,7 @@ const leaseWindowMs = 30_000;
  * it: a fault that still keeps the lost leader unresponsive, or else the last cause shortly before. Faults on other
  * members do not change the start. `log` is ordered oldest first.
  */
-export function withOutageStart(incident: Incident, log: readonly StackEvent[]): Incident {
+export function updateOutageStart(incident: Incident, log: readonly StackEvent[]): Incident {
   if (incident.outageSince === null) return incident;
   const events = eventsOf(incident, log);
   const signals = events.map(incidentSignalOf);

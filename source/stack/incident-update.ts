@@ -1,6 +1,6 @@
 import type { StackEvent } from '../base/events.ts';
 import { hasExternalElector } from './components.ts';
-import { withOutageStart } from './incident-outage.ts';
+import { updateOutageStart } from './incident-outage.ts';
 import type { IncidentSignal } from './incident-signals.ts';
 import type { Incident } from './incidents.ts';
 
@@ -30,10 +30,11 @@ export function addIncidentEvent(
     ...(signal.isTestWrite && signal.acceptsWrites === false ? { hasFailedWrite: true as const } : {}),
     ...(event.lostMs === undefined ? {} : { lostMs: Math.max(incident.lostMs ?? 0, event.lostMs) }),
   };
-  const caused = signal.cause && isBetterCause(incident, event, began < incident.from) ? causeOf(event) : updated.cause;
+  const caused =
+    signal.cause && isBetterCause(incident, event, began < incident.from) ? toIncidentCause(event) : updated.cause;
   const next = updateOutage(withElectionPhases({ ...updated, cause: caused }, event.at, signal), event.at, signal);
   const mayDateOutage = signal.cause || signal.detected || signal.acceptsWrites === false;
-  return mayDateOutage && incident.events.length < maxEvents ? withOutageStart(next, log) : next;
+  return mayDateOutage && incident.events.length < maxEvents ? updateOutageStart(next, log) : next;
 }
 
 /** Closes an incident. A system that accepts writes and had no outage counts as writable throughout. */
@@ -47,7 +48,7 @@ export function closeIncident(incident: Incident, at: number): Incident {
   return { ...ended, to, phases: { ...phases, electedMs, writableMs, redundantMs: to - incident.from } };
 }
 
-export const causeOf = ({ code, text, by }: StackEvent): NonNullable<Incident['cause']> => ({
+export const toIncidentCause = ({ code, text, by }: StackEvent): NonNullable<Incident['cause']> => ({
   code,
   text: by?.startsWith('action') ? `planned: ${stripTrailingParentheses(text)}` : stripTrailingParentheses(text),
   by,

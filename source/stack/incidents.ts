@@ -4,10 +4,10 @@ import { componentDependenciesOf, isWriteTarget, systemSupportedBy, writerRoleOf
 import { incidentSignalOf } from './incident-signals.ts';
 import {
   addIncidentEvent,
-  causeOf,
   closeIncident,
   incidentLookbackMs,
   stripTrailingParentheses,
+  toIncidentCause,
 } from './incident-update.ts';
 
 /** A period in which a system was unhealthy, from the first symptom until it is ok again. Times are epoch ms. */
@@ -93,7 +93,10 @@ export function updateIncidents(incidents: Incidents, event: StackEvent, log: Lo
 }
 
 /** Derives incidents from an event log. To continue from known incidents (`after`), pass the first new index as `from`. */
-export function incidentsOf(log: Log, { after = [], from = 0 }: { after?: Incidents; from?: number } = {}): Incidents {
+export function deriveIncidents(
+  log: Log,
+  { after = [], from = 0 }: { after?: Incidents; from?: number } = {},
+): Incidents {
   return log.slice(from).reduce((incidents, event) => updateIncidents(incidents, event, log), after);
 }
 
@@ -127,7 +130,8 @@ function openIncident(incidents: Incidents, event: StackEvent, component: StackC
     to: null,
     // A verdict event reads `CHANGE: REASON`. The extracted text is only displayed, never interpreted.
     symptom: stripTrailingParentheses(first === event ? event.text.replace(/^.*?: /, '') : first.text),
-    cause: component === 'engine' ? causeOf({ ...event, text: event.text.replace(/: .*/, ''), by: null }) : null,
+    cause:
+      component === 'engine' ? toIncidentCause({ ...event, text: event.text.replace(/: .*/, ''), by: null }) : null,
     affected: [],
     phases: { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null },
     outageMs: isWriteTarget(component) ? 0 : null,
@@ -186,7 +190,8 @@ function withStackWideCause(incident: Incident, event: StackEvent, log: Log): In
     const earlier = log[index];
     if (earlier === undefined || Math.abs(event.seenAt - earlier.seenAt) > causeWindowMs) break;
     const isStackWide = earlier.mark === 'cause' && incidentSignalOf(earlier).component === null;
-    if (isStackWide && !isAnnouncedActionOver(earlier, log, event.at)) return { ...incident, cause: causeOf(earlier) };
+    if (isStackWide && !isAnnouncedActionOver(earlier, log, event.at))
+      return { ...incident, cause: toIncidentCause(earlier) };
   }
   return incident;
 }

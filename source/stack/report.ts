@@ -1,7 +1,7 @@
 /** These types define the output of `status --json` and the data that the UI renders. Times are ms, sizes are bytes. */
 import type { ErrorFields } from '../base/errors.ts';
 import type { ReadingStatus } from '../base/reading.ts';
-import type { ConnectionRoute, ContainerState, Health, SystemName } from '../base/topology.ts';
+import type { ConnectionRoute, ContainerHealth, ContainerState, SystemName } from '../base/topology.ts';
 import type { BySystem, ReportsBySystem } from '../systems/systems.ts';
 import type { StrandedClient, UnhealedFault } from './snapshot.ts';
 
@@ -23,7 +23,7 @@ export type Reason = {
 };
 
 /** Fields that every member row has besides its metrics: how fresh the data is, and the error if the probe failed. */
-export type RowReading = ErrorFields & {
+export type MemberRowBase = ErrorFields & {
   readonly name: string;
   readonly reading: ReadingStatus;
   readonly ageMs: number | null;
@@ -43,7 +43,7 @@ export type ContainerRow = ErrorFields & {
   readonly image: string;
   readonly role: SystemName | 'backend' | null;
   readonly state: ContainerState;
-  readonly health: Health;
+  readonly health: ContainerHealth;
   readonly exitCode: number | null;
   readonly cpuPercent: number | null;
   readonly memoryBytes: number | null;
@@ -58,7 +58,7 @@ export type ContainerRow = ErrorFields & {
   readonly ageMs: number | null;
 };
 
-export type EtcdRow = RowReading & {
+export type EtcdRow = MemberRowBase & {
   readonly leader: boolean;
   readonly learner: boolean;
   readonly version: string | null;
@@ -72,7 +72,7 @@ export type EtcdRow = RowReading & {
   readonly latencyMs: number | null;
 };
 
-export type PatroniRow = RowReading & {
+export type PatroniRow = MemberRowBase & {
   /** `leader`, `sync_standby`, `quorum_standby`, `replica`, `standby_leader` or another reported role; null if unknown. */
   readonly role: string | null;
   readonly state: string | null;
@@ -93,7 +93,7 @@ export type PatroniRow = RowReading & {
   };
 };
 
-export type RedisRow = RowReading & {
+export type RedisRow = MemberRowBase & {
   readonly role: 'master' | 'slave' | null;
   /** True if the server is part of a replication group; false if it is standalone. */
   readonly replicated: boolean;
@@ -106,7 +106,7 @@ export type RedisRow = RowReading & {
   readonly latencyMs: number | null;
 };
 
-export type SentinelRow = RowReading & {
+export type SentinelRow = MemberRowBase & {
   /** Member name, or the bare address when no member has it. */
   readonly masterSeen: string | null;
   readonly sdown: boolean | null;

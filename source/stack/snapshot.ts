@@ -30,7 +30,7 @@ export type UnhealedFault = {
   readonly code?: ErrorCode;
 };
 
-export type EngineView = {
+export type EngineConnectionStatus = {
   readonly state: 'connected' | 'reconnecting';
   /** `Docker 20.10.24`, `Podman 5.2`; null before the first answer. */
   readonly version: string | null;
@@ -50,7 +50,7 @@ export type Snapshot = {
   /** Epoch ms. */
   readonly at: number;
   readonly intervalMs: number;
-  readonly engine: EngineView;
+  readonly engine: EngineConnectionStatus;
   readonly stack: string;
   readonly profile: string | null;
   readonly containers: readonly (Container & { readonly usage: Reading<ResourceUsageSample> })[];
@@ -66,6 +66,6 @@ export type Snapshot = {
 } & BySystem<MembersBySystem>;
 
 /** Fails on an invalid project file, whose empty snapshot would look like a missing stack. @throws StackError `usage` */
-export function requireValidFiles({ engine: { problem } }: Snapshot): void {
+export function assertValidProjectFiles({ engine: { problem } }: Snapshot): void {
   if (problem?.kind === 'usage') throw new StackError(errorCodeOf(problem), problem.message);
 }

@@ -7,11 +7,11 @@ import type { System, SystemTypes } from '../systems/system.ts';
 import { type ReportsBySystem, systems } from '../systems/systems.ts';
 import { clustersIn, membersIn } from './clusters.ts';
 import type { ChangeEvent } from './differences.ts';
-import type { Report, RowReading } from './report.ts';
+import type { MemberRowBase, Report } from './report.ts';
 
 type SystemReport = ReportsBySystem[Name];
 /** For each cluster, the last report in which its state was known. */
-export type KnownSystems = { readonly [cluster: string]: SystemReport };
+export type LastKnownReports = { readonly [cluster: string]: SystemReport };
 
 type ClusterEntry = Readonly<{ key: string; system: Name; cluster: string; report: SystemReport }>;
 
@@ -22,7 +22,7 @@ const listClusters = (report: Report): readonly ClusterEntry[] =>
   );
 
 /** Updates the last known reports. A cluster whose state is now unknown keeps its previous report. */
-export const updateKnownSystems = (next: Report, before: KnownSystems = {}): KnownSystems =>
+export const updateLastKnownReports = (next: Report, before: LastKnownReports = {}): LastKnownReports =>
   Object.fromEntries(
     listClusters(next).flatMap(({ key, report: now }) => {
       const last = before[key];
@@ -39,7 +39,7 @@ const writableOf = (now: SystemTypes['report'], last: SystemTypes['report'] | un
  * Lists changes of leaders, quorums, members and roles, compared with the last known state. While a system's state is
  * unknown, only changes in responsiveness are reported. Added or removed systems are skipped.
  */
-export function systemDifferences(previous: Report, next: Report, known: KnownSystems): ChangeEvent[] {
+export function systemDifferences(previous: Report, next: Report, known: LastKnownReports): ChangeEvent[] {
   const before = new Map(listClusters(previous).map(({ key, report }) => [key, report]));
   const changesIn = ({ key, system, cluster, report: now }: ClusterEntry): readonly ChangeEvent[] => {
     const old = before.get(key);
@@ -79,7 +79,11 @@ const isUnknown = (report: SystemTypes['report']): boolean =>
   ('writable' in report && 'leader' in report && report.leader === null && report.writable === null);
 
 /** Lists members that stopped or resumed responding. `absent` is skipped because a stopped container has its own event. */
-function responsivenessChanges(source: Name, old: readonly RowReading[], now: readonly RowReading[]): ChangeEvent[] {
+function responsivenessChanges(
+  source: Name,
+  old: readonly MemberRowBase[],
+  now: readonly MemberRowBase[],
+): ChangeEvent[] {
   return pairRowsByName(old, now).flatMap(({ was, is: { name: subject, reading, error } }): ChangeEvent[] => {
     const wasSilent = was.reading === 'failed' || was.reading === 'absent' || was.ageMs === null;
     if (reading === 'ok' && wasSilent) {

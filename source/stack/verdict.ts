@@ -9,7 +9,7 @@ import type { Snapshot } from './snapshot.ts';
 const staleAfterIntervals = 3;
 
 /** Returns the overall verdict, worst reason first. If the container engine cannot be queried, it is unknown, not down. */
-export function verdictOf(snapshot: Snapshot, reasons: readonly Reason[]): Report['verdict'] {
+export function overallVerdict(snapshot: Snapshot, reasons: readonly Reason[]): Report['verdict'] {
   const watched = hasMonitoredTargets(snapshot);
   const engine = engineReason(snapshot, watched);
   if (engine !== null && (!watched || isSnapshotStale(snapshot))) return { level: 'unknown', reasons: [engine] };

@@ -3,7 +3,7 @@ import type { PushNotification } from '../base/push-notification.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import type { ChangeEvent } from '../stack/differences.ts';
-import type { Level, Reason, RowReading } from '../stack/report.ts';
+import type { Level, MemberRowBase, Reason } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { DiscoveryRules } from './find/discovery-types.ts';
 import type { SystemOperations } from './kit/actions/operations.ts';
@@ -16,14 +16,14 @@ import type { PredictionInput } from './kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, DrillExpectation, DrillTarget, StackState, UndoStep } from './kit/drills/types.ts';
 import type { OpenHeartbeatConnection, OpenWriteTest } from './kit/heartbeat.ts';
 import type { RowMetric } from './kit/metrics.ts';
-import type { PeerReports, SystemPane } from './kit/pane.ts';
+import type { ListPeerReports, SystemPane } from './kit/pane.ts';
 import type { ReadFailures } from './kit/read-failures.ts';
 import type { ClientQueries } from './kit/sessions.ts';
 import type { StatusTableSpec } from './kit/status.ts';
 import type { SystemUndo } from './kit/types.ts';
 import type { TypesBySystem } from './systems.ts';
 
-export type EmitPush = (push: PushNotification) => void;
+export type EmitPushNotification = (push: PushNotification) => void;
 type MemberAccessList = readonly MemberAccess[];
 
 /** The types specific to one system. The snapshot, report, status and metric types are mapped from those of all systems. */
@@ -35,7 +35,7 @@ export type SystemTypes = {
     readonly verdict: Level;
     /** If omitted, the system counts as writable whenever it has a leader. */
     readonly writable?: boolean | null;
-    readonly members: readonly RowReading[];
+    readonly members: readonly MemberRowBase[];
   };
   /** Extra data passed to dependent systems along with the report. */
   readonly shared?: unknown;
@@ -78,7 +78,7 @@ export type System<S extends SystemTypes = SystemTypes> = {
   readonly counters?: readonly string[];
   /** The system's pane on the screen. Omit it if the system is shown in another system's pane. */
   readonly pane?: SystemPane;
-  readonly peerReports?: PeerReports;
+  readonly peerReports?: ListPeerReports;
   /** Probe factories by name. A probe connects on its first query, and its timeout applies to each query. */
   readonly probes: {
     readonly [ProbeName in keyof S['probeResults']]: () => Promise<OpenProbe<S['probeResults'][ProbeName]>>;
@@ -88,9 +88,12 @@ export type System<S extends SystemTypes = SystemTypes> = {
   /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */
   readonly hasLeaderChanged?: (snapshot: Snapshot) => boolean;
   /** Subscribes to the system's events for the timeline. It calls `pollFaster` to request faster polling of other systems. */
-  readonly subscribe?: (emit: EmitPush, pollFaster: () => void) => Promise<EventSubscription>;
+  readonly subscribe?: (emit: EmitPushNotification, pollFaster: () => void) => Promise<EventSubscription>;
   /** Subscribes to the system's own failure detection and election events, which provide the timing of a drill. */
-  readonly subscribeToFailover?: (connections: MemberAccessList, emit: EmitPush) => Promise<{ close(): void }>;
+  readonly subscribeToFailover?: (
+    connections: MemberAccessList,
+    emit: EmitPushNotification,
+  ) => Promise<{ close(): void }>;
   /** A member's answers can be up to `ms` out of date. `of` names the source of that information, if it is also polled. */
   readonly reportingDelay?: { readonly ms: number; readonly of?: Name };
   /** How a drill measures writes. Set for systems that accept writes and for proxies. */

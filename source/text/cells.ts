@@ -26,7 +26,7 @@ export function fitToColumns(text: string, from: number, columns: number): Reado
 }
 
 /** Returns the display width of sanitized text, summed per code point; sanitized text has no joined sequences. */
-export const displayWidthOf = (text: string): number =>
+export const codePointsWidth = (text: string): number =>
   narrow.test(text) ? text.length : fitToColumns(text, 0, Number.MAX_SAFE_INTEGER).used;
 
 const widthCache = new Map<number, number>();

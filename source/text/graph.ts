@@ -24,7 +24,7 @@ export type PlotOptions = ScaleOptions & {
 const plotCache = new WeakMap<MetricGraph['points'], Map<string, Plot>>();
 
 /** Renders a graph at the given size, with gaps for missing samples. Returns null if there are no samples at all. */
-export function plot(graph: MetricGraph, options: PlotOptions): Plot | null {
+export function plotGraph(graph: MetricGraph, options: PlotOptions): Plot | null {
   const { columns, lines, spanMs, braille, minRange, startsNearMin, binary } = options;
   const key = [columns, lines, spanMs, braille, minRange, startsNearMin, binary].join();
   const known = plotCache.get(graph.points) ?? new Map<string, Plot>();

@@ -1,5 +1,5 @@
 import { displayWidth } from '../base/format.ts';
-import { isUtf8 } from '../base/locale.ts';
+import { isUtf8Locale } from '../base/locale.ts';
 import { type ServiceColour, serviceColours } from './service-colours.ts';
 
 /**
@@ -46,7 +46,7 @@ function hueStyleCodes(): Record<ServiceColour, StyleCodes> {
 /** Builds the theme from the environment. NO_COLOR and FORCE_COLOR=0 disable colours; a non-UTF-8 locale forces ASCII. */
 export function createTheme(env: Readonly<Record<string, string | undefined>>): Theme {
   const colored = (env.NO_COLOR ?? '') === '' && env.FORCE_COLOR !== '0' && env.FORCE_COLOR !== 'false';
-  const ascii = !isUtf8(env, process.platform);
+  const ascii = !isUtf8Locale(env, process.platform);
   const paint = Object.fromEntries(
     Object.entries(styleCodes).map(([style, sgrCodes]) => {
       if (!colored && style in serviceColours) return [style, (text: string) => text];

@@ -1,7 +1,7 @@
 import { useInput, usePaste } from 'ink';
 import { useEffect, useState } from 'react';
 import { toProblem } from '../base/errors.ts';
-import { chordsOf } from '../keys/chord.ts';
+import { parseChords } from '../keys/chord.ts';
 import type { MouseEmitter } from '../keys/mouse.ts';
 import { resolveChord } from '../keys/resolve.ts';
 import type { KeyIntent } from '../keys/types.ts';
@@ -55,7 +55,7 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
   };
 
   useInput((input, key) => {
-    for (const chord of chordsOf(input, key)) {
+    for (const chord of parseChords(input, key)) {
       if (isQuitNowKey(chord)) press(chord);
       else enqueue(() => press(chord));
     }

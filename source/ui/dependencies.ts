@@ -41,7 +41,7 @@ export const noUiDependencies: UiDependencies = {
 };
 
 /** Returns which groups of keys are available. During a replay they all are, and they explain why they do nothing. */
-export function availableKeysFor(dependencies: UiDependencies) {
+export function featureAvailability(dependencies: UiDependencies) {
   const { drills, logs, actions, connections, doctor, sessions, timeTravel, readOnlyReason, reportAt, recording } =
     dependencies;
   const replay = timeTravel !== null && timeTravel.play !== null;

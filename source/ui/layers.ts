@@ -5,7 +5,7 @@ import type { PaneId } from '../systems/kit/pane.ts';
 import type { SessionView } from '../systems/kit/sessions.ts';
 import type { SortableColumn, SortOrder } from '../text/table.ts';
 import type { ActionLayer, ActionMenuItem } from './actions/action-types.ts';
-import { availableKeysFor, noUiDependencies } from './dependencies.ts';
+import { featureAvailability, noUiDependencies } from './dependencies.ts';
 import type { LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
 import type { SessionDetailLayer, SessionListLayer } from './sessions/feature.ts';
 
@@ -28,7 +28,12 @@ export type DrillLayer =
   /** The drill menu. `drill` is the id of the selected drill, or null for the first. */
   | { readonly kind: 'drills'; readonly drill: string | null; readonly filter: string }
   /** Asks for confirmation of a drill, or explains why it cannot run. `plan` is the plan that the user was shown. */
-  | { readonly kind: 'confirm'; readonly plan: DrillPlan; readonly typed: string; readonly error: ConfirmError | null }
+  | {
+      readonly kind: 'confirm';
+      readonly plan: DrillPlan;
+      readonly typed: string;
+      readonly error: DrillConfirmationError | null;
+    }
   /** A drill's progress. `top` is the first visible line; null shows the top plus the newest timeline entries. */
   | { readonly kind: 'drill'; readonly top: number | null }
   | { readonly kind: 'heal'; readonly stage: 'confirming' | 'healing' | 'done'; readonly message: readonly string[] }
@@ -41,7 +46,7 @@ export type LogDialogLayer =
   | { readonly kind: 'log-levels' | 'log-services'; readonly index: number; readonly changed: boolean }
   | { readonly kind: 'log-time' | 'log-save'; readonly typed: string; readonly error: string | null };
 
-export type ConfirmError =
+export type DrillConfirmationError =
   | { readonly kind: 'wrong' }
   /** Roles changed after the dialog opened. `from` names the previous targets. */
   | { readonly kind: 'moved'; readonly from: string }
@@ -50,7 +55,7 @@ export type ConfirmError =
 /** A message shown above all layers until the next key press. Unless it is an error, it also expires by itself. */
 export type StatusMessage = { readonly text: string; readonly isError: boolean };
 
-export type UiState = ReturnType<typeof availableKeysFor> & {
+export type UiState = ReturnType<typeof featureAvailability> & {
   readonly layers: readonly Layer[];
   readonly pane: PaneId;
   readonly zoomed: boolean;
@@ -80,8 +85,8 @@ export type UiState = ReturnType<typeof availableKeysFor> & {
   readonly pendingLogTime: number | null;
 };
 
-export const initialState: UiState = {
-  ...availableKeysFor(noUiDependencies),
+export const initialUiState: UiState = {
+  ...featureAvailability(noUiDependencies),
   layers: [],
   pane: 'containers',
   zoomed: false,
@@ -167,14 +172,14 @@ export function selectedRowKey(state: UiState, keys: readonly string[]): string 
 }
 
 /** Moves the focus to the containers pane if the stack lacks the focused pane. Otherwise returns the same state. */
-export const withAvailablePane = (state: UiState, panes: ScreenLayout['panes']): UiState =>
+export const ensureFocusedPaneExists = (state: UiState, panes: ScreenLayout['panes']): UiState =>
   panes.includes(state.pane) ? state : { ...state, pane: 'containers' };
 
 /**
  * Stores the key and index of the selected row, so that it stays selected when rows are inserted above it. The timeline
  * is exempt: it follows the newest event until the user moves. Returns the same state if nothing changed.
  */
-export function withSelectionPinned(state: UiState, keys: readonly string[]): UiState {
+export function pinRowSelection(state: UiState, keys: readonly string[]): UiState {
   const { pane, selected, selectedIndexes } = state;
   const key = selectedRowKey(state, keys);
   if (key === undefined || pane === 'timeline' || state.layers.length > 0) return state;
@@ -184,10 +189,10 @@ export function withSelectionPinned(state: UiState, keys: readonly string[]): Ui
 }
 
 /** Returns an incident's row key: the id of its first event, prefixed to distinguish it from that event's key. */
-export const incidentKey = (id: number): string => `incident ${id}`;
+export const incidentRowKey = (id: number): string => `incident ${id}`;
 const isIncident = (key: string): boolean => key.startsWith('incident ');
 /** Returns the id of the event that a timeline row key refers to. */
-export const eventIdOf = (key: string): string => (isIncident(key) ? key.slice('incident '.length) : key);
+export const eventIdFromRowKey = (key: string): string => (isIncident(key) ? key.slice('incident '.length) : key);
 
 /** Returns the key of the selected event, which the timeline and the events screen share. */
 export const selectedEventKey = (state: UiState, keys: readonly string[]): string | undefined =>
@@ -201,7 +206,7 @@ export function activeFilterText(state: UiState): string {
 }
 
 /** Returns the table that the sort keys apply to. */
-export const sortTargetOf = ({ layers, pane }: UiState): PaneId | SessionView =>
+export const activeTableId = ({ layers, pane }: UiState): PaneId | SessionView =>
   layers.find((layer) => layer.kind === 'sessions')?.view ?? pane;
 
 export const closeTopLayer = (state: UiState): UiState => ({

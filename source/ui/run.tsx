@@ -7,9 +7,9 @@ import { isDrillRunning } from './drills/state-drills.ts';
 import { type Clock, systemClock } from './frame/use-view.ts';
 import { createFramePacer } from './terminal/frame-pacer.ts';
 import type { NotificationMethod } from './terminal/notifications.ts';
-import { guardTerminal, hangupExit } from './terminal/terminal.ts';
+import { guardTerminal, hangupExitReason } from './terminal/terminal.ts';
 
-export type ScreenOptions = {
+export type TerminalUiOptions = {
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
   readonly readOnly: boolean;
   /** Optional services besides monitoring. Features whose service is omitted are unavailable. */
@@ -37,7 +37,7 @@ export type ScreenOptions = {
  * for a running drill to heal or an action to reach a safe point; after an error it does not wait, and the watchdog
  * heals. The process is forced to exit 800 ms later if the caller has not ended it.
  */
-export async function runScreen(options: ScreenOptions): Promise<number> {
+export async function runTerminalUi(options: TerminalUiOptions): Promise<number> {
   const { monitor, readOnly, color, notify = null, mouse: usesMouse = true } = options;
   const { onFirstFrame = monitor.start, clock = systemClock, env = process.env } = options;
   const dependencies = { ...noUiDependencies, ...options.dependencies };
@@ -48,7 +48,7 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
     stderr.write('paws-top: cannot show the interactive UI on this terminal (TERM=dumb); use `paws-top status`\n');
     return 1;
   }
-  const { render, App } = await loadScreen();
+  const { render, App } = await loadUiModules();
 
   const write = (text: string): void => {
     stdout.write(text);
@@ -112,7 +112,7 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
   const code = await terminal.ended;
   stopNotifications();
   const outcome = stopped ? actionExitMessage(actions) : null;
-  if (outcome !== null && code !== hangupExit.code) stderr.write(`paws-top: ${outcome}\n`);
+  if (outcome !== null && code !== hangupExitReason.code) stderr.write(`paws-top: ${outcome}\n`);
   return code;
 }
 
@@ -135,7 +135,7 @@ const importScreen = async () => ({ render: (await importInk()).render, App: (aw
 let loading: ReturnType<typeof importScreen> | undefined;
 
 /** Loads the UI modules once. Callers may call it early to preload them. */
-export function loadScreen(): ReturnType<typeof importScreen> {
+export function loadUiModules(): ReturnType<typeof importScreen> {
   loading ??= importScreen();
   return loading;
 }

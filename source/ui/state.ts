@@ -4,10 +4,11 @@ import { nextSortOrder } from '../text/table.ts';
 import { moveInActionLayer } from './actions/state-actions.ts';
 import { clearRowMarks, markedRowKeys } from './actions/state-marks.ts';
 import { withoutStatusMessage } from './connections/state-connections.ts';
-import { closeDrill, moveInDrillLayer } from './drills/state-drills.ts';
+import { closeDrillScreen, moveInDrillLayer } from './drills/state-drills.ts';
 import { keyHandlerOf } from './features.ts';
 import {
   activeFilterText,
+  activeTableId,
   clampIndex,
   closeTopLayer,
   moveRowSelection,
@@ -15,7 +16,6 @@ import {
   type ScreenLayout,
   selectedEventKey,
   selectedRowKey,
-  sortTargetOf,
   toggleLayer,
   type UiState,
 } from './layers.ts';
@@ -104,7 +104,7 @@ function editText(before: UiState, change: (text: string) => string): UiState {
 function quit(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'leave') return { ...state, shouldQuit: true };
-  if (top?.kind === 'drill') return closeDrill(state, layout);
+  if (top?.kind === 'drill') return closeDrillScreen(state, layout);
   if (top !== undefined) return closeTopLayer(state);
   if (state.zoomed) return { ...state, zoomed: false };
   return layout.drill === 'running' || layout.action === 'running'
@@ -120,7 +120,7 @@ function back(state: UiState, layout: ScreenLayout): UiState {
   if (state.typing) return { ...state, typing: false };
   if (activeFilterText(state) !== '') return editText(state, () => '');
   if (state.isPaused) return { ...state, isPaused: false };
-  if (top?.kind === 'drill') return closeDrill(state, layout);
+  if (top?.kind === 'drill') return closeDrillScreen(state, layout);
   if (top?.kind === 'log' && top.marked.length > 0) return replaceTopLayer(state, { ...top, marked: [] });
   if (top !== undefined) return closeTopLayer(state);
   if (markedRowKeys(state).length > 0) return clearRowMarks(state);
@@ -174,7 +174,7 @@ function sortMenu(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'sort') return move(state, top.index + 1 < layout.lines ? 1 : -Infinity, layout);
   if (layout.sortable.length === 0) return state;
-  const current = layout.sortable.findIndex(({ column }) => column === state.sorts[sortTargetOf(state)]?.column);
+  const current = layout.sortable.findIndex(({ column }) => column === state.sorts[activeTableId(state)]?.column);
   return toggleLayer(state, { kind: 'sort', index: Math.max(0, current) });
 }
 
@@ -186,6 +186,6 @@ function accept(state: UiState, layout: ScreenLayout): UiState {
   if (top?.kind !== 'sort') return { ...state, typing: false };
   const chosen = layout.sortable[top.index];
   if (chosen === undefined) return closeTopLayer(state);
-  const sort = nextSortOrder(chosen, state.sorts[sortTargetOf(state)]);
-  return { ...closeTopLayer(state), sorts: { ...state.sorts, [sortTargetOf(state)]: sort } };
+  const sort = nextSortOrder(chosen, state.sorts[activeTableId(state)]);
+  return { ...closeTopLayer(state), sorts: { ...state.sorts, [activeTableId(state)]: sort } };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createActions } from '../../source/actions/actions.ts';
+import { createActionController } from '../../source/actions/actions.ts';
 import { createActionPreview } from '../../source/systems/kit/preview.ts';
 import type { Action, ActionController, ActionProgress, ActionRunContext } from '../../source/systems/kit/types.ts';
 import { errorWith } from '../engine/error-with.ts';
@@ -31,7 +31,7 @@ function setUpAction({ obstacle = null as string | null } = {}) {
     },
   };
   let opened = 0;
-  const actions = createActions({
+  const actions = createActionController({
     builtInActions: () => [action],
     open: async () => {
       opened += 1;

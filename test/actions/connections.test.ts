@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { buildConnectionStrings, createConnections } from '../../source/actions/connections.ts';
+import { buildConnectionStrings, createConnectionStringSource } from '../../source/actions/connections.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { ContainerDetails, MemberAccess } from '../../source/engine/types.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
-import { parseHaproxy } from '../../source/systems/haproxy/configuration.ts';
+import { parseHaproxyConfig } from '../../source/systems/haproxy/configuration.ts';
 import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
 import { containerWith, fullStack } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
@@ -60,7 +60,7 @@ test('node-postgres is offered only single-host strings, including the shipped H
     credentials: { username: null, password: null },
     postgres: null,
     tls: false,
-    configured: parseHaproxy(configuration, {}).routes,
+    configured: parseHaproxyConfig(configuration, {}).routes,
   };
   const container = containerWith({ ports, container: { name: 'paws-haproxy-1', service: 'haproxy' } });
   const all = buildConnectionStrings(
@@ -177,7 +177,10 @@ test('a Redis without password or Sentinels gets a plain URL, or no string witho
 
 test('the list reflects the last refresh and the current leader', async () => {
   let currentReport = report;
-  const connections = createConnections({ discover: () => discoverConnections(), report: () => currentReport });
+  const connections = createConnectionStringSource({
+    discover: () => discoverConnections(),
+    report: () => currentReport,
+  });
   expect(connections.list()).toEqual([]);
   await connections.refresh();
   expect(findByTitle(connections.list(), 'current leader').title).toBe(`current leader, ${report.patroni?.leader}`);

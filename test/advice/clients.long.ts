@@ -4,7 +4,7 @@ import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import { parseHaproxy } from '../../source/systems/haproxy/configuration.ts';
+import { parseHaproxyConfig } from '../../source/systems/haproxy/configuration.ts';
 import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
 import { postgresClientRemedies } from '../../source/systems/patroni/clients/remedies.ts';
 import { containerWith } from '../engine/containers.ts';
@@ -99,7 +99,7 @@ test('PostgreSQL: writers reach the primary and readers the standby', { timeout:
   const haproxy = await startHaproxy(standby.port, primary.port);
   const all = stringsFor([
     ...members,
-    member('haproxy', 1, haproxy.port, { configured: parseHaproxy(haproxy.configuration, {}).routes }),
+    member('haproxy', 1, haproxy.port, { configured: parseHaproxyConfig(haproxy.configuration, {}).routes }),
   ]);
   // HAProxy starts with all servers up.
   const through = () => runners.psql(textOf(all, 'through haproxy1'));

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { withRemedies } from '../../source/drills/app/remedies.ts';
+import { addRemediesToReport } from '../../source/drills/app/remedies.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 
 async function adviceFor(...clients: readonly string[]): Promise<string> {
   const stranded = clients.map((client) => ({ client, system: 'patroni', connections: 1, member: 'a', leader: 'b' }));
-  const { cures: remedies = [] } = await withRemedies({ ...patroniLeaderKill, stranded });
+  const { cures: remedies = [] } = await addRemediesToReport({ ...patroniLeaderKill, stranded });
   for (const remedy of remedies) expect(Object.keys(remedy)).toEqual(['of', 'text', 'source']);
   return remedies.map(({ text }) => text).join('\n');
 }

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { runAlertNotifier } from '../../source/alerts/notifier.ts';
-import { selectedEngineEnvVar, stateDir, writePrivateFile } from '../../source/engine/state-dir.ts';
+import { projectStateDir, selectedEngineEnvVar, writePrivateFile } from '../../source/engine/state-dir.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { tempStateEnv } from '../drills/journal-entries.ts';
 import { startWebhookReceiver } from './receiver.ts';
@@ -44,7 +44,7 @@ test('same-named stacks on two engines both send alerts; on one engine the secon
 test('the queue of version 0.1.0 is taken over by the first notifier, and sent once', async () => {
   const [env, receiver] = [tempStateEnv(), await startWebhookReceiver()];
   const key = createHash('sha256').update(`null ${receiver.url}`).digest('hex').slice(0, 16);
-  const legacy = join(stateDir(env, 'shop'), 'alerts', `webhook-${key}`, 'outbox.json');
+  const legacy = join(projectStateDir(env, 'shop'), 'alerts', `webhook-${key}`, 'outbox.json');
   const queue = [{ schema: 1, id: 'queued', title: 'shop is down', text: 'no leader' }];
   await writePrivateFile(legacy, JSON.stringify({ version: 1, alerts: [], queue }));
   const first = startNotifier(env, 'ssh://a', receiver.url);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findMemberByAddress, mostFrequent } from '../../source/base/members.ts';
-import { parseSyncNames, patroniTolerance } from '../../source/base/tolerance.ts';
+import { parseSyncStandbyNames, patroniTolerance } from '../../source/base/tolerance.ts';
 
 const members = [
   { name: 'redis1', aliases: ['172.28.3.1', 'paws-redis1-1', 'fd00::1'] },
@@ -40,7 +40,7 @@ test.each([
   ['ANY 1 ("a b",c)', 'quorum', 1, ['a b', 'c']],
   ['*', 'on', 1, ['*']],
 ])('synchronous_standby_names %j is parsed as mode %s', (setting, mode, needed, names) => {
-  expect(parseSyncNames(setting)).toEqual({ mode, needed, names });
+  expect(parseSyncStandbyNames(setting)).toEqual({ mode, needed, names });
 });
 
 test.each([

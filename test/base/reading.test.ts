@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ageMs, nextStatusChangeAt, toReading } from '../../source/base/reading.ts';
+import { nextStatusChangeAt, readingAgeMs, toReading } from '../../source/base/reading.ts';
 
 const answered = { value: 'leader', at: 10_000, tookMs: 3, problem: null };
 const timeout = { kind: 'timeout', message: 'no answer', cause: null, tookMs: 1_000 } as const;
@@ -43,5 +43,5 @@ test('the predicted time of the next status change is exact, and null once the r
 });
 
 test('a clock that went backwards gives no negative age', () => {
-  expect(ageMs(toReading(answered, 9_000, 1_000, true), 9_000)).toBe(0);
+  expect(readingAgeMs(toReading(answered, 9_000, 1_000, true), 9_000)).toBe(0);
 });

@@ -1,5 +1,5 @@
 import { setImmediate as turn } from 'node:timers/promises';
-import { createHistory } from '../../source/monitor/history.ts';
+import { createMetricHistory } from '../../source/monitor/history.ts';
 import { createSnapshotHistory } from '../../source/monitor/recording/snapshot-history.ts';
 import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import { simulatedSnapshot } from '../helpers/simulated.ts';
@@ -11,7 +11,7 @@ import { quantile } from './quantile.ts';
  * `npm run bench:history -- [DAYS] [MORE CONTAINERS]`
  */
 const [days = 2, more = 0] = process.argv.slice(2).map(Number);
-const history = createHistory();
+const history = createMetricHistory();
 const past = createSnapshotHistory();
 const [recordMs, keepMs]: [number[], number[]] = [[], []];
 const MiB = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(2)} MiB`;

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
-import { createHistory } from '../../source/monitor/history.ts';
+import { createMetricHistory } from '../../source/monitor/history.ts';
 import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { openRecording } from '../../source/monitor/recording/recording.ts';
 import { createStore } from '../../source/monitor/store.ts';
@@ -58,7 +58,7 @@ function loopedSnapshot(taken: readonly Snapshot[], second: number): Snapshot {
 async function measureRecording(path: string, seconds: number): Promise<{ cpuMs: number; bytes: number }> {
   const store = createStore();
   const report = assess(stackAt(0));
-  const history = createHistory();
+  const history = createMetricHistory();
   const failed = (error: Error): never => {
     throw error;
   };

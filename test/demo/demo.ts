@@ -5,7 +5,7 @@ import { rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, parseEnv } from 'node:util';
-import { secretsFile } from '../../source/engine/compose/secrets.ts';
+import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
 import { runCli } from '../helpers/cli.ts';
 import { cli } from '../helpers/pty.ts';
 import { type Asciicast, readAsciicast, writeAsciicast } from './asciicast.ts';
@@ -101,7 +101,7 @@ async function run(args: readonly string[], timeoutMs: number): Promise<void> {
 }
 
 function refuseSecrets({ events }: Asciicast): void {
-  const file = secretsFile(process.env, project);
+  const file = secretsFilePath(process.env, project);
   const secrets = existsSync(file) ? Object.entries(parseEnv(readFileSync(file, 'utf8'))) : [];
   const shown = events.map(({ text }) => text).join('');
   const found = secrets.filter(([, secret]) => secret !== undefined && shown.includes(secret)).map(([name]) => name);

@@ -1,6 +1,6 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { createRun } from '../../source/engine/run.ts';
-import { patroniConnections, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
+import { createSubprocessRunner } from '../../source/engine/run.ts';
+import { patroniAccessList, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { withActions } from '../helpers/action-driver.ts';
 import { execInService, sql } from '../helpers/drill.ts';
@@ -22,7 +22,7 @@ beforeAll(ensureStack);
 
 const settings = (body: object) =>
   withActionDependencies(async ({ access }) =>
-    sendPatroniChange(patroniConnections(await access())[0], { method: 'PATCH', path: '/config', body }, 5_000),
+    sendPatroniChange(patroniAccessList(await access())[0], { method: 'PATCH', path: '/config', body }, 5_000),
   );
 
 test('an etcd member that lost its volume rejoins after the action that the doctor recommends', async () => {
@@ -56,7 +56,7 @@ test('a changed Redis master password is reported with the new master, the data 
   );
   const text = /master before \w+.* lost/;
   const [, ...args] = fixCommandOf(await waitForFinding('redis.password', text)).split(' ');
-  expect((await createRun(process.env)(['docker', ...args])).exitCode).toBe(0);
+  expect((await createSubprocessRunner(process.env)(['docker', ...args])).exitCode).toBe(0);
   await waitUntilHealthy(40_000);
 }, 120_000);
 

@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { createRun } from '../../source/engine/run.ts';
-import { withSystemPath } from '../../source/engine/setup/setup-machine.ts';
+import { createSubprocessRunner } from '../../source/engine/run.ts';
+import { appendSystemDirsToPath } from '../../source/engine/setup/setup-machine.ts';
 import { readStaleNatRules, removeStaleNatRules } from '../../source/engine/stale-nat-rules.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -12,7 +12,7 @@ import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 
-const run = createRun(withSystemPath(process.env));
+const run = createSubprocessRunner(appendSystemDirsToPath(process.env));
 
 async function examine(project: string): Promise<{ code: number | null; diagnosis: Diagnosis; ms: number }> {
   const { code, stdout, stderr, ms } = await runCli(['doctor', '--json', '--project', project]);

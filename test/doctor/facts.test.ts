@@ -5,7 +5,7 @@ import { readDoctorFacts } from '../../source/doctor/doctor-facts.ts';
 import { toContainerDetails } from '../../source/engine/details.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { parseEtcdMetrics } from '../../source/systems/etcd/doctor/examine.ts';
-import { readLastLines } from '../../source/systems/kit/facts-logs.ts';
+import { readCrashedContainerLogs } from '../../source/systems/kit/facts-logs.ts';
 import { createReadFailures } from '../../source/systems/kit/read-failures.ts';
 import { noControl } from '../helpers/fake-control.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
@@ -56,7 +56,7 @@ async function linesOf(logText: string, ...details: readonly ContainerDetails[])
   });
   const unread = createReadFailures();
   const engine = await fakeEngine(details, noControl, logs).connect();
-  return readLastLines(engine, details, now, unread);
+  return readCrashedContainerLogs(engine, details, now, unread);
 }
 
 test('last log lines are read for containers in a restart loop and for those that exited with an error', async () => {

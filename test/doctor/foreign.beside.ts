@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { createRun } from '../../source/engine/run.ts';
-import { withSystemPath } from '../../source/engine/setup/setup-machine.ts';
+import { createSubprocessRunner } from '../../source/engine/run.ts';
+import { appendSystemDirsToPath } from '../../source/engine/setup/setup-machine.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { docker, ensureImages, eventually } from '../helpers/stack.ts';
@@ -12,7 +12,7 @@ import { docker, ensureImages, eventually } from '../helpers/stack.ts';
 
 const project = 'foreign';
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-foreign-'));
-const run = createRun(withSystemPath(process.env));
+const run = createSubprocessRunner(appendSystemDirsToPath(process.env));
 const compose = async (...args: string[]): Promise<void> => {
   const argv = ['docker', 'compose', '--project-name', project, ...args];
   const { exitCode, stderr } = await run(argv, { cwd: folder, timeoutMs: 60_000 });

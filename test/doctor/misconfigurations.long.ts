@@ -3,7 +3,7 @@ import { connectEngine } from '../../source/engine/connect.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
-import { patroniConnections, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
+import { patroniAccessList, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import type { RedisCommand } from '../../source/systems/redis/probes/client.ts';
 import { openRedisSession } from '../../source/systems/redis/probes/session.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -42,7 +42,7 @@ async function changeSetting(
 }
 
 const patch = (body: object) =>
-  sendPatroniChange(patroniConnections(access)[0], { method: 'PATCH', path: '/config', body }, 5_000);
+  sendPatroniChange(patroniAccessList(access)[0], { method: 'PATCH', path: '/config', body }, 5_000);
 
 async function examine(of: string): Promise<{ diagnosis: Diagnosis; found: (id: string) => string[]; ms: number }> {
   const { stdout, stderr, ms } = await runCli(['doctor', '--json', '--project', of]);

@@ -4,7 +4,7 @@
  * `node test/doctor/record.ts PROJECT > test/fixtures/doctor/healthy.json`
  */
 
-import { readStackFacts } from '../../source/doctor/facts-stack.ts';
+import { readMemberAndLogFacts } from '../../source/doctor/facts-stack.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
@@ -31,7 +31,7 @@ const engine = await connect();
 const all = await engine.list();
 const { access, topology } = await runStackDiscovery(engine, all, { project });
 const details = all.filter(({ container }) => topology.containers.some(({ name }) => name === container.name));
-const facts = await readStackFacts({ engine, access, details });
+const facts = await readMemberAndLogFacts({ engine, access, details });
 engine.close();
 
 /** Removes a container's arguments, environment and labels, which may contain secrets. */

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { toMonotonicMs, watchInjection } from '../../source/drills/injection-time.ts';
+import { epochToMonotonicMs, watchInjection } from '../../source/drills/injection-time.ts';
 import type { EngineEvent } from '../../source/engine/types.ts';
 
 /** A fake engine whose clock is `clockSkewMs` ahead of ours, and whose events the test emits. */
@@ -36,11 +36,11 @@ function watch(given: ReturnType<typeof engine>) {
 
 test('an epoch time is converted to the matching monotonic time', () => {
   const before = performance.now();
-  const at = toMonotonicMs(Date.now() - 5_000);
+  const at = epochToMonotonicMs(Date.now() - 5_000);
   expect(at).toBeGreaterThan(before - 5_002);
   expect(at).toBeLessThan(performance.now() - 4_998);
   const from = performance.now();
-  const ahead = toMonotonicMs(Date.now() + 700, 700);
+  const ahead = epochToMonotonicMs(Date.now() + 700, 700);
   expect(ahead).toBeGreaterThan(from - 2);
   expect(ahead).toBeLessThan(performance.now() + 2);
 });
@@ -83,7 +83,7 @@ test('events are matched correctly when the engine’s clock is skewed', async (
   await new Promise(setImmediate);
   const eventTime = await timeOf('abc', ['kill'], since, 1_000);
   expect(eventTime).toBe(since + 90_010);
-  expect(Math.abs(toMonotonicMs(eventTime ?? 0, skewMs()) - toMonotonicMs(since + 10))).toBeLessThan(50);
+  expect(Math.abs(epochToMonotonicMs(eventTime ?? 0, skewMs()) - epochToMonotonicMs(since + 10))).toBeLessThan(50);
 });
 
 test('a missing event gives null after the timeout, even if the stream was lost', async () => {

@@ -74,9 +74,9 @@ export async function startFaultContainers(): Promise<Record<Name | 'postgres' |
     run('on-host', 'paws-top/backend:latest', ['sleep', '600'], { mode: 'host' }),
   ]);
   const ids = { victim, peer, bystander, postgres, onHost } as Record<Name | 'postgres' | 'onHost', string>;
-  await eventually(async () => ((await ask('victim', 'ping')) === 'pong' ? true : null), 10_000);
-  await eventually(async () => ((await ask('peer', 'ping', 'victim')) === 'pong' ? true : null), 10_000);
-  await eventually(async () => ((await ask('bystander', 'ping')) === 'pong' ? true : null), 10_000);
+  await eventually(async () => ((await queryTestContainer('victim', 'ping')) === 'pong' ? true : null), 10_000);
+  await eventually(async () => ((await queryTestContainer('peer', 'ping', 'victim')) === 'pong' ? true : null), 10_000);
+  await eventually(async () => ((await queryTestContainer('bystander', 'ping')) === 'pong' ? true : null), 10_000);
   return ids;
 }
 
@@ -166,7 +166,12 @@ export async function openTestConnection(name: Name, via?: string): Promise<Test
 }
 
 /** Sends one request over a new connection. */
-export async function ask(name: Name, request: string, via?: Name | string, withinMs = 1000): Promise<string> {
+export async function queryTestContainer(
+  name: Name,
+  request: string,
+  via?: Name | string,
+  withinMs = 1000,
+): Promise<string> {
   const line = await openTestConnection(name, via !== undefined && isName(via) ? addressOf(via) : via);
   if (typeof line === 'string') return line;
   const answer = await line.request(request, withinMs);

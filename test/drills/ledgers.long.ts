@@ -1,5 +1,5 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { cleanLedger, openLedger } from '../../source/drills/ledgers.ts';
+import { deleteTestWrites, openLedger } from '../../source/drills/ledgers.ts';
 import { tallyWrites } from '../../source/drills/report/tally.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine, MemberAccess } from '../../source/engine/types.ts';
@@ -81,7 +81,7 @@ test.each(['patroni', 'redis', 'etcd'] as const)(
     expect(await remainingDataOf[system](run, member)).not.toBe('');
 
     await ledger.clean();
-    await cleanLedger(system, run, access);
+    await deleteTestWrites(system, run, access);
     expect(await remainingDataOf[system](run, member)).toBe('');
   },
 );

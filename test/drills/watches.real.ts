@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openFailoverWatches } from '../../source/drills/failover-watches.ts';
-import { toMonotonicMs, watchInjection } from '../../source/drills/injection-time.ts';
+import { epochToMonotonicMs, watchInjection } from '../../source/drills/injection-time.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
 import { openEtcdGateway } from '../../source/systems/etcd/probes/gateway.ts';
@@ -69,7 +69,7 @@ test('the time of an engine event is converted to the local monotonic clock', as
   const after = performance.now();
   const eventTime = await watching.timeOf(sleeper.id, ['pause'], since, 3_000);
   expect(eventTime).not.toBeNull();
-  const at = toMonotonicMs(eventTime ?? 0, watching.skewMs());
+  const at = epochToMonotonicMs(eventTime ?? 0, watching.skewMs());
   expect(at).toBeGreaterThan(before - 3);
   expect(at).toBeLessThan(after + 3);
 });

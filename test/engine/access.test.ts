@@ -3,11 +3,11 @@ import { StackError } from '../../source/base/errors.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import { createPublishedPortResolver, thisMachine } from '../../source/engine/machine.ts';
 import type { Engine } from '../../source/engine/types.ts';
-import { memberAliasesOf } from '../../source/systems/find/aliases.ts';
+import { collectMemberAliases } from '../../source/systems/find/aliases.ts';
 import { type MemberConfig, readMemberConfig } from '../../source/systems/find/config.ts';
 import { resolveContainerEndpoint } from '../../source/systems/find/endpoints.ts';
 import { resolveListenConfig } from '../../source/systems/find/listen-config.ts';
-import { portOf } from '../../source/systems/find/ports.ts';
+import { parseAddressPort } from '../../source/systems/find/ports.ts';
 import { patroniDiscovery } from '../../source/systems/patroni/discovery.ts';
 import { parseRedisConf, redisDiscovery } from '../../source/systems/redis/discovery.ts';
 import { systems } from '../../source/systems/systems.ts';
@@ -69,7 +69,7 @@ test('the PostgreSQL port comes from the environment or the config file, and def
 });
 
 test('the port is parsed from every address format', () => {
-  expect(['8008', ':8008', '[::]:8008', 'http://h:8008/', 'h', '', null].map(portOf)).toEqual([
+  expect(['8008', ':8008', '[::]:8008', 'http://h:8008/', 'h', '', null].map(parseAddressPort)).toEqual([
     8008,
     8008,
     8008,
@@ -263,7 +263,7 @@ test('the config file named on the command line is read', async () => {
   const details = containerWith({ argv: ['patroni', '/etc/pg.yml'] });
   const loaded = await readMemberConfig(engine({ '/etc/pg.yml': yaml }), details, patroniDiscovery);
   expect(postgresOf(loaded)).toMatchObject({ port: 5444, credentials: { password: 'p' } });
-  expect(memberAliasesOf('patroni', details, loaded)).toContain('pg1');
+  expect(collectMemberAliases('patroni', details, loaded)).toContain('pg1');
 });
 
 test('an invalid YAML file is treated as missing, so its content cannot leak into an error', async () => {
@@ -276,9 +276,9 @@ test('an invalid YAML file is treated as missing, so its content cannot leak int
 test("an etcd member's aliases include its name flag and advertised hosts", async () => {
   const argv = ['etcd', '--name=Node-A', '--advertise-client-urls', 'http://a.example:2379,http://10.1.1.1:2379'];
   const details = containerWith({ argv, hostname: 'HostA' });
-  expect(memberAliasesOf('etcd', details, await readMemberConfig(engine({}), details, systems.etcd.discovery))).toEqual(
-    [...['anything', 'hosta', 'node-a', 'a.example', '10.1.1.1']],
-  );
+  expect(
+    collectMemberAliases('etcd', details, await readMemberConfig(engine({}), details, systems.etcd.discovery)),
+  ).toEqual([...['anything', 'hosta', 'node-a', 'a.example', '10.1.1.1']]);
 });
 
 const remoteEngineParts = {
@@ -343,5 +343,5 @@ test('a stopped container without published ports has no endpoint', async () => 
 test('a port published on a specific host address adds that address to the aliases', async () => {
   const details = containerWith({ ports: [{ port: 6379, hostIp: '192.0.2.5', hostPort: 7001 }] });
   const config = await readMemberConfig(engine({}), details, systems.redis.discovery);
-  expect(memberAliasesOf('redis', details, config, ['machine'])).toContain('192.0.2.5:7001');
+  expect(collectMemberAliases('redis', details, config, ['machine'])).toContain('192.0.2.5:7001');
 });

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import {
   type EngineSearchContext,
-  engineCandidates,
+  engineAddressCandidates,
   joinEngineAddresses,
   parseSshAddress,
   splitEngineAddresses,
@@ -19,7 +19,7 @@ const searchContext = (
   ...parts,
 });
 const found = (host: string | null, surroundings: EngineSearchContext) =>
-  engineCandidates(host, surroundings).map(({ address, source }) => `${source}: ${address}`);
+  engineAddressCandidates(host, surroundings).map(({ address, source }) => `${source}: ${address}`);
 const digest = (name: string) => createHash('sha256').update(name).digest('hex');
 const contextFiles = (name: string, host: string) => ({
   '/home/ann/.docker/config.json': { currentContext: name },
@@ -59,7 +59,7 @@ test('DOCKER_CONTEXT selects the context, `default` means none, and DOCKER_CONFI
 });
 
 test('the error for a missing context names it', () => {
-  expect(() => engineCandidates(null, searchContext({ env: { DOCKER_CONTEXT: 'gone' } }))).toThrow(
+  expect(() => engineAddressCandidates(null, searchContext({ env: { DOCKER_CONTEXT: 'gone' } }))).toThrow(
     errorWith('no-engine.unknown-context', '"gone"'),
   );
 });
@@ -71,7 +71,7 @@ test('TLS is taken from the port, DOCKER_TLS_VERIFY or the context', () => {
     ...contextFiles('safe', 'tcp://h:9999'),
     [`/home/ann/.docker/contexts/tls/${digest('safe')}/docker/cert.pem`]: 'x',
   };
-  expect(engineCandidates(null, searchContext({ files }))[0]).toMatchObject({
+  expect(engineAddressCandidates(null, searchContext({ files }))[0]).toMatchObject({
     address: 'https://h:9999',
     certificates: `/home/ann/.docker/contexts/tls/${digest('safe')}/docker`,
   });
@@ -80,7 +80,7 @@ test('TLS is taken from the port, DOCKER_TLS_VERIFY or the context', () => {
 test.each(['', 'ftp://h:1', 'tcp://', 'a b'])(
   '%j is rejected as an address, and the error lists the allowed formats',
   (host) => {
-    expect(() => engineCandidates(host, searchContext())).toThrow(
+    expect(() => engineAddressCandidates(host, searchContext())).toThrow(
       errorWith('usage.invalid-engine-address', 'unix:///path'),
     );
   },
@@ -91,14 +91,14 @@ test.each([
   ['ssh://ann@Far_1:2222/', { login: ['-l', 'ann', '-p', '2222'], host: 'Far_1', socket: null }],
   ['ssh://ann%40corp@[fd00::1]/run/x.sock', { login: ['-l', 'ann@corp'], host: 'fd00::1', socket: '/run/x.sock' }],
 ])('%s is parsed into ssh arguments', (address, target) => {
-  expect(engineCandidates(address, searchContext())).toMatchObject([{ address }]);
+  expect(engineAddressCandidates(address, searchContext())).toMatchObject([{ address }]);
   expect(parseSshAddress(address)).toEqual(target);
 });
 
 test.each(['ssh://', 'ssh://-v', 'ssh://-v@far', 'ssh://a b', 'ssh://far:99999', 'ssh://ann:secret@far'])(
   '%s is rejected with the expected format, without echoing the address',
   (host) => {
-    const find = () => engineCandidates(host, searchContext());
+    const find = () => engineAddressCandidates(host, searchContext());
     // The format is the only address in the message.
     expect(find).toThrow(errorWith('usage.invalid-engine-address', /^[^/]*ssh:\/\/\[user@\]host\S+ [^/@]*$/));
   },
@@ -113,6 +113,6 @@ test('several hosts can be joined and split again, even if a socket path contain
 });
 
 test('the socket of a Podman machine on macOS is among the default sockets', () => {
-  const places = engineCandidates(null, { ...searchContext(), env: { TMPDIR: '/var/folders/ab/cd/T/' } });
+  const places = engineAddressCandidates(null, { ...searchContext(), env: { TMPDIR: '/var/folders/ab/cd/T/' } });
   expect(places.at(-1)?.address).toBe('unix:///var/folders/ab/cd/T/podman/podman-machine-default-api.sock');
 });

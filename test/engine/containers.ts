@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type InspectResponse, toContainerDetails } from '../../source/engine/details.ts';
+import { type ContainerInspectResponse, toContainerDetails } from '../../source/engine/details.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 
 /** Loads inspect responses captured from the real stack, with secrets redacted. */
-export function loadCapturedInspects(name: 'full' | 'killed'): InspectResponse[] {
+export function loadCapturedInspects(name: 'full' | 'killed'): ContainerInspectResponse[] {
   const file = join(import.meta.dirname, '..', 'fixtures', 'engine', `${name}.json`);
-  return JSON.parse(readFileSync(file, 'utf8')) as InspectResponse[];
+  return JSON.parse(readFileSync(file, 'utf8')) as ContainerInspectResponse[];
 }
 
 /** The containers of the healthy full stack. */

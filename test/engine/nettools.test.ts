@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { hashBuildContext } from '../../source/engine/compose/images-context.ts';
-import { composeDir } from '../../source/engine/compose/shipped.ts';
+import { shippedComposeDir } from '../../source/engine/compose/shipped.ts';
 import { toContainerDetails } from '../../source/engine/details.ts';
-import { ensureNettools } from '../../source/engine/nettools.ts';
+import { ensureNettoolsImage } from '../../source/engine/nettools.ts';
 import type { RunSubprocess, SubprocessOptions } from '../../source/engine/run.ts';
 import { chooseStack } from '../../source/systems/find/choose-stack.ts';
 
 const image = 'paws-top/nettools:latest';
 
-/** Runs `ensureNettools` with fake programs that record calls. `label` is the existing image's label; null for no image. */
+/** Runs `ensureNettoolsImage` with fake programs that record calls. `label` is the existing image's label; null for no image. */
 async function ensured(world: { label: string | null; compose: boolean; fails?: boolean }) {
   const builds: { line: string; options: SubprocessOptions }[] = [];
   const run: RunSubprocess = async (argv, options = {}) => {
@@ -33,7 +33,7 @@ async function ensured(world: { label: string | null; compose: boolean; fails?: 
   const steps: string[] = [];
   const tools = { run, cli: ((argv, options) => run(['docker', ...argv], options)) as RunSubprocess };
   const env = { XDG_STATE_HOME: home };
-  await ensureNettools({
+  await ensureNettoolsImage({
     engine: { clientEnvironment: async () => ({}) },
     env,
     project: 'paws',
@@ -42,7 +42,7 @@ async function ensured(world: { label: string | null; compose: boolean; fails?: 
   });
   return { builds, steps };
 }
-const hash = () => hashBuildContext(composeDir(), 'nettools', '');
+const hash = () => hashBuildContext(shippedComposeDir(), 'nettools', '');
 
 test('an up-to-date image is not rebuilt', async () => {
   expect(await ensured({ label: await hash(), compose: true })).toEqual({ builds: [], steps: [] });
@@ -64,7 +64,7 @@ test('without Compose, the builder gets only the stages that are needed', async 
   const { builds } = await ensured({ label: null, compose: false });
   expect(builds[0]?.line).toBe(
     `docker build --file - --target nettools --tag ${image} --label paws-top.context=${await hash()} ` +
-      `--build-arg BASE_IMAGE=debian:trixie-slim ${composeDir()}`,
+      `--build-arg BASE_IMAGE=debian:trixie-slim ${shippedComposeDir()}`,
   );
   const stages = [...(builds[0]?.options.input ?? '').matchAll(/^FROM .* AS (\S+)/gm)].map(([, name]) => name);
   expect(stages).toEqual(['debian', 'trimmed', 'runtime', 'nettools-files', 'nettools']);

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { isSameUser } from '../../source/engine/listeners/same-user.ts';
 import { getSshConnection } from '../../source/engine/ssh/connection.ts';
-import { tunnelTo } from '../../source/engine/tunnel.ts';
+import { ensureExecTunnel } from '../../source/engine/tunnel.ts';
 import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
 import { findDashboardServer } from '../../source/systems/find/dashboards.ts';
 import { resolveContainerEndpoint } from '../../source/systems/find/endpoints.ts';
@@ -71,7 +71,7 @@ async function listen(onConnection: (socket: Socket) => void): Promise<number> {
 const forwardedPort = async (): Promise<number> => (await resolveContainerEndpoint(remote, redis, 6379))?.port ?? 0;
 
 test.each([
-  ['an exec tunnel', () => tunnelTo(local, redis.container.id, 6379)],
+  ['an exec tunnel', () => ensureExecTunnel(local, redis.container.id, 6379)],
   ['an ssh forward', forwardedPort],
 ])('%s accepts connections from this process, but not from another user or process', async (_, open) => {
   const port = await open();

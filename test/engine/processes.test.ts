@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   parseListeningPorts,
+  parseTopResponse,
   readProcessEnvironment,
   readProcessTree,
-  toProcesses,
 } from '../../source/engine/processes.ts';
 import type { ContainerControl, Engine } from '../../source/engine/types.ts';
 import { noControl } from '../helpers/fake-control.ts';
@@ -16,8 +16,8 @@ test("the engine's process table is parsed by column title", () => {
     Processes: [['345', '5432', '999', '/usr/bin/python3 /usr/bin/patroni /patroni.yml']],
   };
   const patroni = { owner: '5432:999', argv: ['/usr/bin/python3', '/usr/bin/patroni', '/patroni.yml'] };
-  expect(toProcesses(response)).toEqual([patroni]);
-  expect(toProcesses({ Titles: null, Processes: null })).toEqual([]);
+  expect(parseTopResponse(response)).toEqual([patroni]);
+  expect(parseTopResponse({ Titles: null, Processes: null })).toEqual([]);
 });
 
 test('local processes are read from /proc without querying the engine', async () => {

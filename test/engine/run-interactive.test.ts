@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { createRunInteractive } from '../../source/engine/run.ts';
+import { createInteractiveRunner } from '../../source/engine/run.ts';
 
-const run = createRunInteractive({ PATH: process.env.PATH, KEPT: 'kept' });
+const run = createInteractiveRunner({ PATH: process.env.PATH, KEPT: 'kept' });
 const sh = (script: string, signal = new AbortController().signal) =>
   run(['sh', '-c', script], { env: { ADDED: 'added' }, signal });
 

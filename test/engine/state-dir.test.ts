@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { engineDirName, withStateDir, writePrivateFile } from '../../source/engine/state-dir.ts';
+import { engineDirName, writeInStateDir, writePrivateFile } from '../../source/engine/state-dir.ts';
 
 function temporaryFolder() {
   const folder = mkdtempSync(join(tmpdir(), 'paws-state-'));
@@ -23,7 +23,7 @@ test('the error for a folder that cannot be created names the folder', async () 
 
 test('a full disk is reported with the directory', async () => {
   const folder = temporaryFolder();
-  await expect(withStateDir(folder, () => writeFile('/dev/full', 'x'))).rejects.toMatchObject({
+  await expect(writeInStateDir(folder, () => writeFile('/dev/full', 'x'))).rejects.toMatchObject({
     code: 'precondition.state-dir-unwritable',
     message: expect.stringContaining(folder),
     cause: { code: 'ENOSPC' },

@@ -6,7 +6,7 @@ import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { demuxExecStream } from '../../source/engine/demux.ts';
-import { createRepeatedHealthFilter, parseEngineEvent, readStreamLines } from '../../source/engine/events.ts';
+import { createHealthEventDeduplicator, parseEngineEvent, readStreamLines } from '../../source/engine/events.ts';
 import { firstTarEntry } from '../../source/engine/tar.ts';
 
 const frame = (stream: number, payload: string) => {
@@ -106,7 +106,7 @@ test.each([
   ['restarted', ['die', 'start']],
   ['paused, which silently makes it unhealthy', ['pause', 'unpause']],
 ])('a health status is reported once, and again after the container was %s', (_, between) => {
-  const isNew = createRepeatedHealthFilter();
+  const isNew = createHealthEventDeduplicator();
   const healthy = 'health_status: healthy';
   const events = [healthy, healthy, ...between, healthy, healthy].map((action) => {
     return { containerId: 'a', name: 'a', project: null, action, at: 0, attributes: {} };

@@ -5,7 +5,7 @@ import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { closeTunnels, portForwardCommand, tunnelTo } from '../../source/engine/tunnel.ts';
+import { closeTunnels, ensureExecTunnel, portForwardCommand } from '../../source/engine/tunnel.ts';
 import type { Engine } from '../../source/engine/types.ts';
 
 /** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
@@ -34,7 +34,7 @@ async function serverThat(answers: (data: Buffer) => string | null): Promise<num
 }
 
 async function through(engine: Engine, port: number) {
-  const socket = connect(await tunnelTo(engine, 'c', port), '127.0.0.1');
+  const socket = connect(await ensureExecTunnel(engine, 'c', port), '127.0.0.1');
   onTestFinished(() => {
     socket.destroy();
     closeTunnels(engine);
@@ -89,18 +89,18 @@ test('the connection is closed if the exec is rejected', async () => {
 test('if the container is gone, its listener is closed and the next call creates a new one', async () => {
   const gone = new StackError('rejected', 'no such container', { cause: { statusCode: 404 } });
   const engine = { exec: () => Promise.reject(gone) } as unknown as Engine;
-  const first = await tunnelTo(engine, 'c', 1);
+  const first = await ensureExecTunnel(engine, 'c', 1);
   const socket = await through(engine, 1);
   socket.resume();
   await once(socket, 'close');
-  expect(await tunnelTo(engine, 'c', 1)).not.toBe(first);
+  expect(await ensureExecTunnel(engine, 'c', 1)).not.toBe(first);
 });
 
 test('the local port is reused until the engine is closed, and then refuses connections', async () => {
   const engine = localExecEngine();
-  const first = await tunnelTo(engine, 'c', 6379);
-  expect(await tunnelTo(engine, 'c', 6379)).toBe(first);
-  expect(await tunnelTo(engine, 'd', 6379)).not.toBe(first);
+  const first = await ensureExecTunnel(engine, 'c', 6379);
+  expect(await ensureExecTunnel(engine, 'c', 6379)).toBe(first);
+  expect(await ensureExecTunnel(engine, 'd', 6379)).not.toBe(first);
   closeTunnels(engine);
   await expect(
     (async () => {

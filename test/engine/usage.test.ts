@@ -5,14 +5,14 @@ import Docker from 'dockerode';
 import { expect, onTestFinished, test } from 'vitest';
 import {
   type CgroupFiles,
-  cgroupMounts,
   memoryExcludingCache,
-  networkBytes,
-  openCgroup,
-  outOfMemoryKills,
+  openCgroupFiles,
+  parseCgroupMounts,
+  parseNetworkBytes,
   parseStatField,
+  readOomKillCount,
 } from '../../source/engine/cgroup.ts';
-import { computeUsageRates, statsToUsageSample, usageSampler } from '../../source/engine/usage.ts';
+import { computeUsageRates, createUsageSampler, statsToUsageSample } from '../../source/engine/usage.ts';
 import { errorWith } from './error-with.ts';
 
 const id = 'f00d'.repeat(16);
@@ -35,7 +35,7 @@ function machine(files: Record<string, string>): string {
 }
 
 const opened = (root: string, pid = 7): CgroupFiles | null => {
-  const files = openCgroup(id, pid, root);
+  const files = openCgroupFiles(id, pid, root);
   onTestFinished(() => files?.close());
   return files;
 };
@@ -68,11 +68,11 @@ test('OOM kills are counted in a container that keeps running', () => {
   const first = {
     [`sys/fs/cgroup/memory/docker/${id}/memory.oom_control`]: 'oom_kill_disable 0\nunder_oom 0\noom_kill 1\n',
   };
-  expect(outOfMemoryKills(id, 7, machine({ ...v1, ...first }))).toBe(1);
+  expect(readOomKillCount(id, 7, machine({ ...v1, ...first }))).toBe(1);
   const second = { [`sys/fs/cgroup/${scope}/memory.events`]: 'low 0\nhigh 0\nmax 9\noom 2\noom_kill 2\n' };
-  expect(outOfMemoryKills(id, 7, machine({ ...v2, ...second }))).toBe(2);
-  expect(outOfMemoryKills(id, 7, machine(v2))).toBeNull();
-  expect(outOfMemoryKills(id, 8, machine(v2))).toBeNull();
+  expect(readOomKillCount(id, 7, machine({ ...v2, ...second }))).toBe(2);
+  expect(readOomKillCount(id, 7, machine(v2))).toBeNull();
+  expect(readOomKillCount(id, 8, machine(v2))).toBeNull();
 });
 
 test('usage is read from cgroup v1 alongside an empty v2 hierarchy', () => {
@@ -121,7 +121,7 @@ test('a process is not read if it is outside the container, not on this machine,
 });
 
 test('mountinfo lines with optional fields and controller options are parsed', () => {
-  const mounts = cgroupMounts('1 2 0:3 /a /b rw shared:1 master:2 - cgroup none rw,cpuset,memory\nbroken line\n');
+  const mounts = parseCgroupMounts('1 2 0:3 /a /b rw shared:1 master:2 - cgroup none rw,cpuset,memory\nbroken line\n');
   expect(mounts.get('memory')).toEqual({ point: '/b', root: '/a' });
 });
 
@@ -132,7 +132,7 @@ test('fields are found by their whole name', () => {
 });
 
 test('a container with only a loopback interface has no network counters', () => {
-  expect(networkBytes('    lo: 1 1 0 0 0 0 0 0 1 1 0 0 0 0 0 0\n')).toEqual({ received: null, sent: null });
+  expect(parseNetworkBytes('    lo: 1 1 0 0 0 0 0 0 1 1 0 0 0 0 0 0\n')).toEqual({ received: null, sent: null });
 });
 
 test('reclaimable cache is subtracted unless it exceeds the total', () => {
@@ -209,7 +209,7 @@ test('files are opened once per process, and closed when it exits, is no longer 
     };
     return { read, close: () => log.push(`close ${name} ${pid}`) };
   };
-  const sampler = usageSampler(new Docker({ socketPath: '/nowhere' }), true, open);
+  const sampler = createUsageSampler(new Docker({ socketPath: '/nowhere' }), true, open);
   await sampler.sample([{ id: 'a', pid: 1 }]);
   await sampler.sample([{ id: 'a', pid: 1 }]);
   await sampler.sample([{ id: 'a', pid: 2 }]);

@@ -1,17 +1,17 @@
 import process from 'node:process';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { parseYaml } from '../../source/engine/yaml.ts';
+import { parseYamlMapping } from '../../source/engine/yaml.ts';
 
 test('merge keys and custom tags are accepted', () => {
   const warned = vi.spyOn(process, 'emitWarning');
   onTestFinished(() => warned.mockRestore());
   const text = 'base: &base { port: 5444 }\ndb: { <<: *base, password: !vault hidden }';
-  expect(parseYaml(text)).toMatchObject({ db: { port: 5444, password: 'hidden' } });
+  expect(parseYamlMapping(text)).toMatchObject({ db: { port: 5444, password: 'hidden' } });
   expect(warned).not.toHaveBeenCalled(); // a warning would quote the line, including the password
 });
 
 test('the last duplicate key wins', () => {
-  expect(parseYaml('port: 1\nport: 2')).toEqual({ port: 2 });
+  expect(parseYamlMapping('port: 1\nport: 2')).toEqual({ port: 2 });
 });
 
 const tenfold = [...'bcdefgh'].map((name, at) => `${name}: &${name} [${`*${'abcdefg'[at]},`.repeat(10)}]`).join('\n');
@@ -26,12 +26,12 @@ test.each([
   ['a single word', 'secret'],
   ['an empty file', ''],
 ])('%s is parsed as null', (_, text) => {
-  expect(parseYaml(text)).toBe(null);
+  expect(parseYamlMapping(text)).toBe(null);
 });
 
 test("template syntax causes no warning that would print the file's content", () => {
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   onTestFinished(() => warn.mockRestore());
-  expect(parseYaml('scope: demo\npassword: {{ secret }}\n')).toMatchObject({ scope: 'demo' });
+  expect(parseYamlMapping('scope: demo\npassword: {{ secret }}\n')).toMatchObject({ scope: 'demo' });
   expect(warn).not.toHaveBeenCalled();
 });

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
-import { buildProjectFile } from '../../source/commands/stack/init.ts';
-import { composeDir } from '../../source/engine/compose/shipped.ts';
+import { generateProjectFile } from '../../source/commands/stack/init.ts';
+import { shippedComposeDir } from '../../source/engine/compose/shipped.ts';
 import { readShippedSettings } from '../../source/engine/compose/shipped-settings.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
-import { loadProjectConfig } from '../../source/systems/find/project-config.ts';
+import { loadStackProjectFile } from '../../source/systems/find/project-config.ts';
 import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
 import { errorWith } from '../engine/error-with.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
@@ -49,7 +49,7 @@ describe('.paws-top.yaml in the current directory', () => {
     writeFileSync(here('.paws-top.yaml'), 'services: { redis1: { password: mine } }');
     const { access } = await discoverStack('paws', shipped(), shipped('redis2'));
     expect(access.map(({ member, credentials }) => [member.name, credentials.password])).toEqual([['redis1', 'mine']]);
-    expect((await loadProjectConfig([shipped()]))?.apps).toEqual([{ url: 'http://old/' }]);
+    expect((await loadStackProjectFile([shipped()]))?.apps).toEqual([{ url: 'http://old/' }]);
     expect(warnings).toEqual([]);
   });
 
@@ -73,11 +73,11 @@ describe('.paws-top.yaml in the current directory', () => {
 
   test('init writes it for the shipped stack, but never inside the package', async () => {
     const { topology } = await discoverStack('paws', shipped());
-    const { path, text } = buildProjectFile(topology, [shipped()]);
+    const { path, text } = generateProjectFile(topology, [shipped()]);
     expect(path).toBe(here('.paws-top.yaml'));
-    expect(text).toContain(`$schema=${join(composeDir(), 'schemas/paws-top.schema.json')}\n`);
-    vi.spyOn(process, 'cwd').mockReturnValue(composeDir());
-    expect(() => buildProjectFile(topology, [shipped()])).toThrow(errorWith('precondition.inside-package'));
+    expect(text).toContain(`$schema=${join(shippedComposeDir(), 'schemas/paws-top.schema.json')}\n`);
+    vi.spyOn(process, 'cwd').mockReturnValue(shippedComposeDir());
+    expect(() => generateProjectFile(topology, [shipped()])).toThrow(errorWith('precondition.inside-package'));
   });
 });
 
@@ -111,12 +111,14 @@ describe('.env in the current directory', () => {
   });
 
   test("every setting in the package's file is accepted", async () => {
-    expect(await read(readFileSync(join(composeDir(), '.env')))).toEqual(await readShippedSettings(composeDir(), {}));
+    expect(await read(readFileSync(join(shippedComposeDir(), '.env')))).toEqual(
+      await readShippedSettings(shippedComposeDir(), {}),
+    );
     expect(warnings).toEqual([]);
   });
 
   test("the package's own file has only known settings", async () => {
-    expect(await readShippedSettings(composeDir(), {})).toMatchObject({ PAWS_PROJECT: 'paws' });
+    expect(await readShippedSettings(shippedComposeDir(), {})).toMatchObject({ PAWS_PROJECT: 'paws' });
     expect(warnings).toEqual([]);
   });
 

@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path';
-import { createActions } from '../../source/actions/actions.ts';
+import { createActionController } from '../../source/actions/actions.ts';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import { profileActions } from '../../source/actions/profile/actions.ts';
@@ -143,7 +143,7 @@ const menu = /^.*(Actions|Profiles|Failure drills) ──[\s\S]*/m;
 
 /** Returns the menu that each key sequence opens, without the surrounding screen. */
 export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promise<string> {
-  const actions = createActions({
+  const actions = createActionController({
     builtInActions: () => catalogue,
     open: async () => ({ dependencies: fakeActionDependencies(snapshot).dependencies, close: async () => {} }),
     loadProfileActions: async () => profileActions(composeFile),

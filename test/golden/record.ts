@@ -8,7 +8,7 @@
 
 import type { Problem } from '../../source/base/errors.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
-import { createHistory } from '../../source/monitor/history.ts';
+import { createMetricHistory } from '../../source/monitor/history.ts';
 import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { assessSnapshot as assess } from '../../source/stack/assess.ts';
@@ -232,7 +232,7 @@ const shiftTime = (snapshot: Snapshot, ms: number): Snapshot =>
 
 const [path = ''] = process.argv.slice(2);
 const store = createStore();
-const history = createHistory(intervalMs);
+const history = createMetricHistory(intervalMs);
 const log = createEventLog();
 const recorder = startRecorder({
   path,

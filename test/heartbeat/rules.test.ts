@@ -3,7 +3,7 @@ import type { StackEvent } from '../../source/base/events.ts';
 import type { HeartbeatState } from '../../source/base/heartbeat.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { formatIncident, formatIncidentBrief } from '../../source/stack/incident-text.ts';
-import { incidentsOf } from '../../source/stack/incidents.ts';
+import { deriveIncidents } from '../../source/stack/incidents.ts';
 import { matchingCode } from '../helpers/code-matchers.ts';
 import { eventOf } from '../helpers/events.ts';
 import * as h from '../helpers/snapshots.ts';
@@ -100,9 +100,9 @@ const redisKill = (lostMs: number): StackEvent[] =>
   );
 
 test('an incident reports the downtime measured by writes, and whether acknowledged writes were lost', () => {
-  const [kept] = incidentsOf(redisKill(0));
+  const [kept] = deriveIncidents(redisKill(0));
   expect(kept).toMatchObject({ outageMs: 3_400, lostMs: 0 });
-  const [lost] = incidentsOf(redisKill(2_000));
+  const [lost] = deriveIncidents(redisKill(2_000));
   expect(lost).toMatchObject({ outageMs: 3_400, lostMs: 2_000 });
   expect([
     kept && formatIncident(kept),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { HeartbeatState } from '../../source/base/heartbeat.ts';
 import type { DiscoveredStack } from '../../source/engine/types.ts';
-import { createHeartbeat } from '../../source/monitor/heartbeat.ts';
+import { createHeartbeatController } from '../../source/monitor/heartbeat.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 import { accessTo } from '../systems/fake-server.ts';
@@ -17,7 +17,7 @@ test('only an acknowledged test write clears an earlier failed one', async () =>
     loadTestWrite: async () => async () => answers.shift() ?? null,
     writesToAnyStack: true,
   };
-  const heartbeat = createHeartbeat(
+  const heartbeat = createHeartbeatController(
     options,
     () => {},
     () => null,

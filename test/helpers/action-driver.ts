@@ -1,4 +1,4 @@
-import { createActions } from '../../source/actions/actions.ts';
+import { createActionController } from '../../source/actions/actions.ts';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import type {
   Action,
@@ -29,7 +29,7 @@ type ActionRunResult = { readonly preview: ActionPreview; readonly progress: Act
 export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, project?: string): Promise<T> {
   return withActionDependencies((dependencies) => {
     const timelineMessages: string[] = [];
-    const actions = createActions({
+    const actions = createActionController({
       builtInActions: () => catalogue,
       now: Date.now,
       logEvent: (text) => timelineMessages.push(text),

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { stackStateDir, stateDir } from '../../source/engine/state-dir.ts';
+import { projectStateDir, stackStateDir } from '../../source/engine/state-dir.ts';
 import type { DrillReport, MeasuredSystem, SystemDrillResult } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from './markers.ts';
 import { cli, plainEnvironment } from './pty.ts';
@@ -167,7 +167,7 @@ export const sql = (service: string, statement: string): Promise<string> =>
 
 /** Lists the files of the fault journal. */
 export function journalFiles(): readonly string[] {
-  const folder = join(stateDir(process.env, project), 'faults');
+  const folder = join(projectStateDir(process.env, project), 'faults');
   try {
     return readdirSync(folder)
       .filter((name) => name.endsWith('.json'))

@@ -1,8 +1,8 @@
-import { composeDir } from '../../source/engine/compose/shipped.ts';
-import { createRun } from '../../source/engine/run.ts';
-import { withSystemPath } from '../../source/engine/setup/setup-machine.ts';
+import { shippedComposeDir } from '../../source/engine/compose/shipped.ts';
+import { createSubprocessRunner } from '../../source/engine/run.ts';
+import { appendSystemDirsToPath } from '../../source/engine/setup/setup-machine.ts';
 
-const run = createRun(withSystemPath(process.env));
+const run = createSubprocessRunner(appendSystemDirsToPath(process.env));
 
 /** Runs a program and throws if it fails. */
 export async function runOrThrow(...argv: string[]): Promise<void> {
@@ -23,6 +23,6 @@ export async function buildAlternativeImage(
     '--build-arg',
     `${key}=${value}`,
   ]);
-  await runOrThrow('docker', 'build', '--file', dockerfile, ...buildArgs, '--tag', image, composeDir());
+  await runOrThrow('docker', 'build', '--file', dockerfile, ...buildArgs, '--tag', image, shippedComposeDir());
   return image;
 }

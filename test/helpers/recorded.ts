@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
-import { secretsFile } from '../../source/engine/compose/secrets.ts';
+import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
 import { type OpenedRecording, openRecording } from '../../source/monitor/recording/recording.ts';
 import { createFrameDecompressor, decompressJson } from '../../source/monitor/recording/recording-compression.ts';
 import { openRecordingFile, recordKinds } from '../../source/monitor/recording/recording-file.ts';
@@ -108,7 +108,7 @@ function textOf(path: string): string {
 }
 
 function expectNoSecrets(path: string): void {
-  const secrets = Object.values(parseEnv(readFileSync(secretsFile(process.env, project), 'utf8'))).filter(
+  const secrets = Object.values(parseEnv(readFileSync(secretsFilePath(process.env, project), 'utf8'))).filter(
     (secret) => secret !== undefined,
   );
   expect(secrets.length).toBeGreaterThan(3);

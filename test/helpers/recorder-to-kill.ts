@@ -1,5 +1,5 @@
 import process from 'node:process';
-import { createHistory } from '../../source/monitor/history.ts';
+import { createMetricHistory } from '../../source/monitor/history.ts';
 import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { assessSnapshot as assess } from '../../source/stack/assess.ts';
@@ -8,7 +8,7 @@ import { healthySnapshot } from './snapshots.ts';
 /** Records 20 snapshots per second to the given file until it is killed, and prints the time of each. */
 const [path = ''] = process.argv.slice(2);
 const store = createStore();
-const history = createHistory();
+const history = createMetricHistory();
 const healthy = healthySnapshot();
 const report = assess(healthy);
 startRecorder({

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { chordsOf, formatChord, type KeyFlags } from '../../source/keys/chord.ts';
+import { formatChord, type KeyFlags, parseChords } from '../../source/keys/chord.ts';
 import { resolveChord } from '../../source/keys/resolve.ts';
 
 const none: KeyFlags = {
@@ -49,15 +49,15 @@ test('an unbound chord resolves to null', () => {
 });
 
 test('several keys that arrive in one read become separate chords', () => {
-  expect(chordsOf('jjG', none)).toEqual(['j', 'j', 'G']);
-  expect(chordsOf('a\r', none)).toEqual(['a', 'enter']);
-  expect(chordsOf('\x12q', none)).toEqual(['ctrl+r', 'q']);
-  expect(chordsOf('数 x', none)).toEqual(['数', 'space', 'x']);
+  expect(parseChords('jjG', none)).toEqual(['j', 'j', 'G']);
+  expect(parseChords('a\r', none)).toEqual(['a', 'enter']);
+  expect(parseChords('\x12q', none)).toEqual(['ctrl+r', 'q']);
+  expect(parseChords('数 x', none)).toEqual(['数', 'space', 'x']);
 });
 
 test('Alt+x and unnamed keys produce no chord', () => {
-  expect(chordsOf('x', { ...none, meta: true })).toEqual([]);
-  expect(chordsOf('', none)).toEqual([]);
+  expect(parseChords('x', { ...none, meta: true })).toEqual([]);
+  expect(parseChords('', none)).toEqual([]);
 });
 
 test('chords are displayed in their conventional notation', () => {

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { openArchive, readArchivedLines } from '../../source/logs/archive/archive-read.ts';
+import { listLogArchive, readArchivedLines } from '../../source/logs/archive/archive-read.ts';
 import { openArchiveWriter } from '../../source/logs/archive/archive-write.ts';
 import type { LineKind, LogTimestamp } from '../../source/logs/types.ts';
 
@@ -41,7 +41,7 @@ async function readBack(
   dir: string,
   options: { since?: LogTimestamp; tail?: number; warnings?: string[]; service?: string } = {},
 ) {
-  const archive = await openArchive(dir);
+  const archive = await listLogArchive(dir);
   const lines: Written[] = [];
   for (const { service, files } of archive.sources) {
     if (options.service !== undefined && options.service !== service) continue;
@@ -202,12 +202,12 @@ test('files that are not archives are listed as foreign and ignored', async () =
   writeFileSync(join(dir, 'notes.txt'), 'mine');
   writeFileSync(join(dir, 'web1.20261123T211057.123Z.log.gz'), ''); // empty, as if its writer was killed immediately
   writeFileSync(join(dir, 'web0.20261123T211057.123Z.log.gz'), 'not compressed at all');
-  expect(await openArchive(dir)).toEqual({
+  expect(await listLogArchive(dir)).toEqual({
     dir,
     sources: [],
     otherFiles: ['notes.txt', 'web0.20261123T211057.123Z.log.gz'],
   });
-  await expect(openArchive(join(dir, 'nowhere'))).rejects.toMatchObject({ code: 'precondition.cannot-read' });
+  await expect(listLogArchive(join(dir, 'nowhere'))).rejects.toMatchObject({ code: 'precondition.cannot-read' });
 });
 
 test('two writers that start in the same millisecond use separate files', async () => {
@@ -222,7 +222,7 @@ test('two writers that start in the same millisecond use separate files', async 
     writer.add(line(0, numbered(0)));
     await writer.close();
   }
-  expect((await openArchive(dir)).sources.map(({ container, files }) => [container, files.length])).toEqual([
+  expect((await listLogArchive(dir)).sources.map(({ container, files }) => [container, files.length])).toEqual([
     ['paws-web-1', 1],
     ['paws-web-2', 1],
   ]);
@@ -256,7 +256,7 @@ test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(
     writer.add(line(0, numbered(0)));
     await writer.close();
     expect(readdirSync(dir)).toEqual([expect.stringMatching(/^[\w-][\w.-]{0,99}\.20261123T211057\.123Z\.log\.gz$/)]);
-    expect((await openArchive(dir)).sources).toMatchObject([{ service, container: 'c' }]);
+    expect((await listLogArchive(dir)).sources).toMatchObject([{ service, container: 'c' }]);
     expect(await readBack(dir)).toEqual([numbered(0)]);
   },
 );

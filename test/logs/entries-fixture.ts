@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createEntryTracker } from '../../source/logs/entries.ts';
+import { createMultilineEntryTracker } from '../../source/logs/entries.ts';
 import type { LogTimestamp } from '../../source/logs/types.ts';
 
 /** A line as `docker logs --timestamps` prints it. */
@@ -20,7 +20,7 @@ export function loadStampedLines(name: string): readonly StampedLine[] {
 
 /** Groups lines into multi-line entries. */
 export function entriesOf(lines: readonly StampedLine[]): readonly (readonly string[])[] {
-  const entryOf = createEntryTracker();
+  const entryOf = createMultilineEntryTracker();
   const entries: string[][] = [];
   for (const { at, text } of lines) {
     const begins = entryOf(Buffer.from(text), at) === at;

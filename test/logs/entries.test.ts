@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createEntryTracker } from '../../source/logs/entries.ts';
+import { createMultilineEntryTracker } from '../../source/logs/entries.ts';
 import { entriesOf, loadStampedLines, simultaneousLines } from './entries-fixture.ts';
 
 /** Summarizes each multi-line entry: its line count and the start of its first and last lines. */
@@ -124,14 +124,14 @@ created by main.start
 });
 
 test('the first line, and any line more than a second after the previous one, starts a new entry', () => {
-  const entryOf = createEntryTracker();
+  const entryOf = createMultilineEntryTracker();
   const line = Buffer.from('  indented');
   const moments = [0, 900, 1800, 2801, 2802].map((ms) => ({ ms, ns: 0 }));
   expect(moments.map((at) => moments.indexOf(entryOf(line, at)))).toEqual([0, 0, 0, 3, 3]);
 });
 
 test('an entry has at most 10 000 lines', () => {
-  const entryOf = createEntryTracker();
+  const entryOf = createMultilineEntryTracker();
   const line = Buffer.from('\tat deep');
   const begun = Array.from({ length: 25_000 }, (_, index) => ({ ms: 0, ns: index }))
     .filter((at) => entryOf(line, at) === at)

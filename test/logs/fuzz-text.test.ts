@@ -2,12 +2,12 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sanitizeLine } from '../../source/base/format.ts';
 import { parseAnsiSpans, stripEscapeSequences } from '../../source/logs/ansi.ts';
-import { createEntryTracker } from '../../source/logs/entries.ts';
+import { createMultilineEntryTracker } from '../../source/logs/entries.ts';
 import { parseLogLevel } from '../../source/logs/levels.ts';
 import { parseLogLine } from '../../source/logs/parse-line.ts';
 import { sanitizeForTerminal, toSanitizedSpans } from '../../source/logs/sanitize.ts';
 import { logLevels } from '../../source/logs/types.ts';
-import { displayWidthOf } from '../../source/text/cells.ts';
+import { codePointsWidth } from '../../source/text/cells.ts';
 import { widthOf } from '../../source/text/text.ts';
 import { createTerminalEmulator } from '../helpers/emulator.ts';
 
@@ -91,7 +91,7 @@ test('sanitized text has the same width whether measured whole, by piece or by c
       const pieces = toSanitizedSpans(line, true);
       const text = shownOf(line);
       expect(pieces.reduce((columns, piece) => columns + widthOf(piece.text), 0)).toBe(widthOf(text));
-      expect(displayWidthOf(text)).toBe(widthOf(text));
+      expect(codePointsWidth(text)).toBe(widthOf(text));
     }),
     { numRuns: 3000 },
   );
@@ -184,7 +184,7 @@ test("an entry's timestamp is always that of a received line, for any input", ()
     fc.property(
       fc.array(fc.tuple(fc.uint8Array({ maxLength: 60 }), fc.integer({ min: -2000, max: 2000 }))),
       (stream) => {
-        const entryOf = createEntryTracker();
+        const entryOf = createMultilineEntryTracker();
         const timestamps = new Set<unknown>();
         let ms = 0;
         for (const [text, later] of stream) {
@@ -245,5 +245,7 @@ test.each(Object.entries(pathologicalInputs))('a 1 MB line of %s is processed in
     expect(passesAtLeastOnce(() => bestTimeMs(() => work(long)) < 32 * bestTimeMs(() => work(short)) + 20)).toBe(true);
   }
   const bytes = Buffer.from(long);
-  expect(passesAtLeastOnce(() => bestTimeMs(() => createEntryTracker()(bytes, { ms: 0, ns: 0 })) < 20)).toBe(true);
+  expect(passesAtLeastOnce(() => bestTimeMs(() => createMultilineEntryTracker()(bytes, { ms: 0, ns: 0 })) < 20)).toBe(
+    true,
+  );
 });

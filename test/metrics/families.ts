@@ -1,6 +1,6 @@
 import { createMetricCounters } from '../../source/metrics/counters.ts';
 import type { MetricFamily } from '../../source/metrics/exposition.ts';
-import { stackGaugesOf } from '../../source/metrics/gauges.ts';
+import { buildStackGauges } from '../../source/metrics/gauges.ts';
 import { type AlertScenarioStep, hostileName, simulateMonitorViews } from '../alerts/scenario.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 
@@ -11,5 +11,5 @@ export function metricFamiliesAfter(...scenes: readonly AlertScenarioStep[]): re
   for (const view of views) counters.observe(view, view.at);
   for (let index = 0; index < 500; index += 1)
     counters.recordDrill({ ...patroniLeaderKill, drill: `${hostileName}${index}` });
-  return [...views.slice(-1).flatMap(stackGaugesOf), ...counters.families()];
+  return [...views.slice(-1).flatMap(buildStackGauges), ...counters.families()];
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { EventInput } from '../../source/base/events.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
-import { incidentsOf } from '../../source/stack/incidents.ts';
+import { deriveIncidents } from '../../source/stack/incidents.ts';
 import { eventOf } from '../helpers/events.ts';
 
 const eventAt = (at: number, text: string, rest: Partial<EventInput> = {}): EventInput => ({
@@ -28,7 +28,7 @@ test('historical events precede observed ones, sorted by time and with negative 
 test('historical incidents come first and refer to the IDs of the historical events', () => {
   const log = createEventLog();
   log.add([eventAt(10_000, 'watching')], 10_000);
-  const [incident] = incidentsOf([
+  const [incident] = deriveIncidents([
     eventOf({ at: 8_000, source: 'paws-top', fact: { topic: 'verdict.redis', value: 'down' } }),
   ]);
   if (incident === undefined) return expect.fail('the verdict must open an incident');

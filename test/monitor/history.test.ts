@@ -2,9 +2,9 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createHistory } from '../../source/monitor/history.ts';
-import { bucketMs } from '../../source/monitor/history-view.ts';
-import { forEachMetricRow, metricKinds, trackedMetrics } from '../../source/monitor/tracked-metrics.ts';
+import { createMetricHistory } from '../../source/monitor/history.ts';
+import { sparklinePointMs } from '../../source/monitor/history-view.ts';
+import { forEachMetricRow, metricRowKinds, trackedMetrics } from '../../source/monitor/tracked-metrics.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Report } from '../../source/stack/report.ts';
 import { healthySnapshot, silent, withChanges } from '../helpers/snapshots.ts';
@@ -24,25 +24,25 @@ const withCpu = (cpuPercent: number | null, name = first.name): Report => ({
 });
 
 /** Records one poll per second, with the minute of the hour as the CPU value. */
-function watched(from: number, to: number, history = createHistory()) {
+function watched(from: number, to: number, history = createMetricHistory()) {
   for (let at = from; at < to; at += second) history.record(withCpu(Math.floor(at / minute) % 60), at);
   return history;
 }
 
 test('a point is the average of its bucket, and the array stays the same until the bucket closes', () => {
-  const history = createHistory();
+  const history = createMetricHistory();
   history.record(withCpu(10), 0);
   const before = history.series(key);
-  history.record(withCpu(30), bucketMs - 1);
+  history.record(withCpu(30), sparklinePointMs - 1);
   expect(history.series(key)).toBe(before);
-  history.record(withCpu(50), bucketMs);
+  history.record(withCpu(50), sparklinePointMs);
   expect(history.series(key)).toEqual([20]);
 });
 
 test('a period without data is a gap, neither zero nor interpolated', () => {
-  const history = createHistory();
+  const history = createMetricHistory();
   history.record(withCpu(10), 0);
-  history.record(withCpu(30), 3 * bucketMs);
+  history.record(withCpu(30), 3 * sparklinePointMs);
   expect(history.series(key)).toEqual([10, null, null]);
 });
 
@@ -74,19 +74,19 @@ test('a graph keeps the same array for five seconds, so that it is not redrawn o
 });
 
 test('polls that are slightly late or more frequent than once a second leave no gap and do not skew the mean', () => {
-  const history = createHistory();
+  const history = createMetricHistory();
   for (const at of [0, 990, 2_010, 2_990, 4_000, 4_150, 4_300, 5_000]) history.record(withCpu(7), at);
   expect(history.graph(key, '10m').points).toEqual([7, 7, 7, 7, 7]);
 });
 
 test('with a five-second interval, each value covers the five seconds before it', () => {
-  const history = createHistory(5_000);
+  const history = createMetricHistory(5_000);
   for (let at = 0; at <= 30 * second; at += 5 * second) history.record(withCpu(at / second), at);
   expect(history.graph(key, '10m').points.slice(0, 12)).toEqual([0, 5, 5, 5, 5, 5, 10, 10, 10, 10, 10, 15]);
 });
 
 test('a period without responses is a gap in every tier', () => {
-  const history = createHistory();
+  const history = createMetricHistory();
   for (let at = 0; at < hour; at += second) {
     const isDown = at >= 55 * minute && at < 57 * minute;
     history.record(withCpu(isDown ? null : 3), at);
@@ -147,9 +147,9 @@ test('the history as of a past time has no later data, and falls back to coarser
 });
 
 test('every metric of a report is recorded if its reading is current', () => {
-  const keys = metricKinds.flatMap((kind) => trackedMetrics[kind].map((metric) => metric.key));
+  const keys = metricRowKinds.flatMap((kind) => trackedMetrics[kind].map((metric) => metric.key));
   expect(new Set(keys).size).toBe(keys.length);
-  const history = createHistory();
+  const history = createMetricHistory();
   const stack = assessSnapshot(withChanges(healthySnapshot(), silent('etcd3', 9_000)));
   for (let at = 0; at <= 5_000; at += second) history.record(stack, at);
   const shown: Record<string, unknown> = {};
@@ -182,7 +182,7 @@ test('series of removed containers are kept for a day, and their number is limit
 });
 
 test('a day of polls fills the history, and the second day uses no more memory', () => {
-  const history = createHistory();
+  const history = createMetricHistory();
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   const days = [0, 1].map((day) => {
@@ -200,7 +200,7 @@ test('for any poll timing, each tier holds the mean of the values read in each s
   const poll = fc.tuple(pace, fc.option(fc.integer({ min: 0, max: 1_000 })));
   fc.assert(
     fc.property(fc.array(poll, { minLength: 1, maxLength: 400 }), (polls) => {
-      const history = createHistory();
+      const history = createMetricHistory();
       const seconds = new Map<number, number[]>();
       let [at, before] = [17 * hour + 123, -1];
       for (const [ms, value] of polls) {

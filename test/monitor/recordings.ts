@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import { createHistory } from '../../source/monitor/history.ts';
+import { createMetricHistory } from '../../source/monitor/history.ts';
 import { type RecorderOptions, type SessionRecorder, startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { type OpenedRecording, openRecording } from '../../source/monitor/recording/recording.ts';
 import { createStore } from '../../source/monitor/store.ts';
@@ -43,7 +43,7 @@ export const eventAt = (ms: number, text: string): StackEvent => eventOf({ id: +
 /** Starts a recorder with its own store. */
 export function recorderAt(path: string, options: Partial<RecorderOptions> = {}) {
   const store = createStore();
-  const history = createHistory();
+  const history = createMetricHistory();
   let events: readonly StackEvent[] = [];
   const recorder: SessionRecorder = startRecorder({
     ...{ path, store, now: () => now, version: '0.0.0', onEnd: rethrow },

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { EventInput } from '../../source/base/events.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
-import { requestTimesOf } from '../../source/monitor/request-times.ts';
+import { createRequestTimeLookup } from '../../source/monitor/request-times.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
 const leader = (value: string | null): EventInput => ({
@@ -19,7 +19,7 @@ test('a Patroni response just after a key change may be stale, so it is logged o
       reading: { ...member.reading, at: now + ms },
       postgres: { ...member.postgres, at: now + ms },
     }));
-    log.add(events, now + ms, requestTimesOf({ ...snapshot, at: now + ms, patroni }));
+    log.add(events, now + ms, createRequestTimeLookup({ ...snapshot, at: now + ms, patroni }));
   };
   log.add([leader('patroni2')], now);
   poll(300, leader(null));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import { createHistory } from '../../source/monitor/history.ts';
+import { createMetricHistory } from '../../source/monitor/history.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { createTimeTravel } from '../../source/monitor/time-travel.ts';
 import type { StackView } from '../../source/monitor/types.ts';
@@ -37,7 +37,13 @@ function travelling(
 ) {
   const store = createStore();
   const publish = (snapshot: Snapshot): void => {
-    const view: StackView = { snapshot, report: assessSnapshot(snapshot), events, incidents, history: createHistory() };
+    const view: StackView = {
+      snapshot,
+      report: assessSnapshot(snapshot),
+      events,
+      incidents,
+      history: createMetricHistory(),
+    };
     store.publish(view);
   };
   const travel = createTimeTravel({ store, past: snapshotHistoryOf(snapshots) });

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { processIdentityOf } from '../../source/drills/journal/process-identity.ts';
+import { readProcessIdentity } from '../../source/drills/journal/process-identity.ts';
 import { formatMetrics } from '../../source/metrics/exposition.ts';
 import { withHostileName } from '../alerts/scenario.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -77,10 +77,10 @@ test('a verdict reason on the screen links to its graph', async () => {
 
 test('down removes the observe containers and stops the metrics process', async () => {
   const pid = Number(/as process (\d+)/.exec(upOutput)?.[1]);
-  expect(await processIdentityOf(pid)).not.toBeNull();
+  expect(await readProcessIdentity(pid)).not.toBeNull();
   expect(await runCli(['down', ...projectArgs], { timeoutMs: 110_000 })).toMatchObject({ code: 0 });
   expect(await docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } })).toEqual([]);
-  expect(await processIdentityOf(pid)).toBeNull();
+  expect(await readProcessIdentity(pid)).toBeNull();
 });
 
 test('the Take down action in the UI also stops the observe stack, so that the network is removed', async () => {

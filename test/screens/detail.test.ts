@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createHistory } from '../../source/monitor/history.ts';
+import { createMetricHistory } from '../../source/monitor/history.ts';
 import type { StackView } from '../../source/monitor/types.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
@@ -43,8 +43,8 @@ function at(ms: number): Snapshot {
 }
 
 /** A view with `ms` of history, sampled every second for the last ten minutes and every 30 seconds before that. */
-function viewWithHistory(ms: number): StackView & { readonly history: ReturnType<typeof createHistory> } {
-  const history = createHistory(30_000);
+function viewWithHistory(ms: number): StackView & { readonly history: ReturnType<typeof createMetricHistory> } {
+  const history = createMetricHistory(30_000);
   for (let age = ms; age > 0; age -= age > 10 * minute ? 30_000 : 1_000)
     history.record(assessSnapshot(at(now - age)), now - age);
   const snapshot = at(now);

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { RowReading } from '../../source/stack/report.ts';
+import type { MemberRowBase } from '../../source/stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../source/stack/snapshot.ts';
 import { memberNameColumn, memberTable } from '../../source/systems/kit/pane.ts';
 import type { System } from '../../source/systems/system.ts';
@@ -34,7 +34,7 @@ afterAll(() => {
 });
 
 type Members = readonly ProbedMember<object>[];
-type Part = { readonly verdict: 'ok' | 'down'; readonly members: readonly RowReading[] };
+type Part = { readonly verdict: 'ok' | 'down'; readonly members: readonly MemberRowBase[] };
 const membersOf = (snapshot: Snapshot, name: string) => (snapshot as unknown as Record<string, Members>)[name];
 
 function extraSystem(name: string, title: string, typicalLines: number): System {
@@ -44,7 +44,7 @@ function extraSystem(name: string, title: string, typicalLines: number): System 
     discovery: undiscoverable,
     assess(snapshot) {
       const members = membersOf(snapshot, name)?.map(
-        (member): RowReading => ({ ...member, reading: member.reading.status, ageMs: 0 }),
+        (member): MemberRowBase => ({ ...member, reading: member.reading.status, ageMs: 0 }),
       );
       const verdict = members?.some(({ reading }) => reading !== 'ok') ? 'down' : 'ok';
       return members === undefined ? null : { report: { verdict, members } as Part, reasons: [] };
@@ -62,7 +62,7 @@ function extraSystem(name: string, title: string, typicalLines: number): System 
       present: (report) => partOf(report) !== null,
       content(view, options) {
         const { verdict, members } = partOf(view.report) ?? { verdict: 'ok', members: [] };
-        const columns = [memberNameColumn<RowReading>(() => false)];
+        const columns = [memberNameColumn<MemberRowBase>(() => false)];
         const table = memberTable(name as never, { columns, rows: members }, view, options);
         return { level: verdict, facts: [], sections: [table], emptyMessage: 'no members' };
       },

@@ -9,7 +9,7 @@ import type {
   StackView,
   TimeTravel,
 } from '../../source/monitor/types.ts';
-import { incidentsOf } from '../../source/stack/incidents.ts';
+import { deriveIncidents } from '../../source/stack/incidents.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
 import { snapshotHistoryOf } from '../helpers/snapshot-history.ts';
@@ -56,7 +56,7 @@ const events: readonly StackEvent[] = [
   killed(5, 5, null),
   verdict(6, 5, 'degraded', 'redis is degraded: redis3 is stopped'),
 ];
-const incidents = incidentsOf(events);
+const incidents = deriveIncidents(events);
 
 const latest: StackView = { ...viewOf(snapshots.at(-1)), events, incidents };
 const open = (options: ScreenTestOptions = {}) =>

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createLogBuffer } from '../../source/logs/buffer.ts';
 import { type LogBuffer, type LogLevel, type LogLineId, logLevels } from '../../source/logs/types.ts';
 import { createFilteredLogView, type LogFilter } from '../../source/ui/logs/filtered-log-view.ts';
-import { logPageOf } from '../../source/ui/logs/log-page.ts';
+import { layOutLogPage } from '../../source/ui/logs/log-page.ts';
 
 type LineSpec = {
   readonly source: number;
@@ -174,7 +174,13 @@ test('a page is filled with consecutive lines and contains the cursor, or ends w
           position === null || position >= buffer.size ? null : idAt(buffer, position);
         const layer = { cursor: line(cursor), top: line(top) };
         const heightOf = (slot: number) => Number(buffer.text(slot).split(' ').at(-1));
-        const page = logPageOf(layer, buffer, createFilteredLogView(buffer, filterOf(buffer, wanted)), rows, heightOf);
+        const page = layOutLogPage(
+          layer,
+          buffer,
+          createFilteredLogView(buffer, filterOf(buffer, wanted)),
+          rows,
+          heightOf,
+        );
 
         const positions = page.slots.map((slot) => buffer.positionOf(buffer.idOf(slot)) ?? -1);
         const start = all.indexOf(positions[0] ?? -1);
@@ -209,7 +215,7 @@ test('the page does not scroll while the cursor moves within it', () => {
   );
   const window = createFilteredLogView(buffer, { sources: null, levels: null, matches: null, context: null });
   const firstOf = (top: number, cursor: number) => {
-    const page = logPageOf({ cursor: idAt(buffer, cursor), top: idAt(buffer, top) }, buffer, window, 5, () => 1);
+    const page = layOutLogPage({ cursor: idAt(buffer, cursor), top: idAt(buffer, top) }, buffer, window, 5, () => 1);
     return buffer.positionOf(buffer.idOf(page.slots[0] ?? -1));
   };
   expect(firstOf(8, 8)).toBe(8);

@@ -2,14 +2,14 @@ import type { LogPipeline } from '../../source/logs/types.ts';
 import { createTheme } from '../../source/text/theme.ts';
 import { drawScreen } from '../../source/ui/frame/draw.ts';
 import { drawLayers } from '../../source/ui/frame/draw-layers.ts';
-import { initialState } from '../../source/ui/layers.ts';
+import { initialUiState } from '../../source/ui/layers.ts';
 import { createLogsModel } from '../../source/ui/logs/log.ts';
 import type { LogDisplayOptions, LogLayer } from '../../source/ui/logs/log-types.ts';
 import { findLogLayer, openLogLayer } from '../../source/ui/logs/state-logs.ts';
 import { now } from '../helpers/snapshots.ts';
 import { viewOf } from './screen.ts';
 
-const layer = findLogLayer(openLogLayer(initialState, null, null)) as LogLayer;
+const layer = findLogLayer(openLogLayer(initialUiState, null, null)) as LogLayer;
 
 /** Renders one frame of the log view without a terminal. */
 export function renderLogFrame(
@@ -23,9 +23,9 @@ export function renderLogFrame(
   return drawScreen({
     view: viewOf(),
     state: {
-      ...initialState,
+      ...initialUiState,
       logs: true,
-      logDisplay: { ...initialState.logDisplay, ...displayOptions },
+      logDisplay: { ...initialUiState.logDisplay, ...displayOptions },
       layers: [{ ...layer, ...changes }],
     },
     columns,

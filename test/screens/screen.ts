@@ -3,7 +3,7 @@ import { PassThrough, Writable } from 'node:stream';
 import { onTestFinished } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import type { LogPipeline } from '../../source/logs/types.ts';
-import { createHistory } from '../../source/monitor/history.ts';
+import { createMetricHistory } from '../../source/monitor/history.ts';
 import type { MonitorStore, RecordingControls, StackView, TimeTravel } from '../../source/monitor/types.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
@@ -13,7 +13,7 @@ import type { DrillController, DrillReport } from '../../source/systems/kit/dril
 import type { SessionMonitor } from '../../source/systems/kit/sessions.ts';
 import type { ActionController } from '../../source/systems/kit/types.ts';
 import type { Clock } from '../../source/ui/frame/use-view.ts';
-import { runScreen } from '../../source/ui/run.tsx';
+import { runTerminalUi } from '../../source/ui/run.tsx';
 import type { NotificationMethod } from '../../source/ui/terminal/notifications.ts';
 import { createTerminalEmulator } from '../helpers/emulator.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
@@ -73,7 +73,7 @@ export type TestScreen = {
 
 /** Builds the view that the monitor would produce for a snapshot. */
 export function viewOf(snapshot: Snapshot = healthySnapshot(), events: readonly StackEvent[] = []): StackView {
-  const history = createHistory();
+  const history = createMetricHistory();
   for (let point = 60; point > 0; point -= 1) history.record(assessSnapshot(snapshot), snapshot.at - point * 5_000);
   history.record(assessSnapshot(snapshot), snapshot.at);
   return { snapshot, report: assessSnapshot(snapshot), events, incidents: [], history };
@@ -128,7 +128,7 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
     },
   };
   const { logs } = options;
-  const ended = runScreen({
+  const ended = runTerminalUi({
     monitor: {
       store,
       start: () => {},

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { toProblem } from '../../source/base/errors.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
 import type { Session } from '../../source/systems/kit/sessions.ts';
-import { explainSessionQuery, fetchFullQuery } from '../../source/systems/patroni/clients/explain.ts';
+import { explainSessionQuery, fetchFullQueryText } from '../../source/systems/patroni/clients/explain.ts';
 import { openSessionsProbe } from '../../source/systems/patroni/clients/sessions.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../helpers/postgres-server.ts';
 
@@ -46,5 +46,5 @@ test.each([
   );
   expect(session.query).toContain("'…'");
   expect(planned).toContain(plan);
-  expect([session.query, await fetchFullQuery(access, session), planned].join()).not.toContain('hunter2');
+  expect([session.query, await fetchFullQueryText(access, session), planned].join()).not.toContain('hunter2');
 });

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import { get, request } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { moveLeadership } from '../../source/actions/profile/move-leadership.ts';
-import { secretsFile } from '../../source/engine/compose/secrets.ts';
+import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine } from '../../source/engine/types.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
@@ -165,7 +165,7 @@ test('no data is lost by down and up when the leaders are on other members', { t
   await write('2-last');
   const before = (await written()).postgres;
   // Simulate a stack created by another user: only its containers have the passwords.
-  await rm(secretsFile(process.env, project));
+  await rm(secretsFilePath(process.env, project));
   const { code, stderr } = await runCli(['down', ...projectArgs], { timeoutMs: 120_000 });
   expect(stderr).toContain('leaders: moved 2');
   expect(code).toBe(0);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { StackComponent, StackEvent } from '../../source/base/events.ts';
 import { formatIncident, formatIncidentBrief } from '../../source/stack/incident-text.ts';
-import { type Incident, incidentsOf, updateIncidents } from '../../source/stack/incidents.ts';
+import { deriveIncidents, type Incident, updateIncidents } from '../../source/stack/incidents.ts';
 import { eventOf } from '../helpers/events.ts';
 
 /** Builds a log from events in arrival order; `at` is in seconds. */
@@ -54,7 +54,7 @@ const leaderKill = logOf(
 );
 
 describe('a killed leader', () => {
-  const [incident, ...others] = incidentsOf(leaderKill) as [Incident];
+  const [incident, ...others] = deriveIncidents(leaderKill) as [Incident];
 
   test("is one incident, from the engine's timestamp of the kill until the verdict is ok", () => {
     expect(others).toEqual([]);
@@ -81,16 +81,16 @@ describe('a killed leader', () => {
   });
 
   test('states what has not recovered while it is ongoing', () => {
-    const during = incidentsOf(leaderKill.slice(0, 5))[0] as Incident;
+    const during = deriveIncidents(leaderKill.slice(0, 5))[0] as Incident;
     expect(during).toMatchObject({ to: null, outageSince: 100_000, open: ['patroni'] });
-    const writable = incidentsOf(leaderKill.slice(0, 8))[0] as Incident;
+    const writable = deriveIncidents(leaderKill.slice(0, 8))[0] as Incident;
     const texts = [during, writable].flatMap((incident) => [formatIncident(incident), formatIncidentBrief(incident)]);
     expect(texts.map((text) => text.replace(/\d\d:\d\d:\d\d/, 'HH:MM:SS'))).toMatchSnapshot();
   });
 });
 
 test('an earlier event that arrives late moves the start of the incident and shifts its phases', () => {
-  const [incident] = incidentsOf(
+  const [incident] = deriveIncidents(
     logOf(
       fact('redis', 'redis.master', null, 50),
       verdict('redis', 'down', 50),
@@ -116,17 +116,17 @@ test('a Redis incident lasts until the Sentinels are healthy too, and they get n
     verdict('redis', 'ok', 20),
     verdict('sentinel', 'ok', 22),
   );
-  expect(incidentsOf(log.slice(0, 7))).toMatchObject([{ to: null, open: ['sentinel'] }]);
-  expect(incidentsOf(log)).toMatchObject([
+  expect(deriveIncidents(log.slice(0, 7))).toMatchObject([{ to: null, open: ['sentinel'] }]);
+  expect(deriveIncidents(log)).toMatchObject([
     { system: 'redis', to: 22_000, phases: { electedMs: 3_000, writableMs: 2_500 } },
   ]);
 });
 
 test('an incident does not wait for Sentinels that were removed from the stack', () => {
   const removal = logOf(verdict('sentinel', 'down', 10), verdict('sentinel', null, 12));
-  expect(incidentsOf(removal)).toMatchObject([{ system: 'sentinel', to: 12_000, open: [] }]);
+  expect(deriveIncidents(removal)).toMatchObject([{ system: 'sentinel', to: 12_000, open: [] }]);
   const failover = [verdict('redis', 'down', 10), verdict('sentinel', 'degraded', 11), verdict('redis', 'ok', 20)];
-  expect(incidentsOf(logOf(...failover, verdict('sentinel', null, 22)))).toMatchObject([
+  expect(deriveIncidents(logOf(...failover, verdict('sentinel', null, 22)))).toMatchObject([
     { system: 'redis', to: 22_000 },
   ]);
 });
@@ -140,7 +140,7 @@ test('a Sentinel that is killed during a Redis incident gets its own incident', 
     verdict('redis', 'ok', 20),
     verdict('sentinel', 'ok', 22),
   );
-  expect(incidentsOf(log).map(({ system, to, cause }) => [system, to, cause?.text])).toEqual([
+  expect(deriveIncidents(log).map(({ system, to, cause }) => [system, to, cause?.text])).toEqual([
     ['redis', 20_000, 'redis1 killed'],
     ['sentinel', 22_000, 'sentinel1 killed'],
   ]);
@@ -156,7 +156,7 @@ test('a Sentinel that is killed while a Redis incident already waits for the Sen
     verdict('sentinel', 'ok', 20),
     verdict('redis', 'ok', 21),
   );
-  expect(incidentsOf(log).map(({ system, to }) => [system, to])).toEqual([['redis', 21_000]]);
+  expect(deriveIncidents(log).map(({ system, to }) => [system, to])).toEqual([['redis', 21_000]]);
 });
 
 describe('simultaneous incidents', () => {
@@ -169,7 +169,7 @@ describe('simultaneous incidents', () => {
       verdict('etcd', 'degraded', 10.1),
       verdict('patroni', 'down', 10.1),
     );
-    expect(incidentsOf(log).map(({ system, cause }) => [system, cause?.text])).toEqual([
+    expect(deriveIncidents(log).map(({ system, cause }) => [system, cause?.text])).toEqual([
       ['patroni', 'patroni1 killed'],
       ['etcd', 'etcd2 killed'],
     ]);
@@ -184,14 +184,14 @@ describe('simultaneous incidents', () => {
   ] as const;
 
   test('an incident caused by a failed dependency names that dependency', () => {
-    expect(incidentsOf(logOf(...etcdFailureEvents))[1]).toMatchObject({
+    expect(deriveIncidents(logOf(...etcdFailureEvents))[1]).toMatchObject({
       system: 'patroni',
       cause: { text: expect.stringContaining('etcd2 killed'), by: 'drill etcd-quorum-loss', system: 'etcd' },
     });
   });
 
   test('a cause in the system itself that arrives a moment later replaces the dependency', () => {
-    expect(incidentsOf(logOf(...etcdFailureEvents, killed('patroni1', 'patroni', 11.2)))[1]?.cause).toEqual({
+    expect(deriveIncidents(logOf(...etcdFailureEvents, killed('patroni1', 'patroni', 11.2)))[1]?.cause).toEqual({
       code: 'container.killed',
       text: 'patroni1 killed',
       by: null,
@@ -208,7 +208,7 @@ describe('simultaneous incidents', () => {
       fact('patroni', 'patroni.writable', 'no', 24, { ...sourceOverride, system: 'patroni' }),
       fact('patroni', 'patroni.writable', 'yes', 29, { ...sourceOverride, system: 'patroni' }),
     );
-    expect(incidentsOf(log).at(-1)).toMatchObject({ system: 'patroni', outageMs: 5_000 });
+    expect(deriveIncidents(log).at(-1)).toMatchObject({ system: 'patroni', outageMs: 5_000 });
   });
 });
 
@@ -248,7 +248,7 @@ describe('the start of an outage', () => {
       { at: 34, source: 'patroni', subject: 'patroni1', level: 'bad', text: 'leader key gone', mark: 'detected' },
       fact('patroni', 'patroni.writable', 'yes', 35),
     );
-    expect(incidentsOf(log)).toMatchObject([{ from: 10_000, outageMs: 35_000 - startS * 1_000 }]);
+    expect(deriveIncidents(log)).toMatchObject([{ from: 10_000, outageMs: 35_000 - startS * 1_000 }]);
   });
 });
 
@@ -257,7 +257,7 @@ describe('a planned action', () => {
 
   test('is not an incident if every verdict stays ok', () => {
     expect(
-      incidentsOf(
+      deriveIncidents(
         logOf({ ...plannedEvent, text: 'switch over patroni2', system: 'patroni', by: 'action switch over' }),
       ),
     ).toEqual([]);
@@ -271,8 +271,8 @@ describe('a planned action', () => {
       fact('patroni', 'patroni.writable', 'yes', 12.5),
       verdict('patroni', 'ok', 13),
     );
-    expect(incidentsOf(log).map(formatIncident)).toMatchSnapshot();
-    expect(incidentsOf(log)).toMatchObject([{ from: 10_000, to: 13_000, outageMs: 2_500 }]);
+    expect(deriveIncidents(log).map(formatIncident)).toMatchSnapshot();
+    expect(deriveIncidents(log)).toMatchObject([{ from: 10_000, to: 13_000, outageMs: 2_500 }]);
   });
 
   test('is used as the cause even if it concerns no particular system', () => {
@@ -285,7 +285,7 @@ describe('a planned action', () => {
       },
       verdict('redis', 'degraded', 15),
     );
-    expect(incidentsOf(log)[0]?.cause?.by).toBe('action change of profile to minimal');
+    expect(deriveIncidents(log)[0]?.cause?.by).toBe('action change of profile to minimal');
   });
 
   test.each([
@@ -301,14 +301,14 @@ describe('a planned action', () => {
       fact('patroni', 'patroni.writable', 'yes', 55.6),
       verdict('patroni', 'ok', 66),
     );
-    expect(incidentsOf(log)).toMatchObject([
+    expect(deriveIncidents(log)).toMatchObject([
       { from: 35_000, to: 66_000, outageMs: 20_600, cause: { code: 'container.killed', by: null } },
     ]);
   });
 });
 
 test('a system that stays writable has no downtime', () => {
-  const [incident] = incidentsOf(
+  const [incident] = deriveIncidents(
     logOf(killed('etcd3', 'etcd', 10), verdict('etcd', 'degraded', 10), verdict('etcd', 'ok', 25)),
   );
   expect(incident).toMatchObject({ outageMs: 0, phases: { writableMs: 0, redundantMs: 15_000 } });
@@ -317,7 +317,7 @@ test('a system that stays writable has no downtime', () => {
 
 test('the first symptom is shown when no cause is known', () => {
   const silent = { at: 10, source: 'redis', subject: 'redis2', level: 'bad', text: 'redis2 did not answer' } as const;
-  const [incident] = incidentsOf(logOf(silent, verdict('redis', 'degraded', 10), verdict('redis', 'ok', 12)));
+  const [incident] = deriveIncidents(logOf(silent, verdict('redis', 'degraded', 10), verdict('redis', 'ok', 12)));
   expect(incident?.cause).toBeNull();
   expect(formatIncident(incident as Incident)).toMatchSnapshot();
 });
@@ -328,7 +328,7 @@ test('while the engine is unreachable, its incident is the only one', () => {
     verdict('redis', 'unknown', 12),
     verdict('engine', 'ok', 20, 'reconnected'),
   );
-  expect(incidentsOf(log).map(({ system, cause, to }) => [system, cause?.text, to])).toEqual([
+  expect(deriveIncidents(log).map(({ system, cause, to }) => [system, cause?.text, to])).toEqual([
     ['engine', 'lost connection', 20_000],
   ]);
 });
@@ -342,7 +342,7 @@ describe('setting the system clock back by an hour', () => {
     verdict('redis', 'ok', at + 10),
   ];
   const spansOf = (log: readonly StackEvent[]) =>
-    incidentsOf(log).map(({ from, to, outageMs }) => [from, to, outageMs]);
+    deriveIncidents(log).map(({ from, to, outageMs }) => [from, to, outageMs]);
 
   test('does not change the duration of later incidents', () => {
     const log = logOf(...failover(5_000), ...failover(1_400), verdict('redis', 'degraded', 1_420));
@@ -395,7 +395,7 @@ describe('for any event log', () => {
   test('no component has two open incidents, none ends before it starts, and they are sorted by start', () => {
     fc.assert(
       fc.property(anyLog, (log) => {
-        const incidents = incidentsOf(log);
+        const incidents = deriveIncidents(log);
         const open = incidents.filter(({ to }) => to === null).map(({ system }) => system);
         expect(new Set(open).size).toBe(open.length);
         expect(new Set(incidents.map(({ id }) => id)).size).toBe(incidents.length);
@@ -413,7 +413,7 @@ describe('for any event log', () => {
     fc.assert(
       fc.property(anyLog, (log) => {
         for (const part of parts) {
-          const own = incidentsOf(log).filter(({ system }) => system === part);
+          const own = deriveIncidents(log).filter(({ system }) => system === part);
           for (const [index, next] of own.slice(1).entries()) {
             expect(next.from).toBeGreaterThanOrEqual(own[index]?.to ?? Number.POSITIVE_INFINITY);
           }
@@ -427,9 +427,9 @@ describe('for any event log', () => {
       fc.property(anyLog, (log) => {
         let live: readonly Incident[] = [];
         for (const [index, event] of log.entries()) live = updateIncidents(live, event, log.slice(0, index + 1));
-        expect(live).toEqual(incidentsOf(log));
+        expect(live).toEqual(deriveIncidents(log));
         const half = log.length >> 1;
-        expect(incidentsOf(log, { after: incidentsOf(log.slice(0, half)), from: half })).toEqual(live);
+        expect(deriveIncidents(log, { after: deriveIncidents(log.slice(0, half)), from: half })).toEqual(live);
       }),
     );
   });
@@ -444,7 +444,7 @@ test('only the newest 500 incidents are kept, and an open one is never dropped',
     add(verdict('redis', 'degraded', second));
     add(verdict('redis', 'ok', second + 1));
   }
-  const incidents = incidentsOf(log);
+  const incidents = deriveIncidents(log);
   expect(incidents).toHaveLength(500);
   expect(incidents[0]).toMatchObject({ system: 'etcd', to: null });
   expect(incidents.at(-1)).toMatchObject({ system: 'redis', to: 1_499_000 });

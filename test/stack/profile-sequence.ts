@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
 import { moveLeadership } from '../../source/actions/profile/move-leadership.ts';
 import type { ProfilePlan } from '../../source/actions/profile/plan.ts';
-import type { ProfileStep } from '../../source/systems/kit/actions/scale-down.ts';
+import type { ProfileChangeStep } from '../../source/systems/kit/actions/scale-down.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import type { ActionDependencies, StackState } from '../../source/systems/kit/types.ts';
-import { fetchPatroniJson, patroniConnections } from '../../source/systems/patroni/actions/rest.ts';
+import { fetchPatroniJson, patroniAccessList } from '../../source/systems/patroni/actions/rest.ts';
 import { readSyncNodeCount } from '../../source/systems/patroni/actions/sync.ts';
 import { openRedisNodes, readReplicaPriority } from '../../source/systems/redis/actions/nodes.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
@@ -25,7 +25,7 @@ export const moveLeadersToThirdMembers = (dependencies: ActionDependencies): Pro
     signal: AbortSignal.timeout(60_000),
   });
 
-type Change = { readonly plan: ProfilePlan; readonly steps: readonly (ProfileStep & { readonly ms: number })[] };
+type Change = { readonly plan: ProfilePlan; readonly steps: readonly (ProfileChangeStep & { readonly ms: number })[] };
 
 export async function changeTo(profile: string): Promise<Change> {
   const { code, stdout, stderr } = await runCli(['profile', profile, '--yes', '--json', ...projectArgs], {
@@ -73,7 +73,7 @@ async function collectEngineEvents() {
 async function historyOf(dependencies: ActionDependencies): Promise<readonly unknown[]> {
   const access = await dependencies.access();
   const answers = await Promise.all(
-    patroniConnections(access).map((connection) =>
+    patroniAccessList(access).map((connection) =>
       fetch(`http://${connection.endpoint?.host}:${connection.endpoint?.port}/history`).then(
         (answer) => answer.json() as Promise<unknown[][]>,
         () => [],
@@ -89,7 +89,7 @@ export async function settingsOf(dependencies: ActionDependencies) {
   try {
     return {
       syncNodeCount: await readSyncNodeCount(access),
-      config: await fetchPatroniJson(patroniConnections(access)[0], '/config'),
+      config: await fetchPatroniJson(patroniAccessList(access)[0], '/config'),
       priorities: await Promise.all(nodes.redis.map(readReplicaPriority)),
     };
   } finally {
@@ -135,7 +135,7 @@ export const runProfileSequence = (profiles: readonly string[]): Promise<void> =
         const engineEvents = events.take();
 
         expect(unlessSync(stepsOf(change))).toEqual(unlessSync(stepsOf(plan)));
-        const named = (kind: ProfileStep['kind']) => plan.steps.filter((step) => step.kind === kind);
+        const named = (kind: ProfileChangeStep['kind']) => plan.steps.filter((step) => step.kind === kind);
         const gone = named('remove').flatMap(({ names }) => names);
         const added = named('start').flatMap(({ names }) => names);
         for (const action of ['stop', 'die', 'destroy']) expect(servicesWithAction(engineEvents, action)).toEqual(gone);

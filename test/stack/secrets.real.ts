@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { secretsFile } from '../../source/engine/compose/secrets.ts';
-import { stateDir } from '../../source/engine/state-dir.ts';
+import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
+import { projectStateDir } from '../../source/engine/state-dir.ts';
 import { runCli } from '../helpers/cli.ts';
 import { commandLines } from '../helpers/command-lines.ts';
 import { cli, openTerminal, plainEnvironment } from '../helpers/pty.ts';
@@ -17,7 +17,7 @@ let secrets: ReadonlyMap<string, string>;
 
 beforeAll(async () => {
   await ensureStack();
-  const values = parseEnv(readFileSync(secretsFile(process.env, project), 'utf8'));
+  const values = parseEnv(readFileSync(secretsFilePath(process.env, project), 'utf8'));
   secrets = new Map(Object.entries(values).filter((entry): entry is [string, string] => entry[1] !== undefined));
   expect(secrets.size).toBeGreaterThan(3);
   expect(Math.min(...[...secrets.values()].map(({ length }) => length))).toBeGreaterThan(10);
@@ -66,11 +66,11 @@ test.concurrent.each(
 });
 
 test('no state file except the secrets file contains a secret', () => {
-  const folder = stateDir(process.env, project);
+  const folder = projectStateDir(process.env, project);
   const kept = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => join(parentPath, name));
-  const files = kept.filter((path) => path !== secretsFile(process.env, project));
+  const files = kept.filter((path) => path !== secretsFilePath(process.env, project));
   expect(kept.length).toBe(files.length + 1);
   expect(files.filter((path) => foundIn(readFileSync(path, 'latin1')).length > 0)).toEqual([]);
 });

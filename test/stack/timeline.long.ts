@@ -4,7 +4,7 @@ import { openMonitor } from '../../source/commands/open-monitor.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
-import { patroniConnectionTo, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
+import { patroniAccessOf, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
 import { openRedisSession } from '../../source/systems/redis/probes/session.ts';
 import {
   isLeaderKeyDeleted,
@@ -65,7 +65,7 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
 
   const undos = [await injectFaultForTest('kill', follower), await injectFaultForTest('kill', 'sentinel3')];
   const switchover = { method: 'POST', path: '/switchover', body: { leader, candidate } } as const;
-  await sendPatroniChange(patroniConnectionTo(access, leader), switchover, 15_000);
+  await sendPatroniChange(patroniAccessOf(access, leader), switchover, 15_000);
   await sessions[0]?.send(['sentinel', 'failover', masterName]);
   await waitForEvent(({ code }) => code === 'redis.leader-changed');
   await waitForEvent(({ code, subject }) => code === 'patroni.leader-changed' && subject === candidate);

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { beforeAll, expect, test } from 'vitest';
-import { countdown } from '../../source/base/countdown.ts';
+import { startCountdown } from '../../source/base/countdown.ts';
 import { StackError } from '../../source/base/errors.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import { openEtcdGrpcProbe } from '../../source/systems/etcd/probes/client.ts';
@@ -49,7 +49,7 @@ const open = async (system: Probed, port: number, tls = false): Promise<Probe<un
 async function expectProbeFailure(probe: { query(): Promise<unknown> }): Promise<StackError> {
   let late = false;
   // Like the probe's own timeout, this does not count time during which the process was stalled.
-  const stop = countdown(timeoutMs + graceMs, () => {
+  const stop = startCountdown(timeoutMs + graceMs, () => {
     late = true;
   });
   const error = await probe.query().then(

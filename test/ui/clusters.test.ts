@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { parseMemberRowKey } from '../../source/systems/kit/pane.ts';
-import { initialState } from '../../source/ui/layers.ts';
-import { paneContentOf } from '../../source/ui/overview/overview.ts';
-import { paneOf } from '../../source/ui/overview/panes.ts';
+import { initialUiState } from '../../source/ui/layers.ts';
+import { buildPaneContent } from '../../source/ui/overview/overview.ts';
+import { paneById } from '../../source/ui/overview/panes.ts';
 import { healthySnapshot, now, redisAddress } from '../helpers/snapshots.ts';
 import { viewOf } from '../screens/screen.ts';
 
 const keysOf = (pane: string, snapshot: Snapshot) =>
-  paneContentOf(
-    paneOf(pane),
-    { state: initialState, now } as Parameters<typeof paneContentOf>[1],
+  buildPaneContent(
+    paneById(pane),
+    { state: initialUiState, now } as Parameters<typeof buildPaneContent>[1],
     viewOf(snapshot),
   ).sections.flatMap(({ keys }) => keys);
 

@@ -1,11 +1,11 @@
 import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
-import { incidentsOf } from '../../source/stack/incidents.ts';
+import { deriveIncidents } from '../../source/stack/incidents.ts';
 import { createTheme } from '../../source/text/theme.ts';
 import { drawScreen } from '../../source/ui/frame/draw.ts';
 import { drawLayers } from '../../source/ui/frame/draw-layers.ts';
 import type { ScreenModel } from '../../source/ui/frame/screen.ts';
-import { initialState, type UiState } from '../../source/ui/layers.ts';
+import { initialUiState, type UiState } from '../../source/ui/layers.ts';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now, stopped, withChanges } from '../helpers/snapshots.ts';
 import { progress } from '../screens/fake-drills.ts';
@@ -24,9 +24,12 @@ const events = Array.from({ length: 40 }, (_, index) =>
     fact: { topic: 'verdict.redis', value: index % 4 === 3 ? 'ok' : 'degraded' },
   }),
 );
-const view = { ...viewOf(withChanges(healthySnapshot(), stopped('redis3')), events), incidents: incidentsOf(events) };
+const view = {
+  ...viewOf(withChanges(healthySnapshot(), stopped('redis3')), events),
+  incidents: deriveIncidents(events),
+};
 
-const state: UiState = { ...initialState, timeTravel: true, logs: true };
+const state: UiState = { ...initialUiState, timeTravel: true, logs: true };
 const past: UiState = { ...state, past: now };
 const replay: UiState = { ...state, replay: true, readOnlyReason: 'cannot change the stack in a replay' };
 const note = `recording to /home/somebody/${'folder/'.repeat(30)}2026.paws; press R to stop`;

@@ -6,7 +6,7 @@ import type { DrillProgress } from '../../source/systems/kit/drills/types.ts';
 import { createTheme } from '../../source/text/theme.ts';
 import { drawScreen } from '../../source/ui/frame/draw.ts';
 import { drawLayers } from '../../source/ui/frame/draw-layers.ts';
-import { initialState, type Layer, type UiState } from '../../source/ui/layers.ts';
+import { initialUiState, type Layer, type UiState } from '../../source/ui/layers.ts';
 import { createLogsModel } from '../../source/ui/logs/log.ts';
 import { openLogLayer, withLogMessage } from '../../source/ui/logs/state-logs.ts';
 import { insertText } from '../../source/ui/state.ts';
@@ -71,45 +71,45 @@ const views: Record<string, StackView | null> = {
 };
 
 const states: Record<string, UiState> = {
-  overview: initialState,
-  zoomed: { ...initialState, zoomed: true, pane: 'redis', sorts: { redis: { column: 'lag', descending: true } } },
-  filtered: { ...initialState, filters: { containers: 'a(' }, typing: true },
-  held: { ...initialState, isPaused: true, pane: 'timeline' },
-  help: { ...initialState, layers: [{ kind: 'help', top: 3, filter: '' }] },
-  events: { ...initialState, layers: [{ kind: 'events', top: Infinity, filter: '' }] },
-  detail: { ...initialState, layers: [{ kind: 'detail', pane: 'patroni', key: 'patroni2', top: 0, filter: '' }] },
+  overview: initialUiState,
+  zoomed: { ...initialUiState, zoomed: true, pane: 'redis', sorts: { redis: { column: 'lag', descending: true } } },
+  filtered: { ...initialUiState, filters: { containers: 'a(' }, typing: true },
+  held: { ...initialUiState, isPaused: true, pane: 'timeline' },
+  help: { ...initialUiState, layers: [{ kind: 'help', top: 3, filter: '' }] },
+  events: { ...initialUiState, layers: [{ kind: 'events', top: Infinity, filter: '' }] },
+  detail: { ...initialUiState, layers: [{ kind: 'detail', pane: 'patroni', key: 'patroni2', top: 0, filter: '' }] },
   sentinel: {
-    ...initialState,
+    ...initialUiState,
     layers: [{ kind: 'detail', pane: 'redis', key: 'sentinel:sentinel1', top: 9, filter: '' }],
   },
   container: {
-    ...initialState,
+    ...initialUiState,
     layers: [{ kind: 'detail', pane: 'containers', key: 'paws-etcd1-1', top: 0, filter: 'a' }],
   },
-  gone: { ...initialState, layers: [{ kind: 'detail', pane: 'etcd', key: 'etcd9', top: 99, filter: '数' }] },
-  palette: { ...initialState, layers: [{ kind: 'palette', index: 2, filter: 'e' }] },
-  sort: { ...initialState, pane: 'patroni', layers: [{ kind: 'sort', index: 1 }] },
+  gone: { ...initialUiState, layers: [{ kind: 'detail', pane: 'etcd', key: 'etcd9', top: 99, filter: '数' }] },
+  palette: { ...initialUiState, layers: [{ kind: 'palette', index: 2, filter: 'e' }] },
+  sort: { ...initialUiState, pane: 'patroni', layers: [{ kind: 'sort', index: 1 }] },
 };
 
 const longWideText = '数据库 😀 '.repeat(20);
 const odd = plan({ missing: [longWideText], confirm: longWideText, on: longWideText.slice(0, 60) });
 const drillStates: Record<string, UiState> = {
-  drills: { ...initialState, drills: true, layers: [{ kind: 'drills', drill: 'cascade', filter: '' }] },
-  none: { ...initialState, drills: true, typing: true, layers: [{ kind: 'drills', drill: null, filter: '数' }] },
+  drills: { ...initialUiState, drills: true, layers: [{ kind: 'drills', drill: 'cascade', filter: '' }] },
+  none: { ...initialUiState, drills: true, typing: true, layers: [{ kind: 'drills', drill: null, filter: '数' }] },
   confirm: {
-    ...initialState,
+    ...initialUiState,
     layers: [{ kind: 'confirm', plan: plan(), typed: longWideText, error: { kind: 'wrong' } }],
   },
   moved: {
-    ...initialState,
+    ...initialUiState,
     layers: [{ kind: 'confirm', plan: cascade, typed: '', error: { kind: 'moved', from: longWideText } }],
   },
-  missing: { ...initialState, layers: [{ kind: 'confirm', plan: odd, typed: '', error: null }] },
-  drill: { ...initialState, layers: [{ kind: 'drill', top: null }] },
-  scrolled: { ...initialState, layers: [{ kind: 'drill', top: 7 }] },
-  isPolling: { ...initialState, layers: [{ kind: 'heal', stage: 'confirming', message: [] }] },
-  healed: { ...initialState, layers: [{ kind: 'heal', stage: 'done', message: [longWideText] }] },
-  leave: { ...initialState, layers: [{ kind: 'leave' }] },
+  missing: { ...initialUiState, layers: [{ kind: 'confirm', plan: odd, typed: '', error: null }] },
+  drill: { ...initialUiState, layers: [{ kind: 'drill', top: null }] },
+  scrolled: { ...initialUiState, layers: [{ kind: 'drill', top: 7 }] },
+  isPolling: { ...initialUiState, layers: [{ kind: 'heal', stage: 'confirming', message: [] }] },
+  healed: { ...initialUiState, layers: [{ kind: 'heal', stage: 'done', message: [longWideText] }] },
+  leave: { ...initialUiState, layers: [{ kind: 'leave' }] },
 };
 const drillProgress: Record<string, DrillProgress | null> = {
   none: null,
@@ -176,7 +176,7 @@ test('every line is as wide as the terminal on all log screens', { timeout: 30_0
   const lines = hostileLines.map((line, index) => ({ ...line, service: services[index % services.length] ?? '' }));
   const logs = fakeLogs(lines, { services, error: 'the engine does not answer: '.repeat(10) });
   const log = insertText(
-    { ...openLogLayer({ ...initialState, logs: true }, null, null), typing: true },
+    { ...openLogLayer({ ...initialUiState, logs: true }, null, null), typing: true },
     'x'.repeat(300),
   );
   const over = (layer: Layer): UiState => ({ ...log, typing: false, layers: [...log.layers, layer] });
@@ -247,7 +247,7 @@ test('every line is as wide as the terminal on all action screens', { timeout: 3
     for (const columns of [59, 60, 76, 80, 100, 120, 233]) {
       for (const rows of [15, 24, 60]) {
         for (const [name, layer] of Object.entries(states)) {
-          const state: UiState = { ...initialState, ...marks, actions: true, layers: [layer] };
+          const state: UiState = { ...initialUiState, ...marks, actions: true, layers: [layer] };
           const model = { view: views.healthy ?? null, columns, rows, now, refreshing: false, readOnly: false, theme };
           const known = { actions: { list: actions.list, progress }, isExitPending: true, drills: null, logs: null };
           const { lines } = drawScreen({ ...model, ...nothingElse, ...known, state });

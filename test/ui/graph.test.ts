@@ -1,7 +1,7 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import type { MetricGraph } from '../../source/monitor/types.ts';
-import { chooseAxisScale, type PlotOptions, plot } from '../../source/text/graph.ts';
+import { chooseAxisScale, type PlotOptions, plotGraph } from '../../source/text/graph.ts';
 import { widthOf } from '../../source/text/text.ts';
 import { createTheme } from '../../source/text/theme.ts';
 
@@ -17,7 +17,7 @@ const options: PlotOptions = {
 };
 const graphOf = (points: MetricGraph['points'], to = now): MetricGraph => ({ stepMs: 1_000, to, points });
 const rowsOf = (points: MetricGraph['points'], more: Partial<PlotOptions> = {}, to = now): readonly string[] =>
-  plot(graphOf(points, to), { ...options, ...more })?.rows ?? [];
+  plotGraph(graphOf(points, to), { ...options, ...more })?.rows ?? [];
 
 describe('a graph', () => {
   test('plots rising values as a line of dots from the bottom of the scale to the top', () => {
@@ -37,7 +37,7 @@ describe('a graph', () => {
     const flat = rowsOf(hour, { spanMs: 3_600_000 });
     expect(rowsOf(spike, { spanMs: 3_600_000 })[0]).not.toBe(flat[0]);
     expect(rowsOf(dip, { spanMs: 3_600_000 })[1]).not.toBe(flat[1]);
-    expect(plot(graphOf(spike), options)).toMatchObject({
+    expect(plotGraph(graphOf(spike), options)).toMatchObject({
       lowest: 4,
       highest: 8,
       scale: { bottom: 0, top: 8 },
@@ -74,11 +74,11 @@ describe('a graph', () => {
   });
 
   test('is null without data, and is cached for identical input', () => {
-    expect(plot(graphOf([]), options)).toBeNull();
-    expect(plot(graphOf([null, null]), options)).toBeNull();
+    expect(plotGraph(graphOf([]), options)).toBeNull();
+    expect(plotGraph(graphOf([null, null]), options)).toBeNull();
     const graph = graphOf([1, 2, 3]);
-    expect(plot(graph, options)).toBe(plot({ ...graph }, { ...options }));
-    expect(plot(graph, { ...options, columns: 11 })).not.toBe(plot(graph, options));
+    expect(plotGraph(graph, options)).toBe(plotGraph({ ...graph }, { ...options }));
+    expect(plotGraph(graph, { ...options, columns: 11 })).not.toBe(plotGraph(graph, options));
   });
 
   test('uses bars if the terminal has no braille', () => {

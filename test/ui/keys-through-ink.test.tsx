@@ -3,7 +3,7 @@ import { render, Text, useInput } from 'ink';
 import { createElement } from 'react';
 import { afterAll, expect, test } from 'vitest';
 import { keyBindings } from '../../source/keys/bindings.ts';
-import { chordsOf } from '../../source/keys/chord.ts';
+import { parseChords } from '../../source/keys/chord.ts';
 import { resolveChord } from '../../source/keys/resolve.ts';
 import type { KeyBinding } from '../../source/keys/types.ts';
 import { interceptTerminalReports } from '../../source/ui/terminal/intercept-reports.ts';
@@ -34,7 +34,7 @@ let onChords: ((chords: readonly string[]) => void) | null = null;
 const reports: string[] = [];
 
 function Listener() {
-  useInput((input, key) => onChords?.(chordsOf(input, key)));
+  useInput((input, key) => onChords?.(parseChords(input, key)));
   return createElement(Text, null, 'listening');
 }
 

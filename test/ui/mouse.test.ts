@@ -4,7 +4,7 @@ import { createTheme } from '../../source/text/theme.ts';
 import { drawScreen } from '../../source/ui/frame/draw.ts';
 import { drawLayers } from '../../source/ui/frame/draw-layers.ts';
 import type { ScreenModel } from '../../source/ui/frame/screen.ts';
-import { initialState, type Layer, type UiState } from '../../source/ui/layers.ts';
+import { initialUiState, type Layer, type UiState } from '../../source/ui/layers.ts';
 import { createLogsModel } from '../../source/ui/logs/log.ts';
 import { openLogLayer } from '../../source/ui/logs/state-logs.ts';
 import { reduceClick, reduceWheel } from '../../source/ui/state-mouse.ts';
@@ -35,12 +35,12 @@ const logs = fakeLogs(
 const actions = fakeActions();
 await actions.refresh();
 
-const over = (...layers: Layer[]): UiState => ({ ...initialState, drills: true, logs: true, actions: true, layers });
+const over = (...layers: Layer[]): UiState => ({ ...initialUiState, drills: true, logs: true, actions: true, layers });
 const about = { targets: [target('patroni2')], input: '', skippedMessages: [], top: 0, typed: '', error: null };
-const following = openLogLayer({ ...initialState, logs: true }, null, null);
+const following = openLogLayer({ ...initialUiState, logs: true }, null, null);
 const states: Record<string, UiState> = {
-  panes: initialState,
-  'one pane': { ...initialState, zoomed: true, pane: 'redis' },
+  panes: initialUiState,
+  'one pane': { ...initialUiState, zoomed: true, pane: 'redis' },
   events: over({ kind: 'events', top: 20, filter: '' }),
   drills: over({ kind: 'drills', drill: null, filter: '' }),
   palette: over({ kind: 'palette', index: 9, filter: '' }),
@@ -125,7 +125,7 @@ for (const [name, state] of Object.entries(states)) {
 test('the wheel moves a selection by one row and text by three lines, and stops at the ends', () => {
   const size = [120, 40] as const;
   const turned = (state: UiState, by: 1 | -1) => reduceWheel(state, by, frame(state, size).layout);
-  expect(pickedIn(frame(turned(initialState, 1), size).lines)).toMatch(/^etcd2/);
+  expect(pickedIn(frame(turned(initialUiState, 1), size).lines)).toMatch(/^etcd2/);
   expect(turned(over({ kind: 'help', top: 0, filter: '' }), 1).layers).toEqual([{ kind: 'help', top: 3, filter: '' }]);
   expect(turned(over({ kind: 'help', top: 2, filter: '' }), -1).layers).toEqual([{ kind: 'help', top: 0, filter: '' }]);
   expect(turned(over({ kind: 'events', top: 10, filter: '' }), -1).layers).toMatchObject([{ top: 7 }]);

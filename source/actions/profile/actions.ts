@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import { formatBytes, plural } from '../../base/format.ts';
-import { type ComposeFile, profilesOf, servicesInProfile } from '../../engine/compose/compose-file.ts';
+import { type ComposeFile, listComposeProfiles, servicesInProfile } from '../../engine/compose/compose-file.ts';
 import type { Action, ActionPreview } from '../../systems/kit/types.ts';
 import { type ProfilePlan, planProfileChange } from './plan.ts';
 import { readProfilePlanInput } from './plan-input.ts';
@@ -8,7 +8,7 @@ import { runProfileChange } from './run.ts';
 
 /** Returns one action for each profile of a compose file, in file order. */
 export const profileActions = (file: ComposeFile): readonly Action[] =>
-  profilesOf(file).map((name) => profileAction(file, name));
+  listComposeProfiles(file).map((name) => profileAction(file, name));
 
 function profileAction(file: ComposeFile, name: string): Action {
   const stabilize = createStabilizer();

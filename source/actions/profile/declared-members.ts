@@ -1,4 +1,4 @@
-import { type ComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
+import { type ComposeProject, requireZeroExitCode } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { systemNames } from '../../systems/by-system.ts';
@@ -10,7 +10,7 @@ import { systems } from '../../systems/systems.ts';
 export async function listProjectVolumes(cli: RunSubprocess, project: string): Promise<ReadonlyMap<string, string>> {
   const label = `label=com.docker.compose.project=${project}`;
   const runVolumeCommand = async (...args: readonly string[]): Promise<readonly string[]> => {
-    const { stdout } = requireSuccess(await cli(['volume', ...args], { timeoutMs: 10_000 }), `volume ${args[0]}`);
+    const { stdout } = requireZeroExitCode(await cli(['volume', ...args], { timeoutMs: 10_000 }), `volume ${args[0]}`);
     return stdout.split('\n').flatMap((line) => line.trim() || []);
   };
   const names = await runVolumeCommand('ls', '--quiet', '--filter', label);

@@ -1,13 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { stateDir, writePrivateFile } from '../../engine/state-dir.ts';
+import { projectStateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { Report } from '../../stack/report.ts';
 import { numberOrNull, recordOrEmpty } from '../../systems/kit/fields.ts';
 
 /** The last measured memory usage of each service on this machine, in bytes. */
 export type SavedMemoryUsage = Readonly<Record<string, number>>;
 
-const pathOf = (env: NodeJS.ProcessEnv, project: string): string => join(stateDir(env, project), 'memory.json');
+const pathOf = (env: NodeJS.ProcessEnv, project: string): string => join(projectStateDir(env, project), 'memory.json');
 
 /** Returns an empty record if nothing has been measured yet. */
 export async function readSavedMemoryUsage(env: NodeJS.ProcessEnv, project: string): Promise<SavedMemoryUsage> {

@@ -3,9 +3,9 @@ import type { ErrorCode } from '../../base/errors.ts';
 import type { ContainerRole, ContainerState, SystemName } from '../../base/topology.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import { type ComposeService, servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { imageLabelsOf } from '../../engine/compose/images.ts';
+import { inspectImageLabels } from '../../engine/compose/images.ts';
 import { runPreflightChecks } from '../../engine/compose/preflight.ts';
-import { secretsFile } from '../../engine/compose/secrets.ts';
+import { secretsFilePath } from '../../engine/compose/secrets.ts';
 import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import type { UnknownRecord } from '../../systems/kit/fields.ts';
@@ -15,7 +15,7 @@ import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 
 /** A reason why a profile change cannot run now. */
 export type ProfileBlocker = { readonly code: ErrorCode; readonly message: string };
-export const createBlocker = (code: ErrorCode, message: string): ProfileBlocker => ({ code, message });
+export const createProfileBlocker = (code: ErrorCode, message: string): ProfileBlocker => ({ code, message });
 
 export type ExistingContainer = {
   readonly name: string;
@@ -66,7 +66,7 @@ export async function readProfilePlanInput(
     savedMemoryUsage,
     availableBytes: dependencies.engine.local ? process.availableMemory() : null,
     blockers: [
-      ...unsettled.map((message) => createBlocker('precondition.busy', message)),
+      ...unsettled.map((message) => createProfileBlocker('precondition.busy', message)),
       ...(starting.length === 0 ? [] : await findStartProblems(dependencies, project, wanted, starting, details)),
     ],
   };
@@ -122,7 +122,7 @@ async function findStartProblems(
     image !== null && (project.isShipped || buildTarget !== null) ? [image] : [],
   );
   const images = [...new Set(built)];
-  const present = images.length === 0 ? new Map() : await imageLabelsOf(cli, images);
+  const present = images.length === 0 ? new Map() : await inspectImageLabels(cli, images);
   const absent = images.filter((image) => !present.has(image));
   const hint = project.isShipped ? `run paws-top up ${wanted} to build it` : 'build it first';
   const noPasswords = `the passwords of "${project.name}" are not stored here; run paws-top up ${wanted} to recover them`;
@@ -139,9 +139,9 @@ async function findStartProblems(
     availableBytes: null,
   });
   return [
-    ...absent.map((image) => createBlocker('precondition.missing-image', `image ${image} not found; ${hint}`)),
-    ...(project.isShipped && !existsSync(secretsFile(env, project.name)) && lacksSecrets(project)
-      ? [createBlocker('precondition.missing-passwords', noPasswords)]
+    ...absent.map((image) => createProfileBlocker('precondition.missing-image', `image ${image} not found; ${hint}`)),
+    ...(project.isShipped && !existsSync(secretsFilePath(env, project.name)) && lacksSecrets(project)
+      ? [createProfileBlocker('precondition.missing-passwords', noPasswords)]
       : []),
     ...findings,
   ];

@@ -3,15 +3,15 @@ import { formatList } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { inferActiveProfile } from '../../engine/compose/active-profile.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
-import type { RowReading } from '../../stack/report.ts';
+import type { MemberRowBase } from '../../stack/report.ts';
 import { roleOfComposeService } from '../../systems/find/stack-discovery.ts';
-import type { PlannedSwitchover, ProfileStep } from '../../systems/kit/actions/scale-down.ts';
-import { containerRow, memberOfTarget } from '../../systems/kit/actions/targets.ts';
+import type { PlannedSwitchover, ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
+import { containerRowOfTarget, memberOfTarget } from '../../systems/kit/actions/targets.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
-import { createBlocker, type ProfileBlocker, type ProfilePlanInput, servicesToStart } from './plan-input.ts';
+import { createProfileBlocker, type ProfileBlocker, type ProfilePlanInput, servicesToStart } from './plan-input.ts';
 import { planLeadershipMoves } from './plan-switchovers.ts';
-import { type DepartingContainer, removeCommandText, sortInRemovalOrder } from './remove-services.ts';
+import { type DepartingContainer, formatRemoveCommands, sortInRemovalOrder } from './remove-services.ts';
 
 /**
  * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
@@ -25,7 +25,7 @@ export function planProfileChange(input: ProfilePlanInput, wanted: string): Prof
   const { moves, blockers: moveBlockers } =
     stackState === null ? { moves: [], blockers: [] } : planLeadershipMoves(systems, stackState, staying, settings);
   const departing = containersToRemove(input, staying, moves);
-  const steps: readonly ProfileStep[] = [
+  const steps: readonly ProfileChangeStep[] = [
     ...startStep(project.name, wanted, starting),
     ...moves.flatMap(({ system, steps }) => steps(settings[system] ?? {})),
     ...departing.map(removeStep),
@@ -36,7 +36,7 @@ export function planProfileChange(input: ProfilePlanInput, wanted: string): Prof
   const blockers = collectBlockers(input, wanted, [
     ...pausedBlockers(input),
     ...unresponsiveBlockers(input, staying),
-    ...moveBlockers.map((message) => createBlocker('precondition.cannot-remove-members', message)),
+    ...moveBlockers.map((message) => createProfileBlocker('precondition.cannot-remove-members', message)),
   ]);
   return {
     from: inferActiveProfile(project.file, existing).profile,
@@ -72,17 +72,17 @@ function containersToRemove(
   );
 }
 
-function startStep(project: string, wanted: string, starting: readonly string[]): readonly ProfileStep[] {
+function startStep(project: string, wanted: string, starting: readonly string[]): readonly ProfileChangeStep[] {
   if (starting.length === 0) return [];
   const literal = ['docker', 'compose', '--project-name', project, '--profile', wanted, ...composeStartArgs(starting)];
   return [{ kind: 'start', names: starting, text: `start ${formatList(starting)}`, literal: literal.join(' ') }];
 }
 
-const removeStep = (container: DepartingContainer): ProfileStep => ({
+const removeStep = (container: DepartingContainer): ProfileChangeStep => ({
   kind: 'remove',
   names: [container.service],
   text: `stop and remove ${container.service}; its volumes are kept`,
-  literal: removeCommandText(container),
+  literal: formatRemoveCommands(container),
 });
 
 /** Returns the steps that make the remaining members forget the permanently removed ones. */
@@ -90,19 +90,19 @@ function forgetSteps(
   { systems, stackState }: ProfilePlanInput,
   staying: ReadonlySet<string>,
   departing: readonly DepartingContainer[],
-): readonly ProfileStep[] {
+): readonly ProfileChangeStep[] {
   const gone = new Set(departing.map(({ role }) => role));
   return systems.flatMap(({ system, scaleDown }) => {
     const members = stackState?.snapshot[system] ?? [];
     const names = members.flatMap((member) => {
-      const row = stackState === null ? null : containerRow(member, stackState);
+      const row = stackState === null ? null : containerRowOfTarget(member, stackState);
       return row?.service && row.state === 'running' && staying.has(row.service) ? [row.service] : [];
     });
     return scaleDown?.forget?.step(names, gone, stackState) ?? [];
   });
 }
 
-const awaitStep = (wanted: string): ProfileStep => ({
+const awaitStep = (wanted: string): ProfileChangeStep => ({
   kind: 'await',
   names: [],
   text: `wait until all services of profile "${wanted}" are healthy`,
@@ -134,7 +134,7 @@ function collectBlockers(
   const unique = new Map([...input.blockers, ...others].map((blocker) => [blocker.message, blocker]));
   if (!isDataStoreDown(input)) return [...unique.values()];
   const message = `a database of "${input.project.name}" is not running; run paws-top up ${wanted} to start it safely`;
-  return [createBlocker('precondition.stack-not-running', message)];
+  return [createProfileBlocker('precondition.stack-not-running', message)];
 }
 
 /** Whether all members of a data store are down. Only `up` can then decide from their data which one may be leader. */
@@ -153,7 +153,7 @@ function pausedBlockers({ containers }: ProfilePlanInput): readonly ProfileBlock
   const names = containers.filter(({ state }) => state === 'paused').map(({ service }) => service);
   if (names.length === 0) return [];
   const problem = names.length === 1 ? 'is paused; unpause it' : 'are paused; unpause them';
-  return [createBlocker('precondition.paused', `${formatList(names)} ${problem} first`)];
+  return [createProfileBlocker('precondition.paused', `${formatList(names)} ${problem} first`)];
 }
 
 /** Reports remaining members that do not respond: they must be healthy before any service is removed. */
@@ -165,12 +165,12 @@ function unresponsiveBlockers(
     ({ service }) => project.file.services.some(({ name }) => name === service) && !staying.has(service),
   );
   if (!removesService || stackState === null) return [];
-  const rows = systems.flatMap(({ system }) => [...(stackState.report[system]?.members ?? [])] as RowReading[]);
+  const rows = systems.flatMap(({ system }) => [...(stackState.report[system]?.members ?? [])] as MemberRowBase[]);
   return rows.flatMap(({ name, container, reading }) => {
     const row = stackState.report.containers.find((each) => each.name === container);
     if (reading === 'ok' || row?.state !== 'running' || row.service === null || !staying.has(row.service)) return [];
     const message = `${name} is needed in the new profile but did not answer; wait for it to recover, or restart it`;
-    return [createBlocker('precondition.member-unresponsive', message)];
+    return [createProfileBlocker('precondition.member-unresponsive', message)];
   });
 }
 
@@ -178,7 +178,7 @@ export type ProfilePlan = {
   /** The current profile, inferred from the containers; null if there are none or no profile matches. */
   readonly from: string | null;
   readonly to: string;
-  readonly steps: readonly ProfileStep[];
+  readonly steps: readonly ProfileChangeStep[];
   readonly memory: {
     /** Memory for the new services: their last measured usage, or else their limits (see `measured`). */
     readonly needsBytes: number;

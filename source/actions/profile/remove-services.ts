@@ -1,5 +1,5 @@
 import type { ContainerRole } from '../../base/topology.ts';
-import { requireSuccess } from '../../engine/compose/compose.ts';
+import { requireZeroExitCode } from '../../engine/compose/compose.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { systemNames } from '../../systems/by-system.ts';
 
@@ -20,14 +20,14 @@ const order: readonly ContainerRole[] = [null, 'backend', ...systemNames.toRever
 const collator = new Intl.Collator('en', { numeric: true });
 
 /** Returns the removal commands as shown in a plan. */
-export const removeCommandText = ({ name }: Pick<DepartingContainer, 'name'>): string =>
+export const formatRemoveCommands = ({ name }: Pick<DepartingContainer, 'name'>): string =>
   `docker stop ${name}; docker rm ${name}`;
 
 /**
  * Stops and removes the containers in the given order and keeps their volumes. Missing containers are ignored.
  * @throws StackError, or the signal's reason when aborted, which may leave the current container stopped
  */
-export async function removeServices(options: {
+export async function removeServiceContainers(options: {
   readonly cli: RunSubprocess;
   readonly containers: readonly Pick<DepartingContainer, 'name' | 'service'>[];
   readonly onRemove?: (service: string) => void;
@@ -39,7 +39,7 @@ export async function removeServices(options: {
     onRemove(service);
     for (const [verb, gerund] of Object.entries({ stop: 'stopping', rm: 'removing' })) {
       const result = await cli([verb, name], { signal, timeoutMs: removeTimeoutMs });
-      if (!/no such container/i.test(result.stderr)) requireSuccess(result, `${gerund} ${service}`);
+      if (!/no such container/i.test(result.stderr)) requireZeroExitCode(result, `${gerund} ${service}`);
     }
   }
 }

@@ -1,22 +1,22 @@
 import { StackError } from '../../base/errors.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { startContainers } from '../../engine/compose/compose-start.ts';
+import { startComposeContainers } from '../../engine/compose/compose-start.ts';
 import { undoLeftoverChanges } from '../../systems/kit/actions/rollback.ts';
-import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
+import type { ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
 import { loadSystemOperations, type SystemWithOperations } from '../operable-systems.ts';
 import { saveMemoryUsage } from './memory.ts';
 import { moveLeadership } from './move-leadership.ts';
 import type { ProfilePlan } from './plan.ts';
-import { removeServices } from './remove-services.ts';
+import { removeServiceContainers } from './remove-services.ts';
 
 export type ProfileChangeOptions = {
   readonly dependencies: ActionDependencies;
   readonly plan: ProfilePlan;
   readonly log: (text: string) => void;
   readonly signal: AbortSignal;
-  readonly onStep?: (step: ProfileStep) => void;
+  readonly onStep?: (step: ProfileChangeStep) => void;
   /** Receives transient progress text for the current step; it does not need to be logged. */
   readonly onDetail?: (text: string) => void;
 };
@@ -43,7 +43,7 @@ export async function runProfileChange(run: ProfileChangeOptions): Promise<void>
     for (const step of stepsOf('start')) {
       onStep(step);
       const args = composeStartArgs(step.names);
-      await startContainers(compose.withProfiles([plan.to]), args, { project, signal, onDetail });
+      await startComposeContainers(compose.withProfiles([plan.to]), args, { project, signal, onDetail });
     }
     signal.throwIfAborted();
     if (stepsOf('start').length > 0) await undoLeftoverChanges(dependencies);
@@ -71,7 +71,7 @@ export async function runProfileChange(run: ProfileChangeOptions): Promise<void>
   }
 }
 
-const unplannedSwitchoverStep = (kind: string): ProfileStep => ({
+const unplannedSwitchoverStep = (kind: string): ProfileChangeStep => ({
   kind,
   names: [],
   text: 'switch over: the leader has changed since the plan was made',
@@ -80,7 +80,7 @@ const unplannedSwitchoverStep = (kind: string): ProfileStep => ({
 
 async function runRemoveSteps(
   { dependencies, signal, onStep }: ProfileChangeOptions,
-  steps: readonly ProfileStep[],
+  steps: readonly ProfileChangeStep[],
 ): Promise<void> {
   const containers = await dependencies.containers();
   for (const step of steps) {
@@ -88,7 +88,7 @@ async function runRemoveSteps(
       service !== null && step.names.includes(service) ? [{ name, service }] : [],
     );
     onStep?.(step);
-    await removeServices({ cli: dependencies.cli, containers: departing, signal });
+    await removeServiceContainers({ cli: dependencies.cli, containers: departing, signal });
   }
 }
 

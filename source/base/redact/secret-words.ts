@@ -7,9 +7,9 @@ const logins = /sess(?:ion)?(?:_?id|s?:(?!:))|(?:auth|access|recovery|backup|res
 const parts = /(?:pass|pw|auth|authorization|(?<![a-z])(?:pin|t?otp|mfa|jwt|cvv|cookie|creds))(?![a-z])/i;
 
 /** Inserts underscores between the parts of camelCase names. */
-export const separateWords = (text: string): string => text.replace(/([a-z])(?=[A-Z])/g, '$1_');
+export const splitCamelCase = (text: string): string => text.replace(/([a-z])(?=[A-Z])/g, '$1_');
 
 /** Whether the text contains a term that suggests a secret. */
 export function mentionsSecret(text: string): boolean {
-  return [text, separateWords(text)].some((form) => [fragments, logins, parts].some((pattern) => pattern.test(form)));
+  return [text, splitCamelCase(text)].some((form) => [fragments, logins, parts].some((pattern) => pattern.test(form)));
 }

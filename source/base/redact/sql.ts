@@ -2,13 +2,13 @@
  * Redacts possible secrets in SQL. Matching values to columns would need a parser and the catalogue, so all values are
  * redacted in a statement that may involve a secret. In other statements, only strings of unclear purpose are.
  */
-import { mentionsSecret, separateWords } from './secret-words.ts';
+import { mentionsSecret, splitCamelCase } from './secret-words.ts';
 import { type SqlToken, tokenizeSql } from './sql-tokens.ts';
 
 /** Keys, hashes, connection strings, URLs, shell commands, and Unicode escapes, which could spell any name. */
 const sqlHints =
   /(?<![a-z])(?:key|hash|salt|md5|sha\d+|digest|hmac|scram|dblink|conninfo|connection|dsn|program|identified)(?![a-z])|:\/\/|u&["']/i;
-const isSensitive = (text: string): boolean => mentionsSecret(text) || sqlHints.test(separateWords(text));
+const isSensitive = (text: string): boolean => mentionsSecret(text) || sqlHints.test(splitCamelCase(text));
 
 /** Keywords and functions with harmless arguments. Any other name may be a call such as `login('ann', '…')`. */
 const harmlessCallNames = new Set(

@@ -2,11 +2,11 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { limitYoungGenerationSize } from '../../base/young-generation.ts';
-import type { DrillFile } from '../../drills/drill-file.ts';
+import type { DrillFileResolver } from '../../drills/drill-file.ts';
 import { setCancellableTimeout } from '../after.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-sources.ts';
-import { untilAborted } from '../until-aborted.ts';
+import { runUntilAborted } from '../until-aborted.ts';
 import { formatDrillList, runDrills } from './drill.ts';
 import { createTerminalPrompt } from './drill-confirm.ts';
 import { openDrillContext } from './drill-context.ts';
@@ -28,10 +28,12 @@ export async function drillCommand(options: CommandDependencies): Promise<number
   }
   const signal = createMutationSignal();
   const { file: path } = flags;
-  let file: DrillFile | undefined;
+  let file: DrillFileResolver | undefined;
   try {
     if (path !== undefined)
-      file = await untilAborted(signal, async () => (await import('../../drills/drill-file.ts')).openDrillFile(path));
+      file = await runUntilAborted(signal, async () =>
+        (await import('../../drills/drill-file.ts')).openDrillFile(path),
+      );
   } catch (error) {
     if (signal.aborted) return 130;
     throw error;
@@ -46,7 +48,7 @@ export async function drillCommand(options: CommandDependencies): Promise<number
   let context: Awaited<ReturnType<typeof openDrillContext>> | null = null;
   let outcome: DrillRunResults;
   try {
-    await untilAborted(signal, () => monitor.refresh());
+    await runUntilAborted(signal, () => monitor.refresh());
     const project = flags.project ?? monitor.latest()?.snapshot.stack ?? '';
     const shareMonitor = async () => ({ ...monitor, stop: async () => {} });
     const { host = null, cluster = null } = flags;

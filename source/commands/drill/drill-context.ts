@@ -1,10 +1,10 @@
-import type { App } from '../../base/app.ts';
-import { findApps } from '../../drills/app/discover-apps.ts';
+import type { HealthCheckedApp } from '../../base/app.ts';
+import { discoverApps } from '../../drills/app/discover-apps.ts';
 import { createDrillRunner, type DrillRunner } from '../../drills/runner.ts';
 import { connectEngine } from '../../engine/connect.ts';
-import { ensureNettools } from '../../engine/nettools.ts';
+import { ensureNettoolsImage } from '../../engine/nettools.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { loadProjectConfig } from '../../systems/find/project-config.ts';
+import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import type { DrillMonitor, StackState } from '../../systems/kit/drills/types.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
@@ -26,18 +26,18 @@ export type OpenDrillContextOptions = {
 export async function openDrillContext(options: OpenDrillContextOptions): Promise<{
   readonly runner: DrillRunner;
   /** Returns the applications in the project's configuration, or else the auto-discovered ones. */
-  readonly apps: () => Promise<readonly App[]>;
+  readonly apps: () => Promise<readonly HealthCheckedApp[]>;
   /** Returns only the applications in the project's configuration. */
-  readonly configuredApps: () => Promise<readonly App[]>;
+  readonly configuredApps: () => Promise<readonly HealthCheckedApp[]>;
   readonly close: () => void;
 }> {
   const { host, env, project, cluster, stackState, openDrillMonitor, program } = options;
   const engine = await connectEngine({ host, env });
-  const configuredApps = async (): Promise<readonly App[]> => {
+  const configuredApps = async (): Promise<readonly HealthCheckedApp[]> => {
     if (engine.membersFile !== undefined) return engine.membersFile.apps;
     const all = await engine.list();
     const own = all.filter(({ container }) => container.project === project);
-    return (await loadProjectConfig(own, all))?.apps ?? [];
+    return (await loadStackProjectFile(own, all))?.apps ?? [];
   };
   const findMembers = async () => {
     const { access } = await runStackDiscovery(engine, await engine.list(), { project });
@@ -46,7 +46,7 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
   const runner = createDrillRunner({
     context: { engine, openMonitor: openDrillMonitor, apps: configuredApps, project, host, env, survey: findMembers },
     watchdogArgv: [...program, 'heal', '--dead-man'],
-    ensureNettools: (onStep) => ensureNettools({ engine, env, project, onStep }),
+    ensureNettools: (onStep) => ensureNettoolsImage({ engine, env, project, onStep }),
   });
   return {
     runner,
@@ -54,7 +54,7 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
     async apps() {
       const configured = await configuredApps();
       const state = stackState();
-      return configured.length > 0 || state === null ? configured : findApps(state, engine);
+      return configured.length > 0 || state === null ? configured : discoverApps(state, engine);
     },
     close: () => engine.close(),
   };

@@ -4,7 +4,7 @@ import { healJournals, isAbandonedEntry } from '../../drills/journal/heal.ts';
 import { openJournal } from '../../drills/journal/journal.ts';
 import { createHealDependencies } from '../stack/heal-dependencies.ts';
 
-export function createScreenDrillDependencies(
+export function createDrillControllerDependencies(
   options: Pick<DrillControllerDependencies, 'runner' | 'apps'> & Parameters<typeof openJournal>[0],
 ): DrillControllerDependencies {
   const { runner, apps, env, project } = options;

@@ -4,7 +4,7 @@ import { drillCatalogue } from '../../drills/catalogue.ts';
 import { formatDrillDuration, median } from '../../drills/format-durations.ts';
 import { drillMetricLabels, type RepeatedDrillResult } from '../../drills/repeat.ts';
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
-import { readDrillHistory, readReportsSince } from '../../drills/report/history.ts';
+import { readDrillHistory, readDrillReportsSince } from '../../drills/report/history.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { cell, formatHeading, formatTable, joinBlocks, rightCell, type TextOptions } from '../../text/plain-table.ts';
 import { formatDrillVerdictLine, labelledLines } from './drill-text.ts';
@@ -108,7 +108,7 @@ export async function printDrillHistory(
 ): Promise<number> {
   const { env, project, drill, write } = options;
   // Steps of drill files have ids that are not in the catalogue.
-  const stored = drill === null ? (await readReportsSince(env, project, 0)).map((report) => report.drill) : [];
+  const stored = drill === null ? (await readDrillReportsSince(env, project, 0)).map((report) => report.drill) : [];
   const ids = drill === null ? new Set([...drillCatalogue.map(({ id }) => id), ...stored]) : [drill];
   let printed = 0;
   for (const id of ids) {

@@ -9,7 +9,7 @@ import {
 } from '../../drills/format-durations.ts';
 import { measuredSystems } from '../../drills/measured-systems.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
-import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
+import { formatFault } from '../../systems/kit/drills/fault-kinds.ts';
 import type { WriteCounts } from '../../systems/kit/drills/ledger-types.ts';
 import type { DrillPlan, DrillReport, DrillVerdict, SystemDrillResult } from '../../systems/kit/drills/types.ts';
 import {
@@ -23,7 +23,7 @@ import {
   type TextOptions,
   wrapWords,
 } from '../../text/plain-table.ts';
-import { phaseLegend, writeTimelineLegend, writeTimelineLines } from './write-timeline.ts';
+import { formatWriteTimeline, phaseLegend, writeTimelineLegend } from './write-timeline.ts';
 
 const colours = { passed: 'green', failed: 'red', inconclusive: 'yellow', 'not-run': 'magenta' } as const;
 /** How many lost write ids to print; the JSON and HTML reports contain the first hundred. */
@@ -101,7 +101,7 @@ function systemLines(result: SystemDrillResult, hasLegend: boolean, opts: TextOp
     ...failures
       .flatMap((text) => labelledLines('failed', text, opts))
       .map((line) => colourize(line, 'red', opts.color)),
-    ...(lane.acked.length === 0 ? [] : writeTimelineLines(result, opts)),
+    ...(lane.acked.length === 0 ? [] : formatWriteTimeline(result, opts)),
     ...legend.map((line) => colourize(line, 'dim', opts.color)),
     ...metricLines(result, opts),
     ...writeLines(result, opts),
@@ -188,7 +188,7 @@ function eventLines({ timeline }: DrillReport, opts: TextOptions): string[] {
 export function formatDrillPlan({ drill, breaks, predictions, tolerance, missing }: DrillPlan): string {
   const faults = breaks.map(({ fault, targets }) => {
     const names = targets.map(({ name, container }) => `${name} (container ${container})`).join(' and ');
-    return `${faultName(fault)}: ${names === '' ? 'no target' : names}`;
+    return `${formatFault(fault)}: ${names === '' ? 'no target' : names}`;
   });
   const predicted = measuredSystems().flatMap((system) => {
     const prediction = predictions[system];

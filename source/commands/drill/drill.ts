@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type App, parseApps } from '../../base/app.ts';
+import { type HealthCheckedApp, parseApps } from '../../base/app.ts';
 import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
 import { redactedAppName } from '../../drills/app/app.ts';
 import { drillCatalogue } from '../../drills/catalogue.ts';
 import { applicableDrills, findDrill } from '../../drills/choose.ts';
-import type { DrillFile, DrillSequenceStep, WaitCondition } from '../../drills/drill-file.ts';
+import type { DrillFileResolver, DrillSequenceStep, WaitCondition } from '../../drills/drill-file.ts';
 import { formatDrillDuration } from '../../drills/format-durations.ts';
 import { pickRandomDrills } from '../../drills/random.ts';
 import { isWritable } from '../../drills/recovery.ts';
 import type { DrillRunner } from '../../drills/runner.ts';
-import { requireValidFiles } from '../../stack/snapshot.ts';
+import { assertValidProjectFiles } from '../../stack/snapshot.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type {
   Drill,
@@ -24,13 +24,13 @@ import { confirmDrill, type TerminalPrompt } from './drill-confirm.ts';
 import type { DrillRunResults } from './drill-results.ts';
 import { formatDrillPlan } from './drill-text.ts';
 
-export type DrillCommandOptions = {
+export type RunDrillsOptions = {
   readonly flags: Flags;
   readonly args: readonly string[];
   /** The contents of `--file`, already parsed and validated. */
-  readonly file?: DrillFile | undefined;
+  readonly file?: DrillFileResolver | undefined;
   /** Returns the applications listed in the project's configuration. */
-  readonly projectApps?: () => Promise<readonly App[]>;
+  readonly projectApps?: () => Promise<readonly HealthCheckedApp[]>;
   readonly runner: DrillRunner;
   readonly monitor: DrillMonitor;
   readonly stdout: { write(text: string): Promise<void> };
@@ -52,7 +52,7 @@ export function formatDrillList(json: boolean): string {
 }
 
 /** Runs the drills selected by the arguments and flags, one by one. @throws StackError `usage` if none is selected */
-export async function runDrills(options: DrillCommandOptions): Promise<DrillRunResults> {
+export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResults> {
   const { flags, runner, monitor, stdout, stderr, signal } = options;
   const state = await waitForFirstState(monitor, signal);
   const { name, steps, stopOnFailure, apps: fileApps = [] } = await selectSteps(options, state);
@@ -105,7 +105,7 @@ export async function runDrills(options: DrillCommandOptions): Promise<DrillRunR
   return { name, runs, stepFailures, runnable, stopped: signal.aborted, unfinished: signal.aborted && !isComplete };
 }
 
-function parseAppFlags({ app, appCommand, appHeader, ...flags }: Flags): readonly App[] {
+function parseAppFlags({ app, appCommand, appHeader, ...flags }: Flags): readonly HealthCheckedApp[] {
   const fail = (problem: string): never => {
     throw new StackError('usage.invalid-value', `--app: ${problem}`);
   };
@@ -126,11 +126,11 @@ type SelectedSteps = {
   /** Stop at the first failure, because each step of a drill file depends on the previous one. */
   readonly stopOnFailure: boolean;
   /** The applications in the drill file, checked in addition to those from the flags. */
-  readonly apps?: readonly App[];
+  readonly apps?: readonly HealthCheckedApp[];
 };
 
 async function selectSteps(
-  { flags, args, file, projectApps }: DrillCommandOptions,
+  { flags, args, file, projectApps }: RunDrillsOptions,
   state: StackState,
 ): Promise<SelectedSteps> {
   const [id] = args;
@@ -163,13 +163,13 @@ async function waitForFirstState(monitor: DrillMonitor, signal: AbortSignal): Pr
   const state = await monitor.until(isDecided, readyTimeoutMs, signal);
   if (state === null)
     throw new StackError('no-engine.no-stack', 'cannot run a drill: no container of a supported system was found');
-  requireValidFiles(state.snapshot);
+  assertValidProjectFiles(state.snapshot);
   return state;
 }
 
 /** Returns the drill's plan as soon as it has no blockers, or with its blockers when the timeout expires. */
 async function planWhenReady(
-  { runner, monitor, stderr, signal }: DrillCommandOptions,
+  { runner, monitor, stderr, signal }: RunDrillsOptions,
   { drill, limits }: Extract<DrillSequenceStep, { kind: 'drill' }>,
   timeoutMs: number,
 ): Promise<DrillPlan> {

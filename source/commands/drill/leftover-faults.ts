@@ -1,6 +1,6 @@
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
-import { healAtStart } from '../stack/heal.ts';
+import { healFaultsAtStartup } from '../stack/heal.ts';
 import { createHealDependencies } from '../stack/heal-dependencies.ts';
 
 /** Undoes faults left over from an earlier run at startup, unless the UI will offer to do so. Returns those remaining. */
@@ -12,7 +12,7 @@ export async function healLeftoverFaults(
 ): Promise<readonly JournalEntry[]> {
   const heal = headless && flags.heal && !flags.readOnly;
   const project = flags.project ?? null;
-  const left = await healAtStart({ env, project, ...createHealDependencies(env), heal, print: log });
+  const left = await healFaultsAtStartup({ env, project, ...createHealDependencies(env), heal, print: log });
   if (headless && left.length > 0) {
     const faults = left.map((entry) => `${entry.what} in "${entry.project}"`).join(', ');
     log(`an earlier run left changes that are not undone: ${faults}; run \`paws-top heal\``);

@@ -1,6 +1,6 @@
 import { createEventAttributor } from '../../drills/journal/attribution.ts';
-import { openFaultLog } from '../../drills/journal/fault-log.ts';
-import { followDrills } from '../../drills/journal/follow-drills.ts';
+import { createFaultTracker } from '../../drills/journal/fault-log.ts';
+import { startDrillEventEmitter } from '../../drills/journal/follow-drills.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { systemOfMember } from '../../systems/by-system.ts';
 
@@ -14,8 +14,8 @@ export function trackDrillsOnTimeline(options: {
   const { env, monitor } = options;
   const currentSnapshot = () => monitor.store.get()?.snapshot ?? null;
   const project = () => options.project ?? currentSnapshot()?.stack ?? '';
-  const log = openFaultLog(env, project);
-  followDrills({
+  const log = createFaultTracker(env, project);
+  startDrillEventEmitter({
     env,
     project,
     log,

@@ -10,7 +10,7 @@ export const phaseLegend = '▲ injected  D detected  E elected  W writable  R r
 export const writeTimelineLegend = `${symbols.acked} acknowledged  ${symbols.failed} failed  ${symbols.indeterminate} indeterminate  ${symbols.mixed} mixed`;
 
 /** Draws a system's writes as a one-line timeline, with phase markers above, and the prediction and time axis below. */
-export function writeTimelineLines(
+export function formatWriteTimeline(
   { lane, phases, predicted }: SystemDrillResult,
   { color, width }: TextOptions,
 ): string[] {

@@ -4,7 +4,7 @@ import { defaultLookbackMs, loadPastEvents } from './events-backlog.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
 
 /** Adds the hour before monitoring began to a monitor's timeline. @throws StackError if the engine is unreachable */
-export async function backfillLastHour(
+export async function backfillLastHourOfEvents(
   monitor: Monitor,
   { host, env }: { readonly host: string | null; readonly env: NodeJS.ProcessEnv },
 ): Promise<void> {

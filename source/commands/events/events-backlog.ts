@@ -1,12 +1,12 @@
 import type { EventInput } from '../../base/events.ts';
 import { isEntryOnEngine, openJournal } from '../../drills/journal/journal.ts';
-import { readReportsSince } from '../../drills/report/history.ts';
+import { readDrillReportsSince } from '../../drills/report/history.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { reconstructPastEvents } from './events-history.ts';
 
-export type PastEvents = {
+export type PastEventsAndReports = {
   /** The past events, sorted by time. */
   readonly events: readonly EventInput[];
   /** Reports of the drills that ended in the time range. */
@@ -22,7 +22,7 @@ export const defaultLookbackMs = 3_600_000;
 export async function loadPastEvents(
   { engine, env, snapshot }: { readonly engine: Engine; readonly env: NodeJS.ProcessEnv; readonly snapshot: Snapshot },
   range: { readonly since: number; readonly until: number },
-): Promise<PastEvents> {
+): Promise<PastEventsAndReports> {
   if (snapshot.stack === '') return { events: [], reports: [] };
   const { ms: clockSkewMs } = await engine.skew();
   const ids = snapshot.containers.map(({ id }) => id).filter((id) => id !== '');
@@ -30,7 +30,7 @@ export async function loadPastEvents(
   const [engineEvents, inspected, reports, faults] = await Promise.all([
     engine.pastEvents(range.since + clockSkewMs, range.until + clockSkewMs),
     Promise.all(ids.map((id) => engine.inspect(id).catch(() => null))), // one hung container must not hide the others
-    readReportsSince(env, snapshot.stack, range.since),
+    readDrillReportsSince(env, snapshot.stack, range.since),
     journal.list().then(
       ({ entries }) => entries.filter((entry) => isEntryOnEngine(env, entry, engine.address)),
       () => [],

@@ -1,7 +1,7 @@
 import type { EventInput } from '../../base/events.ts';
 import { createReplicaNamer } from '../../base/replicas.ts';
 import { withoutHostSuffix } from '../../base/topology.ts';
-import { isOneOff } from '../../engine/replicas.ts';
+import { isOneOffContainer } from '../../engine/replicas.ts';
 import type { ContainerDetails, EngineEvent } from '../../engine/types.ts';
 import { describeExitCode, engineEventToDifference, exitEventCode } from '../../stack/container-differences.ts';
 import { containerLabelOf } from '../../stack/container-rules.ts';
@@ -103,7 +103,7 @@ function removedContainer(
   { containerId, name, project, attributes }: EngineEvent,
   stack: Snapshot['stack'],
 ): Parameters<typeof containerLabelOf>[0] | null {
-  if (project === null || project !== stack || isOneOff(attributes)) return null;
+  if (project === null || project !== stack || isOneOffContainer(attributes)) return null;
   const stackPrefix = `${attributes['com.docker.stack.namespace']}_`;
   const swarmService = attributes['com.docker.swarm.service.name']?.replace(stackPrefix, '');
   return { service: swarmService ?? attributes['com.docker.compose.service'] ?? null, name, id: containerId };

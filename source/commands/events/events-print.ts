@@ -1,10 +1,10 @@
 import { type StackEvent, sortEventsByTime } from '../../base/events.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import type { Incident } from '../../stack/incidents.ts';
-import { requireValidFiles, type Snapshot } from '../../stack/snapshot.ts';
+import { assertValidProjectFiles, type Snapshot } from '../../stack/snapshot.ts';
 import type { PipeOutput } from '../logs/logs-output.ts';
 import { whenAborted } from '../logs/logs-sources.ts';
-import type { PastEvents } from './events-backlog.ts';
+import type { PastEventsAndReports } from './events-backlog.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
 import type { EventFormat } from './events-text.ts';
 
@@ -12,7 +12,7 @@ export type PrintEventsOptions = {
   /** A monitor that has not been started yet. */
   readonly monitor: Monitor;
   /** Loads the past events up to `until` (epoch ms). */
-  readonly loadPastEvents: (snapshot: Snapshot, until: number) => Promise<PastEvents>;
+  readonly loadPastEvents: (snapshot: Snapshot, until: number) => Promise<PastEventsAndReports>;
   readonly format: EventFormat;
   readonly output: PipeOutput;
   readonly signal: AbortSignal;
@@ -26,7 +26,7 @@ export async function printPastEvents(options: Omit<PrintEventsOptions, 'signal'
   const { monitor, loadPastEvents, format, output } = options;
   await monitor.refresh();
   const { snapshot } = viewOf(monitor);
-  requireValidFiles(snapshot);
+  assertValidProjectFiles(snapshot);
   const { events: pastEvents, reports } = await loadPastEvents(snapshot, Date.now());
   monitor.addPastEvents(pastEvents, (events) => incidentsFromDrills(reports, events));
   const lines = pastLines(monitor, format);
@@ -43,7 +43,7 @@ export async function followEvents(
   monitor.start();
   const start = await Promise.race([firstEvent(monitor), aborted]);
   if (start === undefined) return;
-  requireValidFiles(viewOf(monitor).snapshot);
+  assertValidProjectFiles(viewOf(monitor).snapshot);
   try {
     const backlog = await Promise.race([loadPastEvents(viewOf(monitor).snapshot, start.at), aborted]);
     if (backlog === undefined) return;

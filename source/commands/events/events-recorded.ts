@@ -1,6 +1,6 @@
 import { openRecording } from '../../monitor/recording/recording.ts';
 import { parseSince } from '../logs/logs-flags.ts';
-import { recordingPath } from '../recording-path.ts';
+import { resolveRecordingPath } from '../recording-path.ts';
 import { formatTimelineLines } from './events-print.ts';
 import type { EventFormat } from './events-text.ts';
 
@@ -13,7 +13,7 @@ export function formatRecordedEvents(
   options: { readonly since: string | undefined; readonly format: EventFormat; readonly print: (line: string) => void },
 ): readonly string[] {
   const { since, format, print } = options;
-  const recording = openRecording(recordingPath(path));
+  const recording = openRecording(resolveRecordingPath(path));
   try {
     for (const note of recording.notes) print(note);
     const end = recording.past.range?.to ?? Date.now();

@@ -1,4 +1,4 @@
-import { eventAttribution, type StackEvent } from '../../base/events.ts';
+import { eventAttributionSuffix, type StackEvent } from '../../base/events.ts';
 import { pad, sanitizeLine } from '../../base/format.ts';
 import { formatIncident } from '../../stack/incident-text.ts';
 import type { Incident } from '../../stack/incidents.ts';
@@ -64,7 +64,7 @@ export function createTextEventFormat({ color, ascii = false }: Omit<TextOptions
   };
   return {
     event(event) {
-      const origin = sanitizeLine(eventAttribution(event));
+      const origin = sanitizeLine(eventAttributionSuffix(event));
       const message = sanitizeLine(event.text) + (origin === '' ? '' : colourize(origin, 'dim', color));
       return formatLine(event.at, marks[event.level], event.source, message);
     },

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { withLock } from '../../drills/journal/lock.ts';
-import { type LogArchive, openArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
+import { type LogArchive, listLogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
 import { openArchiveWriter } from '../../logs/archive/archive-write.ts';
 import { createStackLogFollower } from '../../logs/follow/following.ts';
 import { compareTimestamps } from '../../logs/merge.ts';
@@ -42,7 +42,7 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     sourceOf: (number) => sources.get(number) ?? { service: 'unknown', container: 'unknown' },
     print,
   });
-  const archiveEnds = await readArchiveEnds(await openArchive(dir), interrupted);
+  const archiveEnds = await readArchiveEnds(await listLogArchive(dir), interrupted);
   const numbers: number[] = [];
   let isPaused = false;
 

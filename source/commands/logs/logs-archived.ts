@@ -1,21 +1,21 @@
 import { type LogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
-import { createEntryTracker } from '../../logs/entries.ts';
-import { isLogSourceSelected, nameReplicas } from '../../logs/source-names.ts';
-import type { LiveLogOptions, LiveLogReader } from './logs-live.ts';
+import { createMultilineEntryTracker } from '../../logs/entries.ts';
+import { isLogSourceSelected, nameLogSourceReplicas } from '../../logs/source-names.ts';
+import type { LiveLogOptions, LogReadHandle } from './logs-live.ts';
 
 type ArchivedLogOptions = Omit<LiveLogOptions, 'connect' | 'project' | 'follow'> & { readonly archive: LogArchive };
 
 /** Reads log lines from an archive; the counterpart of `readLiveLogs`, which reads from an engine. */
-export function readArchivedLogs(options: ArchivedLogOptions): LiveLogReader {
+export function streamArchivedLogs(options: ArchivedLogOptions): LogReadHandle {
   const { archive, services, printer, sourceOf } = options;
   const held = new Map<number, PromiseWithResolvers<void>>();
-  const chosen = nameReplicas(archive.sources).filter((source) => isLogSourceSelected(source, services));
+  const chosen = nameLogSourceReplicas(archive.sources).filter((source) => isLogSourceSelected(source, services));
   const numbered = chosen.map(({ files, ...origin }) => ({ files, number: sourceOf(origin) }));
   for (const { number } of numbered) printer.open(number);
 
   const done = Promise.all(
     numbered.map(async ({ files, number }) => {
-      const trackers = { out: createEntryTracker(), err: createEntryTracker() };
+      const trackers = { out: createMultilineEntryTracker(), err: createMultilineEntryTracker() };
       await readArchivedLines({
         ...options,
         dir: archive.dir,

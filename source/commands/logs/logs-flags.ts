@@ -9,7 +9,7 @@ type RawLogFlags = Readonly<Partial<Record<OptionalFlag, string | undefined>>> &
   Pick<Flags, 'context' | 'json' | 'timestamps'>;
 
 /** Validates and parses the log flags, some of which other commands share. @throws StackError `usage` */
-export function checkLogFlags(command: string | null, typed: RawLogFlags) {
+export function parseLogFlags(command: string | null, typed: RawLogFlags) {
   const conflicting = (['from', 'grep', 'level', 'json', 'timestamps'] as const).find((name) => typed[name]);
   if (typed.archive !== undefined && conflicting !== undefined)
     throw conflictingFlagsError(`cannot use --${conflicting} with --archive, which saves all lines and prints none`);

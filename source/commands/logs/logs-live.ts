@@ -24,7 +24,7 @@ export type LiveLogOptions = {
   readonly signal: AbortSignal;
 };
 
-export type LiveLogReader = {
+export type LogReadHandle = {
   /** Resolves at the end of the logs, with whether all of them could be read. Never resolves while following. */
   readonly done: Promise<boolean>;
   setPaused(source: number, on: boolean): void;
@@ -44,7 +44,7 @@ const epochStart: LogTimestamp = { ms: 0, ns: 0 };
  * Reads all past lines up to a boundary in exact order, then follows from that boundary, so no line is read twice. With
  * `tail` it follows immediately, since only the engine knows which lines are the last.
  */
-export async function readLiveLogs(options: LiveLogOptions): Promise<LiveLogReader> {
+export async function readLiveLogs(options: LiveLogOptions): Promise<LogReadHandle> {
   const { services, since, tail, follow, print, signal, connect } = options;
   const engine = await connect();
   const { ms: aheadMs } = await engine.skew();
@@ -86,7 +86,7 @@ type ReadRange = {
   readonly skippedMs: number;
 };
 
-type Pass = LiveLogReader & { readonly reading: HeadlessLogFollower };
+type Pass = LogReadHandle & { readonly reading: HeadlessLogFollower };
 
 /** Runs one read pass and forwards the states of its sources to the printer. */
 function startPass(

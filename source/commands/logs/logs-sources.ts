@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { serviceWithHostSuffix, withoutHostSuffix } from '../../base/topology.ts';
 import type { Engine } from '../../engine/types.ts';
-import { isLogSourceSelected, type LogOrigin, logSourceName, nameReplicas } from '../../logs/source-names.ts';
+import { isLogSourceSelected, type LogOrigin, logSourceName, nameLogSourceReplicas } from '../../logs/source-names.ts';
 import type { LogSource } from '../../logs/types.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
 import type { Flags } from '../flags.ts';
@@ -21,7 +21,7 @@ export type LogsCommandOptions = {
 export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions) {
   const engine = await connect();
   const { name, containers } = chooseStack(await engine.list(), flags.project ?? null);
-  const available = nameReplicas(
+  const available = nameLogSourceReplicas(
     containers.map(({ details: { container } }) => ({
       container: container.name,
       service: serviceWithHostSuffix(container) ?? container.name,
@@ -31,7 +31,7 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
     const where = flags.project === undefined ? '' : ` in project "${flags.project}"`;
     throw new StackError('precondition.no-stack', `cannot read logs: no containers found${where}`);
   }
-  const wanted = validateServiceNames(services, available);
+  const wanted = resolveLogServiceNames(services, available);
   return {
     services: wanted,
     /** Container names of the selected services. */
@@ -48,7 +48,7 @@ export function reuseFirstConnection(engine: Engine, connect: () => Promise<Engi
 }
 
 /** Expands the names to those of the matching sources; null selects all. @throws StackError `usage` if one is unknown */
-export function validateServiceNames(wanted: readonly string[], available: readonly LogOrigin[]): string[] | null {
+export function resolveLogServiceNames(wanted: readonly string[], available: readonly LogOrigin[]): string[] | null {
   const names = [...new Set(available.flatMap((origin) => [origin.service, logSourceName(origin)]))].sort();
   // A name without `@host` selects that service on every host.
   const matchingNames = (service: string) =>

@@ -14,7 +14,7 @@ import type { LogSourceRegistry } from './logs-sources.ts';
 /** Formats lines for output. The caller owns the returned buffer. */
 export type LogFormatter = (lines: readonly QueuedLogLine[]) => Buffer;
 
-export type TextFormatOptions = {
+export type TextLogFormatterOptions = {
   readonly sources: LogSourceRegistry;
   /** Whether to add colours; on a terminal, the lines' own colours are also kept. */
   readonly color: boolean;
@@ -26,7 +26,7 @@ export type TextFormatOptions = {
 };
 
 /** Formats lines as `service | text`, with names padded to the longest one. */
-export function createTextLogFormatter(options: TextFormatOptions): LogFormatter {
+export function createTextLogFormatter(options: TextLogFormatterOptions): LogFormatter {
   const { sources, color, terminal, strip, timestamps } = options;
   const names = createNameFormatter(sources, color);
   const asBytes = !terminal && !strip && !color;

@@ -1,8 +1,8 @@
 import { StackError } from '../../base/errors.ts';
-import { openArchive } from '../../logs/archive/archive-read.ts';
+import { listLogArchive } from '../../logs/archive/archive-read.ts';
 import { createRegexMatcher } from '../../logs/finder/finder-matcher.ts';
-import { nameReplicas } from '../../logs/source-names.ts';
-import { readArchivedLogs } from './logs-archived.ts';
+import { nameLogSourceReplicas } from '../../logs/source-names.ts';
+import { streamArchivedLogs } from './logs-archived.ts';
 import { createLevelTracker, createLogFilter } from './logs-filter.ts';
 import { parseSince } from './logs-flags.ts';
 import { readLiveLogs } from './logs-live.ts';
@@ -12,7 +12,7 @@ import {
   createLogSourceRegistry,
   type LogsCommandOptions,
   resolveLogSelection,
-  validateServiceNames,
+  resolveLogServiceNames,
   whenAborted,
 } from './logs-sources.ts';
 import { createJsonLogFormatter, createTextLogFormatter } from './logs-text.ts';
@@ -69,14 +69,14 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
     if (!isComplete) throw new StackError('rejected.logs-incomplete', 'some logs could not be read');
   }
 
-  async function fromArchive(dir: string): Promise<ReturnType<typeof readArchivedLogs>> {
-    const archive = await openArchive(dir);
+  async function fromArchive(dir: string): Promise<ReturnType<typeof streamArchivedLogs>> {
+    const archive = await listLogArchive(dir);
     const { otherFiles } = archive;
     if (otherFiles.length > 0) print(`skipping files that are not log archives: ${formatFirstNames(otherFiles)}`);
     if (archive.sources.length === 0)
       throw new StackError('precondition.empty-archive', `no archived logs found in ${dir}`);
-    const services = validateServiceNames(options.services, nameReplicas(archive.sources));
-    return readArchivedLogs({ ...common, archive, services });
+    const services = resolveLogServiceNames(options.services, nameLogSourceReplicas(archive.sources));
+    return streamArchivedLogs({ ...common, archive, services });
   }
 }
 

@@ -4,9 +4,9 @@ import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { lockHolderOf, tryLock } from '../../drills/journal/lock.ts';
+import { findLockHolder, tryLock } from '../../drills/journal/lock.ts';
 import { isProcessAlive } from '../../drills/journal/process-identity.ts';
-import { stackStateDir, stateDir, withStateDir } from '../../engine/state-dir.ts';
+import { projectStateDir, stackStateDir, writeInStateDir } from '../../engine/state-dir.ts';
 import type { MonitorStore } from '../../monitor/types.ts';
 
 /** Must match compose/observe/prometheus.yml. */
@@ -46,10 +46,10 @@ export async function startMetricsProcess(options: {
   const { env, project, host, address } = options;
   await stopMetricsProcess(env, project);
   // Version 0.1.0 kept its lock here.
-  await stopHolder(join(stateDir(env, project), 'watcher'));
+  await stopHolder(join(projectStateDir(env, project), 'watcher'));
   const folder = stackStateDir(env, project);
   const path = join(folder, 'watcher.log');
-  const log = await withStateDir(folder, () => open(path, 'w', 0o600));
+  const log = await writeInStateDir(folder, () => open(path, 'w', 0o600));
   const args = ['metrics', '--observe', '--no-heal', '--project', project, '--listen', `${address}:${port}`];
   const child = spawn(process.execPath, [process.argv[1] ?? '', ...args, '--host', host], {
     env,
@@ -60,7 +60,7 @@ export async function startMetricsProcess(options: {
   await log.close();
   const deadline = performance.now() + timeoutMs.start;
   for (; child.exitCode === null && performance.now() < deadline; await sleep(pollIntervalMs)) {
-    const holder = await lockHolderOf(lockPath(env, project));
+    const holder = await findLockHolder(lockPath(env, project));
     if (holder !== null) return holder.pid;
   }
   child.kill();
@@ -72,7 +72,7 @@ export const stopMetricsProcess = (env: NodeJS.ProcessEnv, project: string): Pro
   stopHolder(lockPath(env, project));
 
 async function stopHolder(lock: string): Promise<void> {
-  const holder = await lockHolderOf(lock);
+  const holder = await findLockHolder(lock);
   if (holder === null) return;
   process.kill(holder.pid, 'SIGTERM');
   for (const end = performance.now() + timeoutMs.stop; await isProcessAlive(holder); await sleep(pollIntervalMs)) {

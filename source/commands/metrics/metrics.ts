@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { limitYoungGenerationSize } from '../../base/young-generation.ts';
 import { createMetricCounters } from '../../metrics/counters.ts';
-import { stackGaugesOf } from '../../metrics/gauges.ts';
+import { buildStackGauges } from '../../metrics/gauges.ts';
 import { serveMetrics } from '../../metrics/server.ts';
 import { isFirstPollComplete } from '../../monitor/store.ts';
 import type { Level } from '../../stack/report.ts';
@@ -11,7 +11,7 @@ import { whenAborted } from '../logs/logs-sources.ts';
 import { openMonitor } from '../open-monitor.ts';
 import { watchDrillReports } from '../recording/recording-drills.ts';
 import { lockMetricsProcess } from './metrics-process.ts';
-import { loadReceivers, runAlertNotifiers } from './notifiers.ts';
+import { loadSelectedAlertReceivers, runAlertNotifiers } from './notifiers.ts';
 
 /**
  * `paws-top metrics`: monitors without a UI until interrupted, serves Prometheus metrics and sends alerts. An
@@ -19,7 +19,7 @@ import { loadReceivers, runAlertNotifiers } from './notifiers.ts';
  */
 export async function metricsCommand(dependencies: CommandDependencies): Promise<number> {
   const { flags, env, stderr, createInterruptSignal } = dependencies;
-  const receivers = await loadReceivers({ flags, env });
+  const receivers = await loadSelectedAlertReceivers({ flags, env });
   if (flags.listen === 'none' && receivers.length === 0)
     throw new StackError('usage.missing-flag', 'nothing to do: --listen none requires --notify');
   const log = (text: string): void => void stderr.write(`${new Date().toISOString()} ${sanitizeLine(text)}\n`);
@@ -28,7 +28,7 @@ export async function metricsCommand(dependencies: CommandDependencies): Promise
   const counters = createMetricCounters();
   const read = () => {
     const view = store.get();
-    return isFirstPollComplete(view) ? [...stackGaugesOf(view), ...counters.families()] : null;
+    return isFirstPollComplete(view) ? [...buildStackGauges(view), ...counters.families()] : null;
   };
   const server = flags.listen === 'none' ? null : await serveMetrics(flags.listen, read);
   if (server !== null) log(`serving metrics at ${server.url}`);

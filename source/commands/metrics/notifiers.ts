@@ -4,7 +4,7 @@ import { type AlertReceiver, loadAlertReceiver } from '../../alerts/receivers.ts
 import { StackError } from '../../base/errors.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
 import type { Monitor, MonitorStore } from '../../monitor/types.ts';
-import { receiverKinds } from '../flag-table.ts';
+import { alertReceiverKinds } from '../flag-table.ts';
 import type { Flags } from '../flags.ts';
 
 type NotifyContext = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };
@@ -12,18 +12,18 @@ type NotifyOptions = NotifyContext &
   Pick<OutboxOptions, 'log'> & { readonly store: MonitorStore; readonly signal: AbortSignal };
 
 /** Loads the receivers selected with `--notify`. @throws StackError `usage` */
-export function loadReceivers(context: NotifyContext): Promise<readonly AlertReceiver[]> {
+export function loadSelectedAlertReceivers(context: NotifyContext): Promise<readonly AlertReceiver[]> {
   let file: Promise<ProjectFile | null> | undefined;
   const fromFile = async (kind: string): Promise<unknown> => {
     file ??= loadProjectFile(context);
     return (await file)?.notify?.(kind);
   };
-  const kinds = receiverKinds.filter((kind) => context.flags.notify.includes(kind));
+  const kinds = alertReceiverKinds.filter((kind) => context.flags.notify.includes(kind));
   return Promise.all(kinds.map((kind) => loadAlertReceiver(kind, context.env, fromFile)));
 }
 
 async function loadProjectFile({ flags, env }: NotifyContext): Promise<ProjectFile | null> {
-  const [{ connectEngine }, { runStackDiscovery }, { loadProjectConfig }] = await Promise.all([
+  const [{ connectEngine }, { runStackDiscovery }, { loadStackProjectFile }] = await Promise.all([
     import('../../engine/connect.ts'),
     import('../../systems/find/stack-discovery.ts'),
     import('../../systems/find/project-config.ts'),
@@ -34,7 +34,7 @@ async function loadProjectFile({ flags, env }: NotifyContext): Promise<ProjectFi
     const all = await engine.list();
     const stack = flags.project ?? (await runStackDiscovery(engine, all, { project: null })).topology.stack;
     const own = all.filter(({ container }) => container.project === stack);
-    return await loadProjectConfig(own, all);
+    return await loadStackProjectFile(own, all);
   } finally {
     engine.close();
   }
@@ -53,7 +53,7 @@ const alertCodes = { info: 'monitor.alert-notice', warning: 'monitor.alert-probl
 
 /** Sends alerts while the UI runs and logs deliveries to its timeline. Resolves with a function that stops it. */
 export async function startBackgroundNotifiers(monitor: Monitor, context: NotifyContext): Promise<() => Promise<void>> {
-  const receivers = await loadReceivers(context);
+  const receivers = await loadSelectedAlertReceivers(context);
   const closing = new AbortController();
   const log: OutboxOptions['log'] = (text, level) =>
     monitor.addEvent({ at: Date.now(), source: 'paws-top', subject: null, level, code: alertCodes[level], text });

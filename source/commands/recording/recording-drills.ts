@@ -1,4 +1,4 @@
-import { readReportsSince } from '../../drills/report/history.ts';
+import { readDrillReportsSince } from '../../drills/report/history.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 
 const pollIntervalMs = 5_000;
@@ -17,7 +17,7 @@ export function watchDrillReports(env: NodeJS.ProcessEnv, project: () => string)
       const name = project();
       if (name === '') return;
       // Treat a read error as no reports.
-      for (const report of await readReportsSince(env, name, since).catch(() => [])) {
+      for (const report of await readDrillReportsSince(env, name, since).catch(() => [])) {
         const key = `${report.drill} ${report.startedAt}`;
         if (!reported.has(key)) onReport(report);
         reported.add(key);

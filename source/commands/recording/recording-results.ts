@@ -3,7 +3,7 @@ import { openRecording } from '../../monitor/recording/recording.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
 import { formatDrillHistory } from '../drill/drill-runs-text.ts';
-import { recordingPath } from '../recording-path.ts';
+import { resolveRecordingPath } from '../recording-path.ts';
 
 const exit = { done: 0, notRun: 2 } as const;
 
@@ -15,7 +15,7 @@ const exit = { done: 0, notRun: 2 } as const;
 export async function printRecordedDrills(path: string, dependencies: CommandDependencies): Promise<number> {
   const { flags, args, stdout, stderr } = dependencies;
   const [drill] = args;
-  const recording = openRecording(recordingPath(path));
+  const recording = openRecording(resolveRecordingPath(path));
   recording.close();
   for (const note of recording.notes) stderr.write(`paws-top: ${note}\n`);
   const runs = recording.drills.filter(isDrillReport).filter((report) => drill === undefined || report.drill === drill);

@@ -3,8 +3,8 @@ import { openRecording } from '../../monitor/recording/recording.ts';
 import { isSnapshotGap } from '../../monitor/time-steps.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
 import { conflictingFlagsError, type Flags } from '../flags.ts';
-import { recordingPath } from '../recording-path.ts';
-import { printReport, type ReportOptions } from '../status/status.ts';
+import { resolveRecordingPath } from '../recording-path.ts';
+import { type PrintReportOptions, printReport } from '../status/status.ts';
 import { parseRecordingTime } from './recording-at.ts';
 
 /**
@@ -14,10 +14,10 @@ import { parseRecordingTime } from './recording-at.ts';
 export async function printRecordedStatus(
   path: string,
   flags: Pick<Flags, 'at' | 'wait'>,
-  options: ReportOptions & { readonly print: (line: string) => void },
+  options: PrintReportOptions & { readonly print: (line: string) => void },
 ): Promise<number> {
   if (flags.wait) throw conflictingFlagsError('cannot use --wait with --from: a recording does not change');
-  const { past, notes, close } = openRecording(recordingPath(path));
+  const { past, notes, close } = openRecording(resolveRecordingPath(path));
   try {
     for (const note of notes) options.print(note);
     const { range } = past;

@@ -5,7 +5,7 @@ import { openRecording } from '../../monitor/recording/recording.ts';
 import type { Monitor, TimeTravel } from '../../monitor/types.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
-import { recordingPath } from '../recording-path.ts';
+import { resolveRecordingPath } from '../recording-path.ts';
 import { parseRecordingTime } from './recording-at.ts';
 
 export type Replay = {
@@ -28,7 +28,7 @@ export type Replay = {
  */
 export function openReplay(name: string, flags: Pick<Flags, 'at' | 'speed'>, clock: PlayerOptions['clock']): Replay {
   const { at, speed } = flags;
-  const recording = openRecording(recordingPath(name));
+  const recording = openRecording(resolveRecordingPath(name));
   const { past, events, historyAt, notes } = recording;
   const reports = recording.drills.filter(isDrillReport).toSorted((a, b) => a.endedAt.localeCompare(b.endedAt));
   try {

@@ -2,11 +2,11 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StackError, toProblem } from '../../base/errors.ts';
-import { stateDir } from '../../engine/state-dir.ts';
+import { projectStateDir } from '../../engine/state-dir.ts';
 import type { SessionRecorder } from '../../monitor/recording/recorder.ts';
 import type { MonitorStore, RecordingControls } from '../../monitor/types.ts';
 
-export type ScreenRecordingOptions = {
+export type RecordingControlsOptions = {
   readonly env: NodeJS.ProcessEnv;
   readonly store: MonitorStore;
   /** Returns the stack's project name, or '' if no stack has been found yet. */
@@ -20,7 +20,7 @@ export type ScreenRecordingOptions = {
  * Creates the recording control that the TUI starts and stops by key. Runs one recording at a time, each in a new file
  * in the project's state directory. The recorder module is loaded on first use.
  */
-export function createScreenRecording(options: ScreenRecordingOptions): RecordingControls {
+export function createRecordingControls(options: RecordingControlsOptions): RecordingControls {
   const { env, store, project, version, now } = options;
   const listeners = new Set<(errorMessage: string | null) => void>();
   let current: { path: string; recorder: SessionRecorder; failed: () => StackError | null } | null = null;
@@ -31,7 +31,7 @@ export function createScreenRecording(options: ScreenRecordingOptions): Recordin
 
   async function begin(): Promise<string> {
     const at = now();
-    const folder = join(stateDir(env, project() || 'paws'), 'recordings');
+    const folder = join(projectStateDir(env, project() || 'paws'), 'recordings');
     await mkdir(folder, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
       throw new StackError('precondition.cannot-write', `cannot create the directory ${folder}`, { cause: error });
     });
@@ -83,7 +83,7 @@ export function createScreenRecording(options: ScreenRecordingOptions): Recordin
 }
 
 /** Stops any active recording when the TUI exits, and prints the file path or the error. */
-export async function endRecording(recording: RecordingControls, print: (line: string) => void): Promise<void> {
+export async function stopRecordingOnExit(recording: RecordingControls, print: (line: string) => void): Promise<void> {
   const active = recording.state();
   if (active === null) return;
   try {

@@ -6,7 +6,7 @@ import { checkOutputPath, resolveUserPath } from '../../systems/kit/atomic-file.
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { createProgress } from './progress.ts';
-import { withProject } from './with-project.ts';
+import { runBackupOrRestore } from './with-project.ts';
 
 /**
  * `paws-top backup FILE`: dumps all data of the Patroni leader to FILE, which is written atomically. Exits 0 on
@@ -31,7 +31,7 @@ export async function backupCommand(context: CommandDependencies): Promise<numbe
       return signal.aborted ? 130 : 1;
     }
   }
-  return withProject(context, signal, async (dependencies) => {
+  return runBackupOrRestore(context, signal, async (dependencies) => {
     const { member, write } = await (await loadDumpOperations()).selectSource(dependencies);
     const progress = createProgress({ output: stderr, env, color });
     progress.step('backup');

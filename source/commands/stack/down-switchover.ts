@@ -1,4 +1,4 @@
-import { coreServicesOf, nonCoreContainers } from '../../actions/stack-core.ts';
+import { nonCoreContainers, servicesInEveryProfile } from '../../actions/stack-core.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
@@ -21,7 +21,7 @@ export async function moveLeadersToCoreMembers(options: {
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
   const { project, containers, mover, progress, cli, signal } = options;
-  const core = coreServicesOf(project);
+  const core = servicesInEveryProfile(project);
   const nonCore = nonCoreContainers(containers, core);
   const nonCoreRoles = nonCore.map(recogniseContainerRole);
   if (!(await listMovableSystems()).some((system) => nonCoreRoles.includes(system))) return;

@@ -4,14 +4,14 @@ import {
   type ComposeProject,
   createComposeRunner,
   findCompose,
-  openComposeProject,
+  loadComposeProject,
   parseComposeProgressLine,
-  requireSuccess,
+  requireZeroExitCode,
 } from '../../engine/compose/compose.ts';
-import { profilesOf } from '../../engine/compose/compose-file.ts';
+import { listComposeProfiles } from '../../engine/compose/compose-file.ts';
 import { ensureSecrets, removeSecrets } from '../../engine/compose/secrets.ts';
 import { connectEngine } from '../../engine/connect.ts';
-import { lastLines, type RunSubprocess } from '../../engine/run.ts';
+import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
 import { createEngineCliRunners } from '../../engine/setup/setup.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import { observabilityProjectLabel, observabilityProjectName } from '../../systems/find/dashboards.ts';
@@ -54,7 +54,7 @@ async function takeDown(
 ): Promise<number> {
   const { env, stderr } = options;
   const tools = createEngineCliRunners(engine, options);
-  const target = await openComposeProject(options);
+  const target = await loadComposeProject(options);
   if (target.isShipped) await removeObservability(options, target.name, tools.cli, progress);
   if (engine.swarm !== undefined) await rejectSwarmStack(tools.cli, target.name, options.volumes);
   const remaining = () => listResources(tools.cli, target.name);
@@ -120,7 +120,7 @@ async function listResources(cli: RunSubprocess, project: string, ...extraFilter
   const ids = async (argv: readonly string[]) => {
     const result = await cli([...argv, ...filter.flat()], { timeoutMs: listTimeoutMs });
     // Mistaking a failed listing for an empty one would delete the secrets of volumes that still exist.
-    return requireSuccess(result, argv.join(' ')).stdout.split(/\s+/).filter(Boolean);
+    return requireZeroExitCode(result, argv.join(' ')).stdout.split(/\s+/).filter(Boolean);
   };
   const [containers, networks, volumes] = await Promise.all([
     ids(['ps', '--all', '--quiet']),
@@ -147,13 +147,13 @@ async function removeWithCompose(
 ): Promise<boolean> {
   const found = await findCompose(run);
   if (found === null) return false;
-  const profiles = profilesOf(project.file);
+  const profiles = listComposeProfiles(project.file);
   const compose = createComposeRunner(run, { command: found.command, project, env: options.env, profiles });
   const result = await compose(['down', '--remove-orphans', ...(options.volumes ? ['--volumes'] : [])], {
     signal: options.signal,
     onLine: (line) => progress.detail(parseComposeProgressLine(line, project.name) ?? ''),
   });
-  if (result.exitCode !== 0) progress.note(`Compose failed (${lastLines(result, 1)}); removing by label instead`);
+  if (result.exitCode !== 0) progress.note(`Compose failed (${lastOutputLines(result, 1)}); removing by label instead`);
   return result.exitCode === 0;
 }
 
@@ -174,6 +174,6 @@ async function removeByLabels(
     progress.detail(`${argv.join(' ')} (${ids.length})`);
     const result = await cli([...argv, ...ids], { signal });
     if (result.exitCode !== 0)
-      throw new StackError('rejected.command-failed', `${argv.join(' ')} failed: ${lastLines(result, 5)}`);
+      throw new StackError('rejected.command-failed', `${argv.join(' ')} failed: ${lastOutputLines(result, 5)}`);
   }
 }

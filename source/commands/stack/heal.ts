@@ -46,7 +46,7 @@ export async function healCommand(
  * The startup check of every other command. Prints what a watchdog has undone and, if `heal` is set, undoes faults that
  * other processes left behind. Never throws. Resolves with the entries that remain.
  */
-export async function healAtStart(
+export async function healFaultsAtStartup(
   options: HealCommandOptions & { readonly heal: boolean; readonly print: (line: string) => void },
 ): Promise<readonly JournalEntry[]> {
   const { print } = options;

@@ -2,14 +2,14 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import type { Topology } from '../../base/topology.ts';
-import { composeDir } from '../../engine/compose/shipped.ts';
+import { shippedComposeDir } from '../../engine/compose/shipped.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import {
   composeFolderOf,
   projectFileIn,
   projectFileName,
-  usesCurrentFolder,
+  usesProjectFileInCwd,
 } from '../../systems/find/project-config.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
@@ -23,7 +23,7 @@ export async function initCommand({ flags, env, stdout }: CommandDependencies): 
     const { topology } = await runStackDiscovery(engine, all, { project });
     if (topology.containers.length === 0)
       throw new StackError('precondition.no-stack', 'no stack found: start the stack, then run init again');
-    const { path, text } = buildProjectFile(topology, all);
+    const { path, text } = generateProjectFile(topology, all);
     await writeFile(path, text, { flag: 'wx' }).catch((cause: NodeJS.ErrnoException) => {
       if (cause.code === 'EEXIST') throw new StackError('precondition.file-exists', `${path} already exists`);
       throw new StackError('precondition.cannot-write-file', `cannot write ${path}`, { cause });
@@ -36,10 +36,10 @@ export async function initCommand({ flags, env, stdout }: CommandDependencies): 
 }
 
 /** Returns the file's text and path (beside the Compose file, or in the current directory). @throws StackError `precondition` */
-export function buildProjectFile({ containers }: Topology, all: readonly ContainerDetails[]) {
+export function generateProjectFile({ containers }: Topology, all: readonly ContainerDetails[]) {
   const own = new Set(containers.map(({ id }) => id));
   const details = all.filter(({ container }) => own.has(container.id));
-  const folder = composeFolderOf(details.filter((each) => !usesCurrentFolder(each))) ?? process.cwd();
+  const folder = composeFolderOf(details.filter((each) => !usesProjectFileInCwd(each))) ?? process.cwd();
   if (isInsidePackage(folder)) {
     const reason = 'it is inside the installed package, which an update replaces; run init in your own directory';
     throw new StackError('precondition.inside-package', `cannot write to ${folder}: ${reason}`);
@@ -55,13 +55,13 @@ export function buildProjectFile({ containers }: Topology, all: readonly Contain
 
 /** The root of a Git clone is the user's own directory; that of an npm installation is not. */
 function isInsidePackage(folder: string): boolean {
-  const root = dirname(composeDir());
-  return `${folder}${sep}`.startsWith(`${root.split(sep).includes('node_modules') ? root : composeDir()}${sep}`);
+  const root = dirname(shippedComposeDir());
+  return `${folder}${sep}`.startsWith(`${root.split(sep).includes('node_modules') ? root : shippedComposeDir()}${sep}`);
 }
 
 /** Editors that use yaml-language-server find the schema by this comment. A relative path also works in other checkouts. */
 function schemaLine(folder: string): string {
-  const schema = join(composeDir(), 'schemas', 'paws-top.schema.json');
+  const schema = join(shippedComposeDir(), 'schemas', 'paws-top.schema.json');
   const relativePath = relative(folder, schema);
   return `# yaml-language-server: $schema=${relativePath.startsWith('..') ? schema : relativePath}`;
 }

@@ -4,7 +4,7 @@ import { planLeadershipMoves } from '../../actions/profile/plan-switchovers.ts';
 import { runProfileChange } from '../../actions/profile/run.ts';
 import { StackError } from '../../base/errors.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
-import { waitForReadyPlan } from './profile-ready.ts';
+import { waitForUnblockedProfilePlan } from './profile-ready.ts';
 import type { Progress } from './progress.ts';
 
 /** Opens the connections needed to change a project's stack. */
@@ -79,7 +79,11 @@ export function createLeadershipMover(options: {
     changeProfile: (project, profile) =>
       withDependencies(project, async (dependencies) => {
         progress.detail('finding the current leaders');
-        const plan = await waitForReadyPlan(dependencies, profile, { timeoutMs, signal, print: progress.note });
+        const plan = await waitForUnblockedProfilePlan(dependencies, profile, {
+          timeoutMs,
+          signal,
+          print: progress.note,
+        });
         signal.throwIfAborted();
         if (plan.missing.length > 0)
           throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing.join('\n'));

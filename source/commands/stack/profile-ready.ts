@@ -3,7 +3,7 @@ import { isChangeStillSettling, readProfilePlanInput } from '../../actions/profi
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 
 /** Returns the profile plan as soon as nothing blocks it, or the latest plan once `timeoutMs` has elapsed. */
-export async function waitForReadyPlan(
+export async function waitForUnblockedProfilePlan(
   dependencies: ActionDependencies,
   wanted: string,
   options: { readonly timeoutMs: number; readonly signal: AbortSignal; readonly print: (reason: string) => void },

@@ -3,13 +3,13 @@ import type { ProfilePlan } from '../../actions/profile/plan.ts';
 import { runProfileChange } from '../../actions/profile/run.ts';
 import { type ErrorCode, StackError } from '../../base/errors.ts';
 import { requireProfile } from '../../engine/compose/active-profile.ts';
-import { profilesOf } from '../../engine/compose/compose-file.ts';
-import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
+import { listComposeProfiles } from '../../engine/compose/compose-file.ts';
+import type { ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt, type TerminalPrompt } from '../drill/drill-confirm.ts';
-import { untilAborted } from '../until-aborted.ts';
-import { waitForReadyPlan } from './profile-ready.ts';
+import { runUntilAborted } from '../until-aborted.ts';
+import { waitForUnblockedProfilePlan } from './profile-ready.ts';
 import { formatProfilePlan } from './profile-text.ts';
 import { createProgress } from './progress.ts';
 import { openProjectDependencies } from './with-project.ts';
@@ -27,17 +27,22 @@ export async function profileCommand(context: CommandDependencies): Promise<numb
   const signal = flags.dryRun ? new AbortController().signal : context.createMutationSignal();
   let close: () => unknown = () => {};
   try {
-    const opened = await untilAborted(signal, () => openProjectDependencies(context));
+    const opened = await runUntilAborted(signal, () => openProjectDependencies(context));
     close = opened.close;
     const { dependencies } = opened;
     const { file } = (await dependencies.compose()).project;
     const [wanted] = args;
     if (wanted === undefined)
-      throw new StackError('usage.missing-argument', `profile requires a NAME: ${profilesOf(file).join(', ')}`);
+      throw new StackError(
+        'usage.missing-argument',
+        `profile requires a NAME: ${listComposeProfiles(file).join(', ')}`,
+      );
     requireProfile(file, wanted);
     const print = (text: string) => void context.stderr.write(`${text}\n`);
     const makePlan = () =>
-      untilAborted(signal, () => waitForReadyPlan(dependencies, wanted, { timeoutMs: readyTimeoutMs, signal, print }));
+      runUntilAborted(signal, () =>
+        waitForUnblockedProfilePlan(dependencies, wanted, { timeoutMs: readyTimeoutMs, signal, print }),
+      );
     const plan = await makePlan();
     // Outside a dry run, blockers are reported as an error instead of as part of the plan.
     if (!flags.json) await stdout.write(formatProfilePlan(flags.dryRun ? plan : { ...plan, missing: [] }, stdout));
@@ -63,7 +68,7 @@ type ProfileChangeContext = CommandDependencies & {
   readonly confirm: TerminalPrompt;
   readonly signal: AbortSignal;
 };
-type StepTiming = Pick<ProfileStep, 'kind' | 'names' | 'text'> & { readonly ms: number };
+type StepTiming = Pick<ProfileChangeStep, 'kind' | 'names' | 'text'> & { readonly ms: number };
 
 async function applyProfileChange(context: ProfileChangeContext): Promise<number> {
   const { flags, plan, stdout, stderr, signal } = context;
@@ -92,7 +97,7 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     if (JSON.stringify(latest.steps) !== JSON.stringify(plan.steps)) return fail('precondition.plan-changed', outdated);
   }
   const progress = createProgress({ output: stderr, env: context.env, color: context.color });
-  let step: (ProfileStep & { readonly since: number }) | null = null;
+  let step: (ProfileChangeStep & { readonly since: number }) | null = null;
   const finish = () => {
     if (step === null) return;
     const { kind, names, text } = step;

@@ -1,11 +1,11 @@
-import { isUtf8 } from '../../base/locale.ts';
+import { isUtf8Locale } from '../../base/locale.ts';
 import { formatElapsed, type Progress, type ProgressOptions, type ProgressRow } from './progress-plain.ts';
 
 const nameWidth = 8;
 
 /** Terminal progress: finished steps stay as lines; the current step and what it waits for are redrawn below them. */
 export function createLiveProgress({ output, env, color, now = () => performance.now() }: ProgressOptions): Progress {
-  const glyphs = isUtf8(env, process.platform) ? unicode : ascii;
+  const glyphs = isUtf8Locale(env, process.platform) ? unicode : ascii;
   const paint = (tone: keyof typeof codes, text: string) =>
     color && !env.NO_COLOR ? `\x1b[${codes[tone]}m${text}\x1b[0m` : text;
   let step: (ActiveTask & { rows: readonly ProgressRow[] }) | null = null;

@@ -5,9 +5,9 @@ import { inPlaceChoice } from '../../systems/kit/actions/operations.ts';
 import type { ActionContext } from '../../systems/kit/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
-import { untilAborted } from '../until-aborted.ts';
+import { runUntilAborted } from '../until-aborted.ts';
 import { createProgress } from './progress.ts';
-import { withProject } from './with-project.ts';
+import { runBackupOrRestore } from './with-project.ts';
 
 /**
  * `paws-top restore FILE`: prints what will be replaced, asks for confirmation, and restores the backup. Exits 0 on
@@ -23,14 +23,14 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
     throw new StackError('usage.confirmation-required', 'restoring without a terminal requires --yes');
   const { system, selectSource, check, restore: createAction } = await loadDumpOperations();
   try {
-    await untilAborted(signal, () => check(file, signal));
+    await runUntilAborted(signal, () => check(file, signal));
   } catch (error) {
     if (!signal.aborted) throw error;
     stderr.write('interrupted; nothing was changed\n');
     return 130;
   }
   const restoreAction = createAction(flags.inPlace);
-  return withProject(context, signal, async (dependencies) => {
+  return runBackupOrRestore(context, signal, async (dependencies) => {
     await selectSource(dependencies);
     const stackState = dependencies.stackState();
     if (stackState === null) throw new StackError('precondition.no-stack', `stack "${dependencies.project}" not found`);
@@ -38,7 +38,7 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
     const actionInput: ActionContext = { targets: [target], input: file, stackState, dependencies };
     const obstacle = restoreAction.unavailable(target, stackState);
     if (obstacle !== null) throw new StackError('precondition.action-unavailable', `cannot restore now: ${obstacle}`);
-    const { effects, refused, choices } = await untilAborted(signal, () => restoreAction.preview(actionInput));
+    const { effects, refused, choices } = await runUntilAborted(signal, () => restoreAction.preview(actionInput));
     if (refused !== null) throw new StackError('precondition.action-refused', refused);
     await stdout.write(`${effects.join('\n')}\n`);
     const isInPlace = choices.includes(inPlaceChoice);

@@ -3,13 +3,13 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { type ComposeProject, createComposeRunner, openComposeProject } from '../../engine/compose/compose.ts';
-import { servicesOfProfiles } from '../../engine/compose/compose-file.ts';
-import { startContainers } from '../../engine/compose/compose-start.ts';
-import { imageStates } from '../../engine/compose/images.ts';
+import { type ComposeProject, createComposeRunner, loadComposeProject } from '../../engine/compose/compose.ts';
+import { servicesInAnyProfile } from '../../engine/compose/compose-file.ts';
+import { startComposeContainers } from '../../engine/compose/compose-start.ts';
+import { checkImageFreshness } from '../../engine/compose/images.ts';
 import { findPortConflicts } from '../../engine/compose/preflight.ts';
-import { secretsFile } from '../../engine/compose/secrets.ts';
-import { lastLines, type RunSubprocess } from '../../engine/run.ts';
+import { secretsFilePath } from '../../engine/compose/secrets.ts';
+import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
 import { observabilityProjectName } from '../../systems/find/dashboards.ts';
 import { retryOnce } from '../../systems/kit/poll.ts';
 import { startMetricsProcess } from '../metrics/metrics-process.ts';
@@ -25,7 +25,7 @@ export async function startObservability(context: UpContext): Promise<boolean> {
   const project = await openObserverProject(stack, env);
   progress.step('observe');
   const profiles = (await hasGrafana(context)) ? ['grafana'] : [];
-  const services = servicesOfProfiles(project.file, profiles);
+  const services = servicesInAnyProfile(project.file, profiles);
   const containers = await retryOnce(engine.list);
   const portConflicts = await findPortConflicts({ project, services, containers, local: engine.local });
   if (portConflicts.length > 0)
@@ -39,12 +39,12 @@ export async function startObservability(context: UpContext): Promise<boolean> {
   const variables = { PAWS_PROJECT: stack.name, ...(isLocalGateway ? { PAWS_WATCHER_ADDRESS: gateway } : {}) };
   const run: RunSubprocess = (argv, options) => setup.run(argv, { ...options, env: { ...variables, ...options?.env } });
   const compose = createComposeRunner(run, { command: setup.compose.command, project, env, profiles });
-  const outdated = (await imageStates({ project, services, cli })).filter(({ state }) => state !== 'current');
+  const outdated = (await checkImageFreshness({ project, services, cli })).filter(({ state }) => state !== 'current');
   if (outdated.length > 0) await buildStackImages(context, compose, outdated, null);
 
   progress.step('start');
   const onDetail = progress.detail;
-  await startContainers(compose, ['up', '--detach', '--no-build'], { project: project.name, signal, onDetail });
+  await startComposeContainers(compose, ['up', '--detach', '--no-build'], { project: project.name, signal, onDetail });
   const address = isLocalGateway ? gateway : '127.0.0.1';
   const pid = await startMetricsProcess({ env, project: stack.name, host: engine.address, address });
   progress.done(`${services.length} containers, and paws-top metrics as process ${pid}`);
@@ -69,9 +69,9 @@ const mebibytes = (sizes: readonly (number | null)[]): number =>
 /** Opens the Compose project of observe.yaml with the stack's settings and secrets. */
 function openObserverProject(stack: ComposeProject, env: NodeJS.ProcessEnv): Promise<ComposeProject> {
   const { name, folder } = stack;
-  const envFiles = [...stack.envFiles, secretsFile(env, name)].filter(existsSync);
+  const envFiles = [...stack.envFiles, secretsFilePath(env, name)].filter(existsSync);
   const composeFile = { path: join(folder, 'observe.yaml'), folder, overrides: [], envFiles };
-  return openComposeProject({ project: observabilityProjectName(name), composeFile, env });
+  return loadComposeProject({ project: observabilityProjectName(name), composeFile, env });
 }
 
 async function hasGrafana({ project, setup: { cli }, progress, signal }: UpContext): Promise<boolean> {
@@ -81,7 +81,7 @@ async function hasGrafana({ project, setup: { cli }, progress, signal }: UpConte
     progress.detail(`pulling ${image}`);
     const pulled = await cli(['pull', image], { signal, timeoutMs: pullTimeoutMs });
     if (pulled.exitCode === 0) return true;
-    progress.note(`cannot pull ${image}: ${sanitizeLine(lastLines(pulled, 1))}`);
+    progress.note(`cannot pull ${image}: ${sanitizeLine(lastOutputLines(pulled, 1))}`);
   }
   const dashboards = join(project.folder, 'grafana', 'dashboards');
   progress.note(`skipping Grafana; to use your own, import the dashboards in ${dashboards}`);

@@ -4,22 +4,22 @@ import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import {
   baseImageCacheKey,
-  baseImagePackages,
   ensureBaseImage,
   type RootfsBuild,
+  rootfsBuildPackages,
   startRootfsBuild,
 } from '../../engine/compose/base-image.ts';
 import type { ComposeProject, RunCompose } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
-import { buildImages, type ImageState } from '../../engine/compose/images.ts';
+import { buildImages, type ImageFreshness } from '../../engine/compose/images.ts';
 import { runPreflightChecks } from '../../engine/compose/preflight.ts';
 import { type EngineNetwork, parseNetworks } from '../../engine/compose/preflight-network.ts';
-import { ensureSecrets, type SecretsSource } from '../../engine/compose/secrets.ts';
-import { createRun, type RunSubprocess } from '../../engine/run.ts';
-import type { EngineSetup } from '../../engine/setup/setup.ts';
-import { readMachineInfo, withSystemPath } from '../../engine/setup/setup-machine.ts';
+import { type EnsureSecretsOutcome, ensureSecrets } from '../../engine/compose/secrets.ts';
+import { createSubprocessRunner, type RunSubprocess } from '../../engine/run.ts';
+import type { EngineWithTools } from '../../engine/setup/setup.ts';
+import { appendSystemDirsToPath, readMachineInfo } from '../../engine/setup/setup-machine.ts';
 import { readStaleNatRules, removeStaleNatRules } from '../../engine/stale-nat-rules.ts';
-import { stateDir } from '../../engine/state-dir.ts';
+import { projectStateDir } from '../../engine/state-dir.ts';
 import { retryOnce } from '../../systems/kit/poll.ts';
 import type { Progress, ProgressOutput } from './progress.ts';
 
@@ -31,7 +31,7 @@ export type UpContext = {
   readonly project: ComposeProject;
   readonly profile: string | null;
   readonly progress: Progress;
-  readonly setup: EngineSetup;
+  readonly setup: EngineWithTools;
 };
 
 /** A newly started engine binds the ports of the containers it restarts several seconds before it lists them. */
@@ -58,7 +58,7 @@ export async function runUpPreflight(
       containers: containers.filter(({ container }) => container.project === project.name),
       volumes: async () => [...(await listProjectVolumes(setup.cli, project.name)).values()],
     });
-    if (source !== 'kept') progress.note(secretsNote(source, stateDir(context.env, project.name)));
+    if (source !== 'kept') progress.note(secretsNote(source, projectStateDir(context.env, project.name)));
   }
   const rootDirQuery = ['info', '--format', '{{.DockerRootDir}}'];
   const [networks, info] = await Promise.all([listNetworks(setup), setup.cli(rootDirQuery)]);
@@ -90,7 +90,7 @@ export async function runUpPreflight(
   return false;
 }
 
-function secretsNote(source: Exclude<SecretsSource, 'kept'>, folder: string): string {
+function secretsNote(source: Exclude<EnsureSecretsOutcome, 'kept'>, folder: string): string {
   if (source === 'none-needed') return 'no passwords need to be generated';
   const verbs = { made: 'generated', completed: 'added missing', recovered: 'recovered' };
   return `${verbs[source]} passwords and saved them in ${folder}`;
@@ -110,17 +110,17 @@ async function clearStaleRules({ project, progress, setup }: UpContext): Promise
  * Prepares a build of the base image's root filesystem that runs while a missing engine is installed, since no engine
  * means no images either. Returns null if no such build is needed or possible yet. Call `end` to clean up.
  */
-export function createEarlyRootfsBuild(
+export function planRootfsBuildDuringInstall(
   options: Omit<UpContext, 'profile' | 'setup'> & { readonly run?: RunSubprocess },
 ) {
-  const { env, project, progress, signal, run = createRun(withSystemPath(env)) } = options;
+  const { env, project, progress, signal, run = createSubprocessRunner(appendSystemDirsToPath(env)) } = options;
   if (!project.isShipped || baseImageCacheKey(project.variables.PAWS_BASE_IMAGE) !== '') return null;
   let tree: RootfsBuild | null = null;
   return {
-    packages: baseImagePackages,
+    packages: rootfsBuildPackages,
     begin() {
       const line = progress.startBackgroundTask('debian');
-      const workFolder = stateDir(env, project.name);
+      const workFolder = projectStateDir(env, project.name);
       const { note: log, detail: onDetail } = line;
       tree = startRootfsBuild({ run, machine: readMachineInfo(env), workFolder, log, onDetail, signal });
       tree.archive.then(
@@ -137,7 +137,7 @@ export function createEarlyRootfsBuild(
 export async function buildStackImages(
   context: UpContext,
   compose: RunCompose,
-  images: readonly ImageState[],
+  images: readonly ImageFreshness[],
   rootfsBuild: RootfsBuild | null,
 ): Promise<void> {
   const { project, progress, setup, env, signal } = context;
@@ -147,7 +147,7 @@ export async function buildStackImages(
     cli: setup.cli,
     run: setup.run,
     machine: readMachineInfo(env),
-    workFolder: stateDir(env, project.name),
+    workFolder: projectStateDir(env, project.name),
     log: progress.note,
     onDetail: progress.detail,
     rootfsBuild,
@@ -168,7 +168,7 @@ export async function buildStackImages(
   progress.done(`built ${plural(images.length, 'image')}`);
 }
 
-async function listNetworks({ cli }: EngineSetup): Promise<EngineNetwork[]> {
+async function listNetworks({ cli }: EngineWithTools): Promise<EngineNetwork[]> {
   const ids = (await cli(['network', 'ls', '--quiet'])).stdout.split(/\s+/).filter(Boolean);
   return parseNetworks((await cli(['network', 'inspect', ...ids])).stdout);
 }

@@ -1,4 +1,8 @@
-import { type DepartingContainer, removeServices, sortInRemovalOrder } from '../../actions/profile/remove-services.ts';
+import {
+  type DepartingContainer,
+  removeServiceContainers,
+  sortInRemovalOrder,
+} from '../../actions/profile/remove-services.ts';
 import { plural } from '../../base/format.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
@@ -45,7 +49,7 @@ export async function removeContainersOutsideProfile(
   } else {
     let at = 0;
     const onRemove = (service: string) => progress.detail(`${service} (${++at} of ${leaving.length})`);
-    await removeServices({ cli: setup.cli, containers: leaving, onRemove, signal });
+    await removeServiceContainers({ cli: setup.cli, containers: leaving, onRemove, signal });
   }
   progress.done(`removed ${plural(leaving.length, 'container')}`);
 }

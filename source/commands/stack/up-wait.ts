@@ -5,23 +5,23 @@ import { compareByName } from '../../base/topology.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import { createLogRedactor } from '../../engine/compose/log-redactor.ts';
-import { isOneOff, withReplicaNames } from '../../engine/replicas.ts';
-import { lastLines, type RunSubprocess } from '../../engine/run.ts';
+import { assignReplicaNames, isOneOffContainer } from '../../engine/replicas.ts';
+import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { requireValidFiles } from '../../stack/snapshot.ts';
+import { assertValidProjectFiles } from '../../stack/snapshot.ts';
 import { formatElapsed, type Progress, type ProgressOutput, type ProgressRow } from './progress.ts';
 
 /** A readiness check that goes beyond container health. `lines` lists what is still missing. */
 export type ReadinessCheck = () => Promise<{ readonly done: boolean; readonly lines: readonly string[] }>;
 
 /** Ready means the verdict is ok: leaders elected, replicas streaming, Sentinels agreeing, a test write acknowledged. */
-export async function checkReadiness(monitor: Monitor): ReturnType<ReadinessCheck> {
+export async function checkStackReadiness(monitor: Monitor): ReturnType<ReadinessCheck> {
   monitor.start();
   const view = monitor.store.get();
   if (view === null) return { done: false, lines: [] };
   // Waiting does not correct a mistake in the user's file.
-  requireValidFiles(view.snapshot);
+  assertValidProjectFiles(view.snapshot);
   // A failed test write keeps the verdict from being ok until another one succeeds.
   if (view.report.verdict.level === 'ok' || view.snapshot.heartbeat !== undefined) await monitor.sendTestWrites();
   const { report } = monitor.store.get() ?? view;
@@ -57,7 +57,7 @@ export async function waitUntilHealthy(options: HealthWaitOptions): Promise<bool
       await sleep(intervalMs, undefined, { signal });
       continue;
     }
-    const containers = projectContainersOf(listing, project.name);
+    const containers = filterProjectContainers(listing, project.name);
     const rows = services.flatMap((service) => serviceRowsOf(service, containers));
     const good = rows.filter(({ tone }) => tone === 'good').length;
     const { done, lines } = ready === undefined ? { done: good === rows.length, lines: [] } : await ready();
@@ -79,8 +79,13 @@ export async function waitUntilHealthy(options: HealthWaitOptions): Promise<bool
 }
 
 /** Returns the containers of a project's services, with replica names filled in. */
-export const projectContainersOf = (all: readonly ContainerDetails[], project: string): readonly ContainerDetails[] =>
-  withReplicaNames(all.filter(({ container, labels }) => container.project === project && !isOneOff(labels)));
+export const filterProjectContainers = (
+  all: readonly ContainerDetails[],
+  project: string,
+): readonly ContainerDetails[] =>
+  assignReplicaNames(
+    all.filter(({ container, labels }) => container.project === project && !isOneOffContainer(labels)),
+  );
 
 /** Returns one row per replica of a scaled service, or one row for any other service. */
 function serviceRowsOf(service: ComposeService, containers: readonly ContainerDetails[]): readonly ProgressRow[] {
@@ -113,7 +118,7 @@ async function printUnhealthyLogs(
     const details = containers.find(({ container }) => (container.replica ?? container.service) === name);
     if (details === undefined) continue;
     const log = await cli(['logs', '--tail', '5', details.container.id], { timeoutMs: 5_000 });
-    const text = lastLines({ stdout: `${log.stdout}\n${log.stderr}`.trim(), stderr: '' }, 5);
+    const text = lastOutputLines({ stdout: `${log.stdout}\n${log.stderr}`.trim(), stderr: '' }, 5);
     const mask = createLogRedactor(details.env);
     for (const line of text.split('\n').filter(Boolean)) stderr.write(`  ${mask(sanitizeLine(line))}\n`);
   }

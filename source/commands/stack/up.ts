@@ -3,27 +3,27 @@ import { displayName } from '../../base/replicas.ts';
 import { requireProfile } from '../../engine/compose/active-profile.ts';
 import {
   createComposeRunner,
-  openComposeProject,
+  loadComposeProject,
   type RunCompose,
-  requireSuccess,
+  requireZeroExitCode,
 } from '../../engine/compose/compose.ts';
-import { type ComposeService, profilesOf, servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { startContainers } from '../../engine/compose/compose-start.ts';
-import { imageStates, pruneReplacedImages } from '../../engine/compose/images.ts';
+import { type ComposeService, listComposeProfiles, servicesInProfile } from '../../engine/compose/compose-file.ts';
+import { startComposeContainers } from '../../engine/compose/compose-start.ts';
+import { checkImageFreshness, pruneReplacedImages } from '../../engine/compose/images.ts';
 import { connectEngine } from '../../engine/connect.ts';
-import { withReplicaNames } from '../../engine/replicas.ts';
+import { assignReplicaNames } from '../../engine/replicas.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
-import { type EngineSetup, ensureEngine } from '../../engine/setup/setup.ts';
+import { type EngineWithTools, ensureEngine } from '../../engine/setup/setup.ts';
 import { retryOnce } from '../../systems/kit/poll.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { runStackCommand } from '../until-aborted.ts';
 import { createLeadershipMover, type LeadershipMover, type OpenActionDependencies } from './leadership-mover.ts';
 import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
 import { createExtraServiceFinder } from './up-extra-services.ts';
-import { buildStackImages, createEarlyRootfsBuild, runUpPreflight, type UpContext } from './up-prepare.ts';
+import { buildStackImages, planRootfsBuildDuringInstall, runUpPreflight, type UpContext } from './up-prepare.ts';
 import { moveLeadersBeforeRecreate } from './up-recreate.ts';
 import { findContainersOutsideProfile, removeContainersOutsideProfile } from './up-remove.ts';
-import { projectContainersOf, type ReadinessCheck, waitUntilHealthy } from './up-wait.ts';
+import { filterProjectContainers, type ReadinessCheck, waitUntilHealthy } from './up-wait.ts';
 
 /** The options that `up` and `down` share. */
 export type StackCommandOptions = {
@@ -60,15 +60,15 @@ export type UpOptions = StackCommandOptions & {
  * Returns 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`, `not-permitted`
  */
 export async function up(options: UpOptions): Promise<number> {
-  const project = await openComposeProject(options);
+  const project = await loadComposeProject(options);
   const profile = options.profile ?? (project.isShipped ? 'full' : null);
   if (profile !== null) requireProfile(project.file, profile);
   const conflict = '--observe works only with the shipped stack; for your own stack, use `paws-top metrics`';
   if (options.observe && !project.isShipped) throw conflictingFlagsError(conflict);
   const progress = createProgress({ output: options.stderr, env: options.env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
-  let setup: EngineSetup | null = null;
-  const early = createEarlyRootfsBuild({ ...options, project, progress });
+  let setup: EngineWithTools | null = null;
+  const early = planRootfsBuildDuringInstall({ ...options, project, progress });
   const interruptHint = 'started containers keep running; run `paws-top up` again to continue';
   return runStackCommand({ ...options, progress, mover, interruptHint }, async () => {
     setup = await setUpEngine(options, progress, early);
@@ -82,7 +82,7 @@ export async function up(options: UpOptions): Promise<number> {
   });
 }
 
-async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyRootfsBuild): Promise<EngineSetup> {
+async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyRootfsBuild): Promise<EngineWithTools> {
   progress.step('engine');
   const setup = await ensureEngine({
     ...options,
@@ -95,7 +95,7 @@ async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyR
   return setup;
 }
 
-type EarlyRootfsBuild = ReturnType<typeof createEarlyRootfsBuild>;
+type EarlyRootfsBuild = ReturnType<typeof planRootfsBuildDuringInstall>;
 type BringUpContext = UpContext &
   Pick<UpOptions, 'ready' | 'timeoutMs'> & { readonly mover: LeadershipMover; readonly early: EarlyRootfsBuild };
 
@@ -103,7 +103,7 @@ async function bringUp(context: BringUpContext): Promise<number> {
   const { project, profile, progress, setup, signal } = context;
   const services = servicesInProfile(project.file, profile);
   progress.step('check');
-  const images = project.isShipped ? await imageStates({ project, services, cli: setup.cli }) : [];
+  const images = project.isShipped ? await checkImageFreshness({ project, services, cli: setup.cli }) : [];
   const outdated = images.filter(({ state }) => state !== 'current');
   if (!(await runUpPreflight(context, services, outdated.length > 0))) return 1;
 
@@ -114,7 +114,7 @@ async function bringUp(context: BringUpContext): Promise<number> {
   const compose = composeWith(profile === null ? [] : [profile]);
   if (outdated.length > 0) await buildStackImages(context, compose, outdated, context.early?.tree() ?? null);
   const extraServiceFinder = await createExtraServiceFinder(context, services);
-  const composeAllProfiles = composeWith(profilesOf(project.file));
+  const composeAllProfiles = composeWith(listComposeProfiles(project.file));
   const temporaryServices = (await extraServiceFinder?.before()) ?? [];
   const firstCompose = temporaryServices.length === 0 ? compose : composeAllProfiles;
   await startServices(context, firstCompose, services, temporaryServices);
@@ -146,13 +146,13 @@ async function startServices(
   progress.step('start');
   const names = [...new Set([...services.map(({ name }) => name), ...temporaryServices])];
   // Also resume paused containers that will be removed, because they may be leaders.
-  const paused = withReplicaNames(await retryOnce(setup.engine.list)).filter(
+  const paused = assignReplicaNames(await retryOnce(setup.engine.list)).filter(
     ({ container }) => container.project === project.name && container.state === 'paused',
   );
   if (paused.length > 0) {
     progress.note(`resuming paused containers: ${paused.map(({ container }) => displayName(container)).join(', ')}`);
     const ids = paused.map(({ container }) => container.id);
-    requireSuccess(await setup.cli(['unpause', ...ids], { signal }), 'unpause');
+    requireZeroExitCode(await setup.cli(['unpause', ...ids], { signal }), 'unpause');
   }
   await moveLeadersBeforeRecreate(context, compose, names);
   // The shipped stack's images are already built. For a custom stack, Compose builds any missing images.
@@ -160,13 +160,13 @@ async function startServices(
   // Temporary services belong to other profiles. List services by name so that the rest of those profiles stays down.
   const named = temporaryServices.length === 0 ? [] : names;
   const startOptions = { project: project.name, timeoutMs: startTimeoutMs, signal, onDetail: progress.detail };
-  await startContainers(compose, ['up', '--detach', ...shippedStackFlags, ...named], startOptions);
+  await startComposeContainers(compose, ['up', '--detach', ...shippedStackFlags, ...named], startOptions);
   progress.done(await countContainers(context, names));
 }
 
 /** Returns text such as `4 containers`. A scaled service counts once per replica, which may be zero. */
 async function countContainers({ project, setup }: BringUpContext, services: readonly string[]): Promise<string> {
-  const containers = projectContainersOf(await retryOnce(setup.engine.list), project.name);
+  const containers = filterProjectContainers(await retryOnce(setup.engine.list), project.name);
   return plural(containers.filter(({ container }) => services.includes(container.service ?? '')).length, 'container');
 }
 

@@ -12,7 +12,11 @@ const changesStack: readonly (string | null)[] = ['up', 'down', 'profile'];
  * Runs before every command. Rejects an invalid `--config` file; without `--config`, copies the shipped stack's
  * settings from `./.env` into `env`, unless the shell already sets them. @throws StackError `usage`
  */
-export async function loadUserFiles(flags: Flags, command: string | null, env: NodeJS.ProcessEnv): Promise<void> {
+export async function checkConfigOrLoadDotEnv(
+  flags: Flags,
+  command: string | null,
+  env: NodeJS.ProcessEnv,
+): Promise<void> {
   if (flags.deadMan !== undefined) return;
   if (flags.config !== undefined) {
     if (toleratesInvalidConfig.includes(command) && !flags.wait) return;
@@ -20,13 +24,13 @@ export async function loadUserFiles(flags: Flags, command: string | null, env: N
     return;
   }
   if (flags.composeFile !== undefined || (command !== 'up' && !existsSync('.env'))) return;
-  const [{ readShippedSettings }, { composeDir }] = await Promise.all([
+  const [{ readShippedSettings }, { shippedComposeDir }] = await Promise.all([
     import('../../engine/compose/shipped-settings.ts'),
     import('../../engine/compose/shipped.ts'),
   ]);
   // Compose reads the package's own file; it is read here only for its warnings.
-  if (command === 'up') await readShippedSettings(composeDir(), env);
-  if (process.cwd() === composeDir()) return;
+  if (command === 'up') await readShippedSettings(shippedComposeDir(), env);
+  if (process.cwd() === shippedComposeDir()) return;
   const settings = await readShippedSettings(process.cwd(), env);
   const names = Object.keys(settings).filter((name) => env[name] === undefined);
   for (const name of names) env[name] = settings[name];

@@ -1,28 +1,28 @@
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
-import { openComposeProject } from '../../engine/compose/compose.ts';
+import { loadComposeProject } from '../../engine/compose/compose.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
-import { requireValidFiles } from '../../stack/snapshot.ts';
+import { assertValidProjectFiles } from '../../stack/snapshot.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import { openActionDependencies } from '../action-dependencies.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { untilAborted } from '../until-aborted.ts';
+import { runUntilAborted } from '../until-aborted.ts';
 
 /**
  * Opens the selected stack's action dependencies for a backup or restore, runs `use`, then closes them. Returns the
  * exit code of `use`; if interrupted, prints the reason and returns 130. @throws StackError `usage`, `no-engine`
  */
-export async function withProject(
+export async function runBackupOrRestore(
   context: CommandDependencies,
   signal: AbortSignal,
   use: (dependencies: ActionDependencies) => Promise<number>,
 ): Promise<number> {
   let close: () => unknown = () => {};
   try {
-    const opened = await untilAborted(signal, () => openProjectDependencies(context));
+    const opened = await runUntilAborted(signal, () => openProjectDependencies(context));
     close = opened.close;
     const state = opened.dependencies.stackState();
-    if (state !== null) requireValidFiles(state.snapshot);
+    if (state !== null) assertValidProjectFiles(state.snapshot);
     const ambiguity =
       state === null ? null : ambiguousClusterMessage(state.report, [(await loadDumpOperations()).system]);
     if (ambiguity !== null) throw new StackError('precondition.ambiguous-cluster', ambiguity);
@@ -53,7 +53,7 @@ export async function openProjectDependencies(context: CommandDependencies): Ret
 async function resolveProjectName({ flags, env, openDrillMonitor }: CommandDependencies): Promise<string> {
   if (flags.project !== undefined) return flags.project;
   if (flags.composeFile !== undefined) {
-    return (await openComposeProject({ project: null, composeFile: flags.composeFile, env })).name;
+    return (await loadComposeProject({ project: null, composeFile: flags.composeFile, env })).name;
   }
   if (env.PAWS_PROJECT) return env.PAWS_PROJECT;
   const monitor = await openDrillMonitor();

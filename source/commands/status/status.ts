@@ -11,27 +11,27 @@ import { formatStatusReport } from './status-text.ts';
 /** The exit codes of a monitoring plugin (Nagios convention). */
 const exitCodes: Record<Level, number> = { ok: 0, degraded: 1, down: 2, unknown: 3 };
 
-export type ReportOptions = TextOptions & {
+export type PrintReportOptions = TextOptions & {
   readonly json: boolean;
   /** Resolves once the text is flushed. Exiting the process earlier would truncate the output. */
   readonly write: (text: string) => Promise<void>;
 };
 
-export type StatusOptions = ReportOptions & {
+export type LiveStatusOptions = PrintReportOptions & {
   readonly monitor: Monitor;
   /** How long to wait for an `ok` verdict, in ms. Null means do not wait. */
   readonly waitMs: number | null;
 };
 
 /** Prints one report and returns the exit code of its verdict. */
-export async function printLiveStatus({ monitor, waitMs, ...options }: StatusOptions): Promise<number> {
+export async function printLiveStatus({ monitor, waitMs, ...options }: LiveStatusOptions): Promise<number> {
   const report = waitMs === null ? await sampleReport(monitor) : await waitForOkReport(monitor, waitMs);
   await monitor.stop();
   return printReport(report, options);
 }
 
 /** Prints an existing report and returns the exit code of its verdict. */
-export async function printReport(report: Report, { json, write, ...options }: ReportOptions): Promise<number> {
+export async function printReport(report: Report, { json, write, ...options }: PrintReportOptions): Promise<number> {
   await write(json ? `${JSON.stringify(report, null, 2)}\n` : `${await formatStatusReport(report, options)}\n`);
   return exitCodes[report.verdict.level];
 }

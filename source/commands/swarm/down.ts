@@ -5,18 +5,27 @@ import { removeSecrets } from '../../engine/compose/secrets.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { nodeName } from '../../engine/swarm/task.ts';
 import { pollUntil } from '../../systems/kit/poll.ts';
-import { hasLabel, placementLabels, runOnSwarm, type SwarmContext, type SwarmOptions, stackListArgs } from './nodes.ts';
+import {
+  hasNodeLabel,
+  listStackResourcesArgs,
+  placementLabels,
+  runSwarmCommand,
+  type SwarmCommandOptions,
+  type SwarmContext,
+} from './nodes.ts';
 
 /** `down --swarm`: removes the stack. A volume can only be removed through the engine of its own node. */
-export const down = (options: SwarmOptions & { readonly volumes: boolean }): Promise<number> =>
-  runOnSwarm(options, async (context) => {
+export const down = (options: SwarmCommandOptions & { readonly volumes: boolean }): Promise<number> =>
+  runSwarmCommand(options, async (context) => {
     const { project, progress, manager, connected } = context;
     if (options.volumes) requireAllNodes(context);
     progress.step('down');
-    const services = await manager.docker(...stackListArgs('service', project.name));
+    const services = await manager.docker(...listStackResourcesArgs('service', project.name));
     const countRemaining = async (): Promise<number> => {
-      const containers = connected.map(({ docker }) => docker(...stackListArgs('container', project.name), '--all'));
-      const networks = manager.docker(...stackListArgs('network', project.name));
+      const containers = connected.map(({ docker }) =>
+        docker(...listStackResourcesArgs('container', project.name), '--all'),
+      );
+      const networks = manager.docker(...listStackResourcesArgs('network', project.name));
       return (await Promise.all([networks, ...containers])).flat().length;
     };
     if (services.length > 0) await manager.docker('stack', 'rm', project.name);
@@ -32,7 +41,7 @@ export const down = (options: SwarmOptions & { readonly volumes: boolean }): Pro
 function requireAllNodes({ nodes, connected }: SwarmContext): void {
   const unconnected = nodes.filter(
     (node) =>
-      placementLabels.some((label) => hasLabel(node, label)) &&
+      placementLabels.some((label) => hasNodeLabel(node, label)) &&
       !connected.some(({ engine }) => engine.node?.id === node.ID),
   );
   if (unconnected.length === 0) return;
@@ -40,10 +49,13 @@ function requireAllNodes({ nodes, connected }: SwarmContext): void {
   throw new StackError('precondition.node-not-connected', message);
 }
 
-async function removeData({ env }: SwarmOptions, { project, manager, connected }: SwarmContext): Promise<number> {
+async function removeData(
+  { env }: SwarmCommandOptions,
+  { project, manager, connected }: SwarmContext,
+): Promise<number> {
   let removed = 0;
   for (const { docker } of connected) {
-    const volumes = await docker(...stackListArgs('volume', project.name));
+    const volumes = await docker(...listStackResourcesArgs('volume', project.name));
     if (volumes.length > 0) await docker('volume', 'rm', ...volumes);
     removed += volumes.length;
   }
@@ -56,7 +68,7 @@ async function removeData({ env }: SwarmOptions, { project, manager, connected }
 /** Stops a plain `down` on a Swarm stack: it would find nothing and delete the passwords. @throws StackError `rejected` */
 export async function rejectSwarmStack(cli: RunSubprocess, name: string, withVolumes: boolean): Promise<void> {
   for (const kind of ['service', 'container', ...(withVolumes ? ['volume'] : [])]) {
-    if ((await cli(stackListArgs(kind, name), { timeoutMs: 30_000 })).stdout.trim() !== '') {
+    if ((await cli(listStackResourcesArgs(kind, name), { timeoutMs: 30_000 })).stdout.trim() !== '') {
       throw new StackError('rejected.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
     }
   }

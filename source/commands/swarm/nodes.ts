@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { type ComposeProject, openComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
+import { type ComposeProject, loadComposeProject, requireZeroExitCode } from '../../engine/compose/compose.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { createEngineCliRunners } from '../../engine/setup/setup.ts';
@@ -10,7 +10,10 @@ import { createProgress, type Progress } from '../stack/progress.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { runStackCommand } from '../until-aborted.ts';
 
-export type SwarmOptions = Pick<UpOptions, 'project' | 'composeFile' | 'host' | 'env' | 'stderr' | 'color' | 'signal'>;
+export type SwarmCommandOptions = Pick<
+  UpOptions,
+  'project' | 'composeFile' | 'host' | 'env' | 'stderr' | 'color' | 'signal'
+>;
 
 /** A swarm node whose engine was specified and is connected. */
 export type ConnectedNode = {
@@ -32,27 +35,27 @@ export type SwarmContext = {
 
 /** The node labels that swarm.yaml uses to pin the first, second and third member of each system. */
 export const placementLabels = ['paws-top.1', 'paws-top.2', 'paws-top.3'] as const;
-export const hasLabel = ({ Spec }: SwarmNode, label: string): boolean => Spec.Labels?.[label] === 'true';
+export const hasNodeLabel = ({ Spec }: SwarmNode, label: string): boolean => Spec.Labels?.[label] === 'true';
 
 /** Returns the docker arguments that list a stack's services, containers, volumes or networks. */
-export function stackListArgs(kind: string, stack: string): string[] {
+export function listStackResourcesArgs(kind: string, stack: string): string[] {
   return [kind, 'ls', '--quiet', '--filter', `label=com.docker.stack.namespace=${stack}`];
 }
 
 /** Runs a command on the swarm and returns its exit code. Throws the same errors as `up`. */
-export async function runOnSwarm(
-  options: SwarmOptions,
+export async function runSwarmCommand(
+  options: SwarmCommandOptions,
   work: (context: SwarmContext) => Promise<number>,
 ): Promise<number> {
   const { env, stderr, signal, color } = options;
   if (options.composeFile !== null)
     throw conflictingFlagsError('--swarm works only with the shipped stack; deploy your own with docker stack deploy');
-  const project = await openComposeProject(options);
+  const project = await loadComposeProject(options);
   const progress = createProgress({ output: stderr, env, color });
   const connect = (engine: Engine): ConnectedNode => {
     const { cli } = createEngineCliRunners(engine, { env });
     const docker = async (...argv: readonly string[]) =>
-      requireSuccess(await cli(argv, { signal, timeoutMs: 600_000 }), `docker ${argv.slice(0, 2).join(' ')}`)
+      requireZeroExitCode(await cli(argv, { signal, timeoutMs: 600_000 }), `docker ${argv.slice(0, 2).join(' ')}`)
         .stdout.split('\n')
         .filter(Boolean);
     return { engine, cli, docker };

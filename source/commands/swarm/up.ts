@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural } from '../../base/format.ts';
-import { createComposeRunner, requireSuccess } from '../../engine/compose/compose.ts';
+import { createComposeRunner, requireZeroExitCode } from '../../engine/compose/compose.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { imageStates } from '../../engine/compose/images.ts';
-import { ensureSecrets, secretsFile } from '../../engine/compose/secrets.ts';
+import { checkImageFreshness } from '../../engine/compose/images.ts';
+import { ensureSecrets, secretsFilePath } from '../../engine/compose/secrets.ts';
 import { readEnvFile } from '../../engine/env-file.ts';
 import { ensureEngine } from '../../engine/setup/setup.ts';
 import type { SwarmNode } from '../../engine/swarm/manager.ts';
@@ -16,7 +16,7 @@ import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { buildStackImages } from '../stack/up-prepare.ts';
 import { waitUntilHealthy } from '../stack/up-wait.ts';
-import { hasLabel, placementLabels, runOnSwarm, type SwarmContext, stackListArgs } from './nodes.ts';
+import { hasNodeLabel, listStackResourcesArgs, placementLabels, runSwarmCommand, type SwarmContext } from './nodes.ts';
 
 const profile = 'full';
 
@@ -25,7 +25,7 @@ export function up(options: UpOptions): Promise<number> {
   if ((options.profile ?? profile) !== profile)
     throw invalidValueError(`--swarm supports only the profile "${profile}"`);
   if (options.observe) throw conflictingFlagsError('cannot use --observe with --swarm; use `paws-top metrics` instead');
-  return runOnSwarm(options, async (context) => {
+  return runSwarmCommand(options, async (context) => {
     const { project, progress, manager } = context;
     const secrets = await loadSecrets(options, context);
     const images = await ensureImages(options, context);
@@ -37,7 +37,7 @@ export function up(options: UpOptions): Promise<number> {
     const env = { ...secrets, ...project.variables, ...Object.fromEntries(ids) };
     const deploy = ['stack', 'deploy', '--resolve-image', 'never', '--compose-file', file, project.name];
     const result = await manager.cli(deploy, { env, signal: options.signal, timeoutMs: 300_000 });
-    requireSuccess(result, 'docker stack deploy');
+    requireZeroExitCode(result, 'docker stack deploy');
     const services = servicesInProfile(project.file, profile);
     progress.done(plural(services.length, 'service'));
     if (!(await waitUntilHealthy({ ...options, ...context, cli: manager.cli, services }))) return 1;
@@ -53,16 +53,22 @@ async function loadSecrets({ env }: UpOptions, { project, engine, manager }: Swa
     const message = `"${name}" is running under Compose: run paws-top down first, or choose another --project`;
     throw new StackError('precondition.compose-stack', message);
   }
-  const volumes = () => manager.docker(...stackListArgs('volume', name));
+  const volumes = () => manager.docker(...listStackResourcesArgs('volume', name));
   await ensureSecrets({ file, project: name, env, engine: manager.engine, userVariables, containers, volumes });
-  return file.requiredVariables.every((key) => key in userVariables) ? {} : readEnvFile(secretsFile(env, name), env);
+  return file.requiredVariables.every((key) => key in userVariables)
+    ? {}
+    : readEnvFile(secretsFilePath(env, name), env);
 }
 
 type Images = readonly { readonly name: string; readonly id: string }[];
 
 /** Returns the images on the manager, after building any that are missing or stale. */
 async function ensureImages(options: UpOptions, { project, progress, manager }: SwarmContext): Promise<Images> {
-  const images = await imageStates({ project, services: servicesInProfile(project.file, profile), cli: manager.cli });
+  const images = await checkImageFreshness({
+    project,
+    services: servicesInProfile(project.file, profile),
+    cli: manager.cli,
+  });
   const outdated = images.filter(({ state }) => state !== 'current');
   if (outdated.length > 0) {
     const setup = await ensureEngine({ ...options, log: progress.note, connect: async () => manager.engine });
@@ -98,7 +104,7 @@ async function assignPlacementLabels(images: Images, context: SwarmContext): Pro
   progress.step('nodes');
   const rank = ({ ID }: SwarmNode): number =>
     connected.findIndex(({ engine }) => engine.node?.id === ID) + 1 || nodes.length + 1;
-  const places = placementLabels.map((label) => nodes.find((node) => hasLabel(node, label)));
+  const places = placementLabels.map((label) => nodes.find((node) => hasNodeLabel(node, label)));
   const load = (node: SwarmNode): number => places.filter((place) => place === node).length;
   for (const [index, label] of placementLabels.entries()) {
     if (places[index] !== undefined) continue;

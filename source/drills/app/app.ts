@@ -1,13 +1,17 @@
 import { spawn } from 'node:child_process';
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
-import type { App } from '../../base/app.ts';
+import type { HealthCheckedApp } from '../../base/app.ts';
 import { clip } from '../../base/format.ts';
 import { redactShellCommand } from '../../base/redact/arguments.ts';
 import type { DrillReason } from '../../systems/kit/drills/types.ts';
 
 /** Health-checks an application once. Resolves with a short failure reason, or null if it is healthy. */
-export type CheckApp = (app: App, timeoutMs: number, onBody?: (body: string) => void) => Promise<DrillReason | null>;
+export type CheckApp = (
+  app: HealthCheckedApp,
+  timeoutMs: number,
+  onBody?: (body: string) => void,
+) => Promise<DrillReason | null>;
 
 const secretParameter = /pass|secret|token|key|auth/i;
 /** Matches the options and variables that pass a password to curl, redis-cli and similar tools. */
@@ -17,7 +21,7 @@ const secretHeader = /((?:authorization|cookie|token|key):\s*)[^"']+/gi;
 const shorten = (text: string): string => clip(text.slice(0, 2_000), 200);
 
 /** Returns the application's URL or command for display, with credentials redacted. */
-export function redactedAppName(app: App): string {
+export function redactedAppName(app: HealthCheckedApp): string {
   if ('command' in app)
     return shorten(redactShellCommand(app.command.replace(secretOption, '$1…').replace(secretHeader, '$1…')));
   const url = new URL(app.url);
@@ -33,7 +37,11 @@ export const checkApp: CheckApp = (app, timeoutMs, onBody = () => {}) =>
 const maxBodyBytes = 65_536;
 
 /** Sends the request on a new connection, like a new client. Skips certificate checks to allow development certificates. */
-function checkUrl(app: Extract<App, { readonly url: string }>, timeoutMs: number, onBody: (body: string) => void) {
+function checkUrl(
+  app: Extract<HealthCheckedApp, { readonly url: string }>,
+  timeoutMs: number,
+  onBody: (body: string) => void,
+) {
   const { url, method = 'GET', headers = {}, body, status, text } = app;
   return new Promise<DrillReason | null>((resolve) => {
     const open = url.startsWith('https:') ? requestHttps : requestHttp;

@@ -1,4 +1,4 @@
-import type { App } from '../../base/app.ts';
+import type { HealthCheckedApp } from '../../base/app.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
@@ -14,13 +14,13 @@ const healthyBodyMarkers = ['ok', 'UP', 'pass', 'healthy'].map((status) => `"sta
 const requestTimeoutMs = 1_000;
 
 /** Discovers unconfigured applications: containers that connect to a member and answer a GET on a published port. */
-export async function findApps({ snapshot }: StackState, engine: Engine): Promise<readonly App[]> {
+export async function discoverApps({ snapshot }: StackState, engine: Engine): Promise<readonly HealthCheckedApp[]> {
   const clients = new Set(
     snapshot.containers.flatMap(({ id, role }) => (role === null || role === 'backend' ? [id] : [])),
   );
   const isMember = (address: string): boolean =>
     systemNames.some((name) => findMemberByAddress<ProbedMember<unknown>>(snapshot[name] ?? [], address) !== null);
-  const perContainer = (await engine.list()).map(async (details): Promise<readonly App[]> => {
+  const perContainer = (await engine.list()).map(async (details): Promise<readonly HealthCheckedApp[]> => {
     const { container, pid, ports } = details;
     if (!clients.has(container.id) || pid === null) return [];
     const endpoints = await Promise.all(ports.map(({ port }) => publishedEndpoint(engine, details, port)));
@@ -37,7 +37,7 @@ export async function findApps({ snapshot }: StackState, engine: Engine): Promis
 
 const bracketIpv6 = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
-async function findHealthUrl(origin: string): Promise<App | null> {
+async function findHealthUrl(origin: string): Promise<HealthCheckedApp | null> {
   for (const path of healthPaths) {
     const app = { url: `${origin}${path}`, isDiscovered: true } as const;
     let body = '';

@@ -15,7 +15,7 @@ export const appFailures = (app: AppDrillResult): readonly string[] => [
 ];
 
 /** Adds application results. A still failing application fails the drill, or makes it inconclusive if excused. */
-export function withAppResults(report: DrillReport, apps: readonly AppDrillResult[]): DrillReport {
+export function applyAppResults(report: DrillReport, apps: readonly AppDrillResult[]): DrillReport {
   if (apps.length === 0) return report;
   const failing = apps.filter(isAppFailing);
   if (failing.length === 0 || report.verdict === 'not-run')

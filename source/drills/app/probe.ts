@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { App } from '../../base/app.ts';
+import type { HealthCheckedApp } from '../../base/app.ts';
 import type { AppDrillResult, DrillReason } from '../../systems/kit/drills/types.ts';
 import { median } from '../format-durations.ts';
 import { type CheckApp, checkApp, redactedAppName } from './app.ts';
@@ -15,7 +15,7 @@ const outageThresholdMs = 1_000;
 export type AppCheckSample = { readonly at: number; readonly endedAt: number; readonly failure: DrillReason | null };
 
 /** Health-checks an application repeatedly until stopped. Times are monotonic ms. */
-export function probeApp(app: App, check: CheckApp = checkApp) {
+export function startAppProbe(app: HealthCheckedApp, check: CheckApp = checkApp) {
   const samples: AppCheckSample[] = [];
   const stopping = new AbortController();
   const { signal } = stopping;
@@ -42,7 +42,7 @@ export function probeApp(app: App, check: CheckApp = checkApp) {
     stop: () => stopping.abort(),
   };
 }
-export type AppProbe = ReturnType<typeof probeApp>;
+export type AppProbe = ReturnType<typeof startAppProbe>;
 
 /** An application that is still down this long after its databases recovered will not recover on its own. */
 const maxRecoveryMs = 60_000;

@@ -22,7 +22,7 @@ function inferRuntime(client: string): ClientRuntime {
 }
 
 /** Adds the known remedies for the observed client problems to the report, for each system that was measured. */
-export async function withRemedies(report: DrillReport): Promise<DrillReport> {
+export async function addRemediesToReport(report: DrillReport): Promise<DrillReport> {
   const { apps = [], stranded = [] } = report;
   const failing = apps.filter((app) => isAppFailing(app) && app.excused === undefined);
   const late = apps.filter((app) => failing.includes(app) || (app.ownMs ?? 0) >= slowRecoveryMs);

@@ -31,7 +31,7 @@ type StrandedClientDependencies = {
 };
 
 /** Adds to the report the clients still connected to a former leader. If they cannot be inspected, notes that instead. */
-export async function withStrandedClients(
+export async function addStrandedClientsToReport(
   report: DrillReport,
   after: StackState | null,
   { engine, survey, connections, signal, note }: StrandedClientDependencies,

@@ -16,7 +16,7 @@ import type { DrillTarget, Fault } from '../../systems/kit/drills/types.ts';
 /** A fault that is injected in a member's network namespace, and therefore needs the helper image. */
 export type NetworkFault = Extract<Fault, { kind: 'partition' | 'delay' | 'loss' | 'rate' }>;
 
-export const needsNetworkHelper = (fault: Fault): fault is NetworkFault =>
+export const needsNettoolsImage = (fault: Fault): fault is NetworkFault =>
   ['partition', 'delay', 'loss', 'rate'].includes(fault.kind);
 
 /** Returns the fault's script. Rejects a member without its own network, as the rules would affect the whole host. */

@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import type { Engine, MemberAccess } from '../../engine/types.ts';
 import type { DrillTarget, Fault, UndoStep } from '../../systems/kit/drills/types.ts';
 import { partitionedHostOf, prepareHostPartition } from './fault-host.ts';
-import { injectNetworkFault, needsNetworkHelper, networkFaultScript } from './fault-network.ts';
+import { injectNetworkFault, needsNettoolsImage, networkFaultScript } from './fault-network.ts';
 
 type RequestFault = {
   run(target: DrillTarget): Promise<unknown>;
@@ -45,7 +45,7 @@ export async function prepareFault(fault: Fault, target: DrillTarget, context: F
   if (refusal != null) throw new StackError('precondition.swarm-unsupported', refusal);
   const host = partitionedHostOf(fault);
   if (host !== null) return prepareHostPartition(host, target, context);
-  if (needsNetworkHelper(fault)) {
+  if (needsNettoolsImage(fault)) {
     const members = context.access.map(({ member }) => member);
     const script = networkFaultScript(fault, target, await engine.list(), members);
     return {

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
 import type { Engine, MemberAccess } from '../../engine/types.ts';
 import { watchdogDelayMs } from '../../systems/kit/drills/durations.ts';
-import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
+import { formatFault } from '../../systems/kit/drills/fault-kinds.ts';
 import type {
   DrillContext,
   DrillPlan,
@@ -11,13 +11,13 @@ import type {
   Ledger,
   StackState,
 } from '../../systems/kit/drills/types.ts';
-import { type InjectionWatch, toMonotonicMs, watchInjection } from '../injection-time.ts';
+import { epochToMonotonicMs, type InjectionWatch, watchInjection } from '../injection-time.ts';
 import type { DrillSafetyNet } from '../journal/safety-net.ts';
 import type { DrillRecorder } from '../recorder.ts';
 import { canCauseSplitBrain, leaderOf } from '../recovery.ts';
 import { bindRequestFaults, findRequestFault } from '../request-faults.ts';
 import { partitionedHostOf } from './fault-host.ts';
-import { needsNetworkHelper } from './fault-network.ts';
+import { needsNettoolsImage } from './fault-network.ts';
 import { type PreparedFault, prepareFault } from './faults.ts';
 
 /**
@@ -62,7 +62,7 @@ export async function injectFaults(options: {
     const prepared: PlannedInjection[] = [];
     for (const { fault, target, afterMs } of distinct) {
       const ready = await prepareFault(fault, target, faultContext);
-      const what = `${faultName(fault)}: ${partitionedHostOf(fault) ?? target.name}`;
+      const what = `${formatFault(fault)}: ${partitionedHostOf(fault) ?? target.name}`;
       prepared.push({ ...ready, fault, target, afterMs, what });
     }
     // Journal immediate faults before injecting any, and delayed ones when due, since healing waits on recent entries.
@@ -132,8 +132,8 @@ async function inject(
   const names = eventNames[fault.kind];
   const event = names === undefined ? null : injections.timeOf(target.containerId, names, since, eventWaitMs);
   const eventAt = await Promise.race([event, done.then(never)]);
-  const usesEngineClock = eventAt !== null || needsNetworkHelper(fault) || request?.timestampClock === 'engine';
-  const at = toMonotonicMs(eventAt ?? (await done).at, usesEngineClock ? injections.skewMs() : 0);
+  const usesEngineClock = eventAt !== null || needsNettoolsImage(fault) || request?.timestampClock === 'engine';
+  const at = epochToMonotonicMs(eventAt ?? (await done).at, usesEngineClock ? injections.skewMs() : 0);
   note(eventAt === null ? 'paws-top' : 'docker', what, at);
   return { at, done };
 }

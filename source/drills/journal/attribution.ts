@@ -1,4 +1,4 @@
-import { describeInitiator, type FaultLog, type TrackedFault } from './fault-log.ts';
+import { describeInitiator, type FaultTracker, type TrackedFault } from './fault-log.ts';
 
 /** The container events caused by a fault, and those caused by undoing one. */
 const faultEvents = new Set(['kill', 'die', 'stop', 'oom', 'pause', 'restart', 'network-disconnect']);
@@ -14,7 +14,7 @@ const effectDelayMs = 3_000;
  * matches the entry with an undo step for that container. If `container` is null, the event came from a request to a
  * system, and matches the latest active entry.
  */
-export function createEventAttributor(log: FaultLog) {
+export function createEventAttributor(log: FaultTracker) {
   /** The containers already restored for each entry. A later start is not attributed to that entry. */
   const restored = new WeakMap<TrackedFault, Set<string>>();
 

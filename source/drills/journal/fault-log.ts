@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { readTextOrNull } from '../../engine/address.ts';
 import { isProcessRunning } from '../../engine/is-running.ts';
-import { stateDir } from '../../engine/state-dir.ts';
+import { projectStateDir } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { isEntryOnEngine } from './journal.ts';
 import { parseJournalEntry } from './journal-entry.ts';
@@ -20,7 +20,7 @@ const retentionMs = 60_000;
  * A read-only view of a project's fault journal, where every drill or action records what it is about to do. Each poll
  * lists one small directory and reads only new files. `project` returns '' while the project is unknown.
  */
-export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now: () => number = Date.now) {
+export function createFaultTracker(env: NodeJS.ProcessEnv, project: () => string, now: () => number = Date.now) {
   const tracked = new Map<string, TrackedFault>();
   let polledAt = 0;
   let trackedProject = '';
@@ -32,7 +32,7 @@ export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now:
       if (name !== trackedProject) tracked.clear();
       trackedProject = name;
       if (name === '') return [];
-      const folder = join(stateDir(env, name), 'faults');
+      const folder = join(projectStateDir(env, name), 'faults');
       const files = new Set(readDirOrEmpty(folder).filter((file) => file.endsWith('.json')));
       for (const file of files) {
         if (tracked.has(file)) continue;
@@ -55,7 +55,7 @@ export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now:
     },
   };
 }
-export type FaultLog = ReturnType<typeof openFaultLog>;
+export type FaultTracker = ReturnType<typeof createFaultTracker>;
 
 /** Names an entry's author for the timeline: `drill patroni-leader-kill`, `action change of profile to minimal`. */
 export const describeInitiator = ({ drill, what }: JournalEntry): string =>

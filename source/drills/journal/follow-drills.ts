@@ -3,8 +3,8 @@ import { sanitizeLine } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { DrillReport, JournalEntry } from '../../systems/kit/drills/types.ts';
 import { describeLostWrites } from '../format-durations.ts';
-import { readReportsSince } from '../report/history.ts';
-import { describeInitiator, type FaultLog } from './fault-log.ts';
+import { readDrillReportsSince } from '../report/history.ts';
+import { describeInitiator, type FaultTracker } from './fault-log.ts';
 
 /** The journal polling interval, in ms. A new drill is reported within this time. */
 const pollIntervalMs = 500;
@@ -15,10 +15,10 @@ const reportTimeoutMs = 20_000;
  * Emits timeline events for drills and actions of any process: their start, faults that the engine does not report, and
  * drill results. Skips the actions of this process, which emit their own events.
  */
-export function followDrills(options: {
+export function startDrillEventEmitter(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: () => string;
-  readonly log: FaultLog;
+  readonly log: FaultTracker;
   readonly emit: (event: EventInput) => void;
   readonly systemOf: (member: string) => SystemName | null;
   readonly intervalMs?: number;
@@ -47,7 +47,7 @@ export function followDrills(options: {
   async function readReports(): Promise<void> {
     reading = true;
     // Treat a read error as no reports.
-    const reports = await readReportsSince(env, project(), since).catch(() => []);
+    const reports = await readDrillReportsSince(env, project(), since).catch(() => []);
     reading = false;
     for (const report of reports) {
       const key = `${report.drill} ${report.startedAt}`;

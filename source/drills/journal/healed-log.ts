@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { appendFile, mkdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { stateDir } from '../../engine/state-dir.ts';
+import { projectStateDir } from '../../engine/state-dir.ts';
 import { healedLogName } from './leftovers.ts';
 
 /** A record of an undo by the watchdog, for the next start to report. `at` is epoch ms. */
@@ -10,7 +10,7 @@ export type HealedRecord = { readonly at: number; readonly project: string; read
 /** The log's size limit. Later records are dropped. */
 const maxLogBytes = 64 * 1024;
 
-const logPathOf = (env: NodeJS.ProcessEnv, project: string) => join(stateDir(env, project), healedLogName);
+const logPathOf = (env: NodeJS.ProcessEnv, project: string) => join(projectStateDir(env, project), healedLogName);
 
 export async function appendHealedRecord(env: NodeJS.ProcessEnv, healed: HealedRecord): Promise<void> {
   const path = logPathOf(env, healed.project);

@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { sslVariables } from '../../base/ssl-modes.ts';
 import { projectFileNames } from '../../engine/address.ts';
-import { isSameEngine, stateDir, writePrivateFile } from '../../engine/state-dir.ts';
+import { isSameEngine, projectStateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import { parseJournalEntry } from './journal-entry.ts';
 import { readDirOrEmpty } from './leftovers.ts';
@@ -32,7 +32,7 @@ const suffix = '.json';
 
 /** Opens a project's journal. Nothing is created on disk before the first entry. */
 export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv; readonly project: string }): Journal {
-  const folder = join(stateDir(env, project), 'faults');
+  const folder = join(projectStateDir(env, project), 'faults');
   const pathOf = (id: string): string => {
     if (!/^[\w.-]+$/.test(id)) throw new StackError('internal', `invalid journal entry id "${id}"`);
     return join(folder, `${id}${suffix}`);
@@ -86,7 +86,7 @@ export const isEntryOnEngine = (env: NodeJS.ProcessEnv, { engine }: JournalEntry
 
 /** Opens the journal of every project that has ever had an entry. */
 export function listAllJournals(env: NodeJS.ProcessEnv): readonly Journal[] {
-  const base = dirname(stateDir(env, 'any'));
+  const base = dirname(projectStateDir(env, 'any'));
   return readDirOrEmpty(base)
     .toSorted()
     .filter((project) => existsSync(join(base, project, 'faults')))

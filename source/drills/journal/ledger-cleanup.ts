@@ -20,7 +20,7 @@ export function journalLedgerCleanup(ledgers: readonly Ledger[], run: string, sa
   return safety.recordLedgerCleanup(undo, faultMs + cleanupTimeoutMs);
 }
 
-export async function cleanLedgers(
+export async function stopAndCleanLedgers(
   ledgers: readonly Ledger[],
   entryId: string,
   safety: DrillSafetyNet,

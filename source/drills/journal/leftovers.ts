@@ -1,13 +1,13 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { stateDir } from '../../engine/state-dir.ts';
+import { projectStateDir } from '../../engine/state-dir.ts';
 
 /** The file name of the watchdog's undo log, in a project's state directory. */
 export const healedLogName = 'healed.log';
 
 /** Whether any project has journal entries or unreported watchdog undos. This runs at every start, so it only lists directories. */
 export function hasJournalLeftovers(env: NodeJS.ProcessEnv): boolean {
-  const base = dirname(stateDir(env, 'any'));
+  const base = dirname(projectStateDir(env, 'any'));
   return readDirOrEmpty(base).some(
     (project) => hasJournalEntries(env, project) || existsSync(join(base, project, healedLogName)),
   );
@@ -15,7 +15,7 @@ export function hasJournalLeftovers(env: NodeJS.ProcessEnv): boolean {
 
 /** Whether a project's fault journal has an entry. Cheap enough for every poll. */
 export function hasJournalEntries(env: NodeJS.ProcessEnv, project: string): boolean {
-  const folder = join(stateDir(env, project), 'faults');
+  const folder = join(projectStateDir(env, project), 'faults');
   return existsSync(folder) && readDirOrEmpty(folder).some((name) => name.endsWith('.json'));
 }
 

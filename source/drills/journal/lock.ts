@@ -43,7 +43,7 @@ export async function tryLock(folder: string): Promise<FileLock | { readonly hel
 }
 
 /** Returns the current holder, or null if the lock is free. */
-export async function lockHolderOf(folder: string): Promise<ProcessIdentity | null> {
+export async function findLockHolder(folder: string): Promise<ProcessIdentity | null> {
   if (!existsSync(folder)) return null;
   return (await listLiveClaims(folder))[0]?.owner ?? null;
 }

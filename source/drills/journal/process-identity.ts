@@ -8,13 +8,13 @@ import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 export type ProcessIdentity = JournalEntry['owner'];
 
 export async function currentProcessIdentity(): Promise<ProcessIdentity> {
-  const owner = await processIdentityOf(process.pid);
+  const owner = await readProcessIdentity(process.pid);
   if (owner === null) throw new StackError('internal', 'cannot determine the start time of this process');
   return owner;
 }
 
 /** Returns the identity of the process with this pid, or null if none is running. */
-export async function processIdentityOf(pid: number): Promise<ProcessIdentity | null> {
+export async function readProcessIdentity(pid: number): Promise<ProcessIdentity | null> {
   const startedAt = await readStartTime(pid);
   return startedAt === null ? null : { pid, startedAt };
 }
@@ -35,8 +35,14 @@ export const isSameProcess = (a: ProcessIdentity, b: ProcessIdentity): boolean =
 /** Returns a process's start time as an opaque string for comparison, or null if it is not running. */
 async function readStartTime(pid: number): Promise<string | null> {
   if (process.platform === 'linux') return readStartTimeFromProc(pid);
-  const { createRun } = await import('../../engine/run.ts');
-  const listed = await createRun({ ...process.env, LC_ALL: 'C' })(['ps', '-o', 'stat=,lstart=', '-p', String(pid)]);
+  const { createSubprocessRunner } = await import('../../engine/run.ts');
+  const listed = await createSubprocessRunner({ ...process.env, LC_ALL: 'C' })([
+    'ps',
+    '-o',
+    'stat=,lstart=',
+    '-p',
+    String(pid),
+  ]);
   const [, state = '', started = ''] = /^\s*(\S+)\s+(.*?)\s*$/.exec(listed.stdout) ?? [];
   // For a process that does not exist, ps exits 1 without a message.
   if (started === '' && (listed.exitCode !== 1 || listed.stderr.trim() !== '')) {

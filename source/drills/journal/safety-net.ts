@@ -4,7 +4,7 @@ import type { DrillContext, DrillPlan, JournalEntry } from '../../systems/kit/dr
 import type { DrillRecorder } from '../recorder.ts';
 import { healJournals } from './heal.ts';
 import type { Journal } from './journal.ts';
-import { currentProcessIdentity, isProcessAlive, processIdentityOf } from './process-identity.ts';
+import { currentProcessIdentity, isProcessAlive, readProcessIdentity } from './process-identity.ts';
 import { createUndoHandler } from './undo-dispatcher.ts';
 import { startWatchdog } from './watchdog.ts';
 
@@ -36,7 +36,7 @@ export async function startSafetyNet(options: {
   const owner = await currentProcessIdentity();
   const start = async () => {
     const args = { project: context.project, owner };
-    return processIdentityOf((await startWatchdog({ args, argv: options.watchdogArgv, env: context.env })).pid);
+    return readProcessIdentity((await startWatchdog({ args, argv: options.watchdogArgv, env: context.env })).pid);
   };
   let watchdog = await start();
   let written = 0;

@@ -33,8 +33,8 @@ export function createUndoHandler(survey: (project: string) => Promise<readonly 
         const access = await survey(project);
         // Leftover ledger data is harmless, and keeping the entry would make every later command report it.
         if (access.length === 0) return describeSkipped(name);
-        const { cleanLedger } = await import('../ledgers.ts');
-        await cleanLedger(system, run, access, database);
+        const { deleteTestWrites } = await import('../ledgers.ts');
+        await deleteTestWrites(system, run, access, database);
         return `${name} removed`;
       },
     });

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import type { ContainerState } from '../../base/topology.ts';
 import { isNotFound } from '../../engine/request.ts';
-import type { ContainerControl, Engine, NetworkSettings } from '../../engine/types.ts';
+import type { ContainerControl, Engine, NetworkAttachment } from '../../engine/types.ts';
 import { isSystemUndoStep } from '../../systems/kit/drills/fault-kinds.ts';
 import type { UndoStep } from '../../systems/kit/drills/types.ts';
 import type { ActionUndo } from '../../systems/kit/types.ts';
@@ -115,7 +115,7 @@ async function connectAll(control: ContainerControl, { container, name, networks
 }
 
 /** Allows extra aliases and links, because the engine may add its own. */
-const isSame = (present: NetworkSettings, wanted: NetworkSettings): boolean =>
+const isSame = (present: NetworkAttachment, wanted: NetworkAttachment): boolean =>
   present.ipv4 === wanted.ipv4 &&
   present.ipv6 === wanted.ipv6 &&
   wanted.aliases.every((name) => present.aliases.includes(name)) &&

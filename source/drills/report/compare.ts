@@ -1,7 +1,7 @@
 import type { DrillReport, MeasuredSystem } from '../../systems/kit/drills/types.ts';
 import { formatDrillDuration, median } from '../format-durations.ts';
 import { measuredSystems } from '../measured-systems.ts';
-import { type DrillMetric, drillMetrics } from '../repeat.ts';
+import { type DrillMetric, drillMetricGetters } from '../repeat.ts';
 
 /** How one metric of a drill's newest run compares with the earlier runs. */
 export type RunComparison = {
@@ -29,7 +29,7 @@ export function compareWithEarlierRuns(reports: readonly DrillReport[]): RunComp
     comparedMetrics.flatMap((metric) => {
       const metricIn = (report: DrillReport | undefined): number | null => {
         const result = report?.systems.find((entry) => entry.system === system);
-        return result === undefined ? null : drillMetrics[metric](result);
+        return result === undefined ? null : drillMetricGetters[metric](result);
       };
       const nowMs = metricIn(newest);
       if (nowMs === null) return [];

@@ -1,6 +1,6 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { stackStateDir, stateDir, writePrivateFile } from '../../engine/state-dir.ts';
+import { projectStateDir, stackStateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 
 const maxReportsPerDrill = 200;
@@ -14,7 +14,7 @@ const folderName = (drill: string): string => encodeURIComponent(drill).replace(
  */
 const reportRoots = (env: NodeJS.ProcessEnv, project: string): readonly [string, string] => [
   join(stackStateDir(env, project), 'drills'),
-  join(stateDir(env, project), 'drills'),
+  join(projectStateDir(env, project), 'drills'),
 ];
 
 /** Saves a report in the state directory, keeping the newest 200 per drill. Returns its path. @throws if the write fails */
@@ -45,7 +45,7 @@ export async function readDrillHistory(
 const maxDrillMs = 3_600_000;
 
 /** Reads the reports of all drills that ended at or after `since` (epoch ms), oldest first. Skips invalid files. */
-export async function readReportsSince(
+export async function readDrillReportsSince(
   env: NodeJS.ProcessEnv,
   project: string,
   since: number,

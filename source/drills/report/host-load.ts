@@ -19,7 +19,7 @@ export type LoadSample = {
 };
 
 /** Measures the load of this machine until `stop`, which returns the result. */
-export function measureHostLoad(): { readonly stop: () => HostLoad } {
+export function startHostLoadSampling(): { readonly stop: () => HostLoad } {
   // Not availableParallelism(): that follows a container's quota, while /proc/loadavg counts the whole machine.
   const cores = Math.max(1, cpus().length);
   const delay = monitorEventLoopDelay({ resolution: 20 });
@@ -30,7 +30,7 @@ export function measureHostLoad(): { readonly stop: () => HostLoad } {
     stop() {
       clearInterval(timer);
       delay.disable();
-      return hostLoadOf([...samples, sample(cores)], delay.max / 1e6);
+      return summarizeHostLoad([...samples, sample(cores)], delay.max / 1e6);
     },
   };
 }
@@ -47,7 +47,7 @@ function sample(cores: number): LoadSample {
 }
 
 /** Summarizes the samples by their busiest five seconds. A shorter drill is a single window. */
-export function hostLoadOf(samples: readonly LoadSample[], eventLoopDelayMs: number): HostLoad {
+export function summarizeHostLoad(samples: readonly LoadSample[], eventLoopDelayMs: number): HostLoad {
   const full = samples.flatMap((first, index) => {
     const end = samples.findIndex(({ at }) => at - first.at >= windowMs);
     return end < 0 ? [] : [samples.slice(index, end + 1)];

@@ -6,7 +6,7 @@ import { escapeMarkup } from './markup.ts';
 export type ChartScale = { readonly fromMs: number; readonly toMs: number };
 
 /** Returns one scale that fits the data of all these systems, so that their charts line up. */
-export function chartScaleOf(systems: readonly SystemDrillResult[], healedMs: number | null): ChartScale {
+export function computeChartScale(systems: readonly SystemDrillResult[], healedMs: number | null): ChartScale {
   const laneEnd = ({ lane }: SystemDrillResult) => lane.fromMs + lane.sliceMs * lane.acked.length;
   const ends = systems.flatMap((result) => [laneEnd(result), result.predicted.maxMs, ...Object.values(result.phases)]);
   const toMs = Math.max(1_000, healedMs ?? 0, ...ends.filter((ms) => ms !== null));

@@ -2,7 +2,7 @@ import { formatCount, missingValue, plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import { describeLostWrites, formatDrillDuration, formatPredictedRange } from '../format-durations.ts';
 import { writeTargetTitleOf } from '../measured-systems.ts';
-import { drillMetricLabels, drillMetrics, type MetricSpread, summarizeRuns } from '../repeat.ts';
+import { drillMetricGetters, drillMetricLabels, type MetricSpread, summarizeRuns } from '../repeat.ts';
 import { escapeMarkup } from './markup.ts';
 
 /** Renders the minimum, median and maximum of each system's metrics, with a dot for every run. */
@@ -22,7 +22,7 @@ export function renderMetricSpreads(reports: readonly DrillReport[]): string {
         if (spread === null || (metric === 'twoPrimariesMs' && spread.max === 0)) return [];
         const format = metric === 'lost' ? formatCount : formatDrillDuration;
         const band = metric === 'writableMs' && predicted.maxMs > 0 ? predicted : null;
-        const dots = results.map(drillMetrics[metric]).filter((value) => value !== null);
+        const dots = results.map(drillMetricGetters[metric]).filter((value) => value !== null);
         return `<tr><th scope="row">${name.charAt(0).toUpperCase()}${name.slice(1)}</th><td class="n">${format(spread.min)}</td><td class="n median">${format(spread.median)}</td><td class="n">${format(spread.max)}</td><td class="strip">${metric === 'lost' ? '' : strip(dots, spread, scaleMaxMs, band)}</td></tr>`;
       });
       return `<section class="system"><h2>${writeTargetTitleOf(system.system)} <small>${plural(reports.length, 'run')} · predicted ${escapeMarkup(formatPredictedRange(predicted))}</small></h2>
@@ -45,7 +45,10 @@ function strip(
 }
 
 /** Renders a table with one row per run, linked to that run's section. */
-export function runsTable(reports: readonly DrillReport[], verdicts: Readonly<Record<DrillVerdict, string>>): string {
+export function renderRunsTable(
+  reports: readonly DrillReport[],
+  verdicts: Readonly<Record<DrillVerdict, string>>,
+): string {
   const lines = reports.map((report, index) => {
     const metrics = report.systems.map(
       ({ system, phases, writes }) =>

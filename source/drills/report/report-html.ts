@@ -6,9 +6,9 @@ import { writeTargetTitleOf } from '../measured-systems.ts';
 import { type StepProblem, worstVerdict } from '../repeat.ts';
 import { overloadNotes } from './host-load.ts';
 import { escapeMarkup } from './markup.ts';
-import { chartScaleOf, renderRecoveryChart } from './report-html-chart.ts';
+import { computeChartScale, renderRecoveryChart } from './report-html-chart.ts';
 import { renderMetricTables } from './report-html-metrics.ts';
-import { renderMetricSpreads, runsTable } from './report-html-runs.ts';
+import { renderMetricSpreads, renderRunsTable } from './report-html-runs.ts';
 import { reportStylesheet } from './report-html-style.ts';
 
 const verdicts: Readonly<Record<DrillVerdict, string>> = {
@@ -33,7 +33,7 @@ export function renderHtmlReport(reports: readonly DrillReport[], problems: read
   const body = single
     ? `${renderHeader(first, 'h1')}${renderRun(first, 'h2')}`
     : `<header><p class="eyebrow">Drills on ${escapeMarkup(stacks)}</p><div class="title"><h1>${escapeMarkup(title)}</h1>${badge(verdict)}</div>${problems.map(reason).join('')}</header>
-${drills.length === 1 ? renderMetricSpreads(reports) : ''}${runsTable(reports, verdicts)}
+${drills.length === 1 ? renderMetricSpreads(reports) : ''}${renderRunsTable(reports, verdicts)}
 ${reports.map((report, index) => `<article id="run-${index + 1}">${renderHeader(report, 'h2', `Run ${index + 1}`)}${renderRun(report, 'h3')}</article>`).join('\n')}`;
   return `<!doctype html>
 <html lang="en">
@@ -93,7 +93,7 @@ function appsTable({ apps = [] }: DrillReport, heading: 'h2' | 'h3'): string {
 
 function renderRun(report: DrillReport, heading: 'h2' | 'h3'): string {
   const { systems, timeline, healedMs = null } = report;
-  const scale = chartScaleOf(systems, healedMs);
+  const scale = computeChartScale(systems, healedMs);
   const sections = systems.map((result) => {
     const { writes, failures, system } = result;
     const { writableMs } = result.phases;

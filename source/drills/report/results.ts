@@ -1,4 +1,4 @@
-import { faultName, isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
+import { formatFault, isNetworkDegradation } from '../../systems/kit/drills/fault-kinds.ts';
 import type {
   DowntimePrediction,
   DrillPlan,
@@ -8,7 +8,7 @@ import type {
   StackState,
   SystemDrillResult,
 } from '../../systems/kit/drills/types.ts';
-import { withAppResults } from '../app/judge.ts';
+import { applyAppResults } from '../app/judge.ts';
 import { type AppProbe, measureApp } from '../app/probe.ts';
 import {
   type DrillEvidence,
@@ -19,7 +19,7 @@ import {
   reasonTexts,
   type SystemMeasurement,
 } from '../judge.ts';
-import { type DrillRecorder, toEpochMs } from '../recorder.ts';
+import { type DrillRecorder, monotonicToEpochMs } from '../recorder.ts';
 import { leaderOf } from '../recovery.ts';
 import { buildWriteHistogram, findWriteOutages, tallyWrites } from './tally.ts';
 
@@ -62,7 +62,7 @@ export function buildDrillReport(outcome: DrillRunData): DrillReport {
   const systems = measured.map(({ result }, i) => ({ ...result, asPredicted: null, failures: [], ...judged[i] }));
   const report: DrillReport = {
     ...reportHeader(outcome),
-    injectedAt: new Date(toEpochMs(injectedAt)).toISOString(),
+    injectedAt: new Date(monotonicToEpochMs(injectedAt)).toISOString(),
     healed,
     ...(healingMs === null ? {} : { healedMs: Math.round(healingMs) }),
     systems,
@@ -77,7 +77,7 @@ export function buildDrillReport(outcome: DrillRunData): DrillReport {
     isStopped: stopped,
   };
   const apps = probes.map((probe) => measureApp(probe, times));
-  return withAppResults(report, apps);
+  return applyAppResults(report, apps);
 }
 
 type DrillRun = Pick<DrillRunData, 'plan' | 'stack' | 'recorder'>;
@@ -99,7 +99,7 @@ export function buildAbortedReport(run: DrillRun, reason: DrillReason, healed: b
   const report = buildNotRunReport(run, healed ? [reason] : [notHealedReason, reason]);
   const at = run.recorder.injectedAt();
   if (at === null && healed) return report;
-  const injectedAt = at === null ? null : new Date(toEpochMs(at)).toISOString();
+  const injectedAt = at === null ? null : new Date(monotonicToEpochMs(at)).toISOString();
   return { ...report, injectedAt, healed, verdict: healed ? 'inconclusive' : 'failed' };
 }
 
@@ -110,7 +110,7 @@ function reportHeader({ plan, stack, recorder }: DrillRun) {
     does: plan.drill.does,
     stack,
     target: [...new Set(plan.breaks.flatMap(({ targets }) => targets.map(({ name }) => name)))].join(', '),
-    fault: [...new Set(plan.breaks.map(({ fault }) => faultName(fault)))].join(', '),
+    fault: [...new Set(plan.breaks.map(({ fault }) => formatFault(fault)))].join(', '),
     startedAt: new Date(recorder.startedAt).toISOString(),
     endedAt: new Date().toISOString(),
   } as const;

@@ -2,9 +2,9 @@ import { StackError } from '../../base/errors.ts';
 import {
   type ComposeFile,
   type ComposeService,
-  profilesOf,
+  listComposeProfiles,
+  servicesInAnyProfile,
   servicesInProfile,
-  servicesOfProfiles,
 } from './compose-file.ts';
 
 /** The profile inferred from the existing containers, and the services expected in it. */
@@ -27,10 +27,10 @@ export function inferActiveProfile(
   const [first = null, ...more] = active;
   const configured = {
     profile: more.length > 0 || first === '*' ? null : first,
-    expected: servicesOfProfiles(file, active),
+    expected: servicesInAnyProfile(file, active),
   };
   if (first !== null && hasAll(configured)) return configured;
-  const fitting = [null, ...profilesOf(file)]
+  const fitting = [null, ...listComposeProfiles(file)]
     .map((profile) => ({ profile, expected: servicesInProfile(file, profile) }))
     .filter(hasAll)
     .sort((a, b) => a.expected.length - b.expected.length);
@@ -39,7 +39,7 @@ export function inferActiveProfile(
 
 /** Checks that the file defines the profile. @throws StackError `usage` listing the allowed profiles */
 export function requireProfile(file: ComposeFile, profile: string): void {
-  const allowed = profilesOf(file);
+  const allowed = listComposeProfiles(file);
   if (allowed.includes(profile)) return;
   const hint = allowed.length === 0 ? 'the compose file has no profiles' : `available profiles: ${allowed.join(', ')}`;
   throw new StackError('usage.unknown-profile', `unknown profile "${profile}"; ${hint}`);

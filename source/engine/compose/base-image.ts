@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
 import { isProcessRunning } from '../is-running.ts';
-import { lastLines, type RunSubprocess, type SubprocessOptions } from '../run.ts';
+import { lastOutputLines, type RunSubprocess, type SubprocessOptions } from '../run.ts';
 import { runSetupAction } from '../setup/setup-action.ts';
 import { debianMirror } from '../setup/setup-apt.ts';
 import type { MachineInfo } from '../setup/setup-machine.ts';
-import { aptInstall } from '../setup/setup-plan.ts';
+import { aptInstallCommands } from '../setup/setup-plan.ts';
 
 const debianImage = 'debian:trixie-slim';
 /** Uses its own name because the image built by mmdebstrap is not the official Debian image. */
@@ -40,7 +40,7 @@ export function baseImageCacheKey(wanted: string | undefined): string {
   return wanted === undefined || wanted === debianImage || wanted === localImage ? '' : wanted;
 }
 
-export const baseImagePackages = ['mmdebstrap', 'debian-archive-keyring'] as const;
+export const rootfsBuildPackages = ['mmdebstrap', 'debian-archive-keyring'] as const;
 
 /** A running build of a Debian root filesystem; it needs no engine. `archive` is the path of the resulting tar file. */
 export type RootfsBuild = {
@@ -114,7 +114,7 @@ async function pull({ cli, log, signal, rootfsBuild }: BaseImageOptions, timeout
     return 'the local build finished first';
   }
   if (pulled.exitCode === 0) return null;
-  return pulled.exitCode === 124 ? `timed out after ${timeoutMs / 1000} s` : lastLines(pulled, 1);
+  return pulled.exitCode === 124 ? `timed out after ${timeoutMs / 1000} s` : lastOutputLines(pulled, 1);
 }
 
 async function newFolder({ run, workFolder }: Pick<BaseImageOptions, 'run' | 'workFolder'>): Promise<string> {
@@ -153,7 +153,7 @@ const unneeded = ['/usr/share/doc/*', '/usr/share/man/*', '/usr/share/info/*', '
 
 async function installMmdebstrap(options: BaseImageOptions): Promise<void> {
   options.log('installing mmdebstrap with apt-get');
-  for (const action of aptInstall(baseImagePackages)) await runSetupAction(options, action, 'rejected');
+  for (const action of aptInstallCommands(rootfsBuildPackages)) await runSetupAction(options, action, 'rejected');
 }
 
 /** Detects a build folder left by an interrupted run. The folder name contains the PID of its creator. */
@@ -172,7 +172,10 @@ async function removeTree(run: RunSubprocess, folder: string): Promise<void> {
 async function runOrThrow(run: RunSubprocess, argv: readonly string[], options: SubprocessOptions): Promise<void> {
   const result = await run(argv, options);
   if (result.exitCode === 0) return;
-  throw new StackError('rejected.command-failed', `\`${argv[0]} ${argv[1] ?? ''}\` failed:\n${lastLines(result, 10)}`);
+  throw new StackError(
+    'rejected.command-failed',
+    `\`${argv[0]} ${argv[1] ?? ''}\` failed:\n${lastOutputLines(result, 10)}`,
+  );
 }
 
 function baseImageUnavailableError(why: string): StackError {

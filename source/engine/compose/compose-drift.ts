@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { lastLines } from '../run.ts';
+import { lastOutputLines } from '../run.ts';
 import type { RunCompose } from './compose.ts';
 
 /**
@@ -31,7 +31,7 @@ export async function affectsOtherContainers(
 async function dryRun(compose: RunCompose, args: readonly string[]): Promise<{ container: string; step: string }[]> {
   const result = await compose(['--dry-run', ...args]);
   if (result.exitCode !== 0)
-    throw new StackError('rejected.command-failed', `the Compose dry run failed: ${lastLines(result, 1)}`);
+    throw new StackError('rejected.command-failed', `the Compose dry run failed: ${lastOutputLines(result, 1)}`);
   const lines = [...`${result.stdout}\n${result.stderr}`.matchAll(/Container (\S+)\s+(\w+)\s*$/gm)];
   return lines.map(([, container = '', step = '']) => ({ container, step }));
 }

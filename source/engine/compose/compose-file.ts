@@ -1,5 +1,5 @@
-import { isRecord, parseYaml } from '../yaml.ts';
-import { interpolateVariables, parseSingleVariableName, type Variables } from './compose-variables.ts';
+import { isRecord, parseYamlMapping } from '../yaml.ts';
+import { type ComposeVariables, interpolateVariables, parseSingleVariableName } from './compose-variables.ts';
 
 export type PublishedPort = {
   readonly hostIp: string;
@@ -42,10 +42,13 @@ export type ComposeFile = {
 /** Parses the relevant parts of a compose file (compose-spec), merging `overrides` in order; null if it is not one. */
 export function parseComposeFile(
   text: string,
-  variables: Variables,
+  variables: ComposeVariables,
   overrides: readonly string[] = [],
 ): ComposeFile | null {
-  const raw = overrides.reduce<unknown>((base, override) => mergeConfig(base, parseYaml(override)), parseYaml(text));
+  const raw = overrides.reduce<unknown>(
+    (base, override) => mergeConfig(base, parseYamlMapping(override)),
+    parseYamlMapping(text),
+  );
   if (!isRecord(raw) || !isRecord(raw.services)) return null;
   const services = Object.entries(raw.services).map(([name, body]) =>
     parseService(name, isRecord(body) ? body : {}, variables),
@@ -64,20 +67,20 @@ export const needsComposeToResolve = (text: string): boolean =>
   /(^|[\s{,"])(include|extends)"?\s*:|!(reset|override)\b/m.test(text);
 
 /** Returns the profiles that the file defines, in file order. */
-export const profilesOf = ({ services }: ComposeFile): string[] => [
+export const listComposeProfiles = ({ services }: ComposeFile): string[] => [
   ...new Set(services.flatMap((service) => service.profiles)),
 ];
 
 export const servicesInProfile = (file: ComposeFile, profile: string | null): readonly ComposeService[] =>
-  servicesOfProfiles(file, profile === null ? [] : [profile]);
+  servicesInAnyProfile(file, profile === null ? [] : [profile]);
 
 /** Returns the services that these profiles start; `*` selects all profiles. */
-export const servicesOfProfiles = ({ services }: ComposeFile, active: readonly string[]): readonly ComposeService[] =>
+export const servicesInAnyProfile = ({ services }: ComposeFile, active: readonly string[]): readonly ComposeService[] =>
   services.filter(
     ({ profiles }) => profiles.length === 0 || active.includes('*') || profiles.some((each) => active.includes(each)),
   );
 
-function parseService(name: string, body: Record<string, unknown>, variables: Variables): ComposeService {
+function parseService(name: string, body: Record<string, unknown>, variables: ComposeVariables): ComposeService {
   const text = (value: unknown) => interpolateVariables(String(value ?? ''), variables);
   const environment = Object.entries(pairs(body.environment));
   const addresses = networksOf(body).flatMap((network) => [network.ipv4_address, network.ipv6_address]);
@@ -103,7 +106,7 @@ function parseService(name: string, body: Record<string, unknown>, variables: Va
 }
 
 /** Parses the short (`127.0.0.1:6379:6379/tcp`) or long port syntax. Skips ranges and engine-assigned ports. */
-function parsePort(port: unknown, variables: Variables): PublishedPort[] {
+function parsePort(port: unknown, variables: ComposeVariables): PublishedPort[] {
   const { hostIp, published, target } = isRecord(port)
     ? { hostIp: String(port.host_ip ?? ''), published: String(port.published ?? ''), target: String(port.target ?? '') }
     : splitPort(String(port));
@@ -133,7 +136,7 @@ function parseVolume(volume: unknown, text: (value: unknown) => string): { name:
 const networksOf = ({ networks }: Record<string, unknown>) =>
   Object.values(isRecord(networks) ? networks : {}).filter(isRecord);
 
-function subnetsOf(network: Record<string, unknown>, variables: Variables): ComposeFile['subnets'] {
+function subnetsOf(network: Record<string, unknown>, variables: ComposeVariables): ComposeFile['subnets'] {
   if (!isRecord(network.ipam)) return [];
   return list(network.ipam.config).flatMap((entry) =>
     isRecord(entry) && typeof entry.subnet === 'string'

@@ -3,13 +3,13 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { readEnvFile } from '../env-file.ts';
 import { readText } from '../text-file.ts';
 import type { ContainerDetails } from '../types.ts';
-import type { Variables } from './compose-variables.ts';
-import { composeDir, isShippedStackContainer } from './shipped.ts';
+import type { ComposeVariables } from './compose-variables.ts';
+import { isShippedStackContainer, shippedComposeDir } from './shipped.ts';
 
 /** Generated compose files can be much larger than files written by hand. */
 const maxComposeBytes = 4 * 2 ** 20;
 
-export type ComposeFiles = {
+export type ComposeFilePaths = {
   readonly path: string;
   /** Override files that are merged into `path`, in order. */
   readonly overrides: readonly string[];
@@ -23,7 +23,7 @@ export type ComposeFiles = {
  * Returns all files that a container was created from, according to its Compose labels; null if the labels are missing.
  * Recreating the container from fewer files would lose the volumes and ports of an override.
  */
-export function composeFilesFromLabels(labels: ContainerDetails['labels']): ComposeFiles | null {
+export function composeFilesFromLabels(labels: ContainerDetails['labels']): ComposeFilePaths | null {
   const label = (name: string) => labels[`com.docker.compose.project.${name}`] || null;
   const folder = label('working_dir');
   // podman-compose stores the paths as typed, so they may be relative.
@@ -33,21 +33,25 @@ export function composeFilesFromLabels(labels: ContainerDetails['labels']): Comp
       .map((path) => (folder === null ? path : resolve(folder, path))) ?? null;
   const [path, ...overrides] = paths('config_files') ?? [];
   // For the shipped stack, use this installation's compose file, whichever copy created the container.
-  if (isShippedStackContainer(labels)) return { ...shippedComposeFiles(composeDir()), overrides };
+  if (isShippedStackContainer(labels)) return { ...shippedComposeFiles(shippedComposeDir()), overrides };
   if (path === undefined || !isAbsolute(path)) return null;
   return { path, overrides, folder: folder ?? dirname(path), envFiles: paths('environment_file') };
 }
 
-export function composeFilesAt(path: string): ComposeFiles {
+export function composeFilesAt(path: string): ComposeFilePaths {
   return { path, overrides: [], folder: dirname(path), envFiles: null };
 }
-export const shippedComposeFiles = (folder: string): ComposeFiles => composeFilesAt(join(folder, 'compose.yaml'));
+export const shippedComposeFiles = (folder: string): ComposeFilePaths => composeFilesAt(join(folder, 'compose.yaml'));
 
 /** Reads the compose files, and the env files that supply defaults for unset variables. @throws StackError `usage` */
 export async function readComposeFiles(
-  { path, overrides, folder, envFiles }: ComposeFiles,
+  { path, overrides, folder, envFiles }: ComposeFilePaths,
   env: NodeJS.ProcessEnv,
-): Promise<{ readonly texts: readonly string[]; readonly envFiles: readonly string[]; readonly defaults: Variables }> {
+): Promise<{
+  readonly texts: readonly string[];
+  readonly envFiles: readonly string[];
+  readonly defaults: ComposeVariables;
+}> {
   const found = envFiles ?? [join(folder, '.env')].filter((file) => existsSync(file));
   const texts = await Promise.all([path, ...overrides].map((each) => readText(each, maxComposeBytes)));
   const defaults = await Promise.all(found.map((file) => readEnvFile(file, env)));

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseComposeProgressLine, type RunCompose, requireSuccess } from './compose.ts';
+import { parseComposeProgressLine, type RunCompose, requireZeroExitCode } from './compose.ts';
 
 const maxAttempts = 5;
 const retryDelayMs = 1_000;
@@ -8,7 +8,7 @@ const retryDelayMs = 1_000;
  * Starts containers with Compose. Retries on transient conflicts, such as an address still held by a container that was
  * just killed, or Compose still working for a process that was killed. @throws StackError `rejected`
  */
-export async function startContainers(
+export async function startComposeContainers(
   compose: RunCompose,
   argv: readonly string[],
   options: {
@@ -25,7 +25,7 @@ export async function startContainers(
     const result = await compose(argv, { signal, timeoutMs, onLine });
     if (result.exitCode === 0) return;
     if (tries === maxAttempts || !/conflict|already in use|is not running|no such container/i.test(result.stderr)) {
-      requireSuccess(result, 'starting the containers');
+      requireZeroExitCode(result, 'starting the containers');
     }
     await sleep(retryDelayMs, undefined, signal === undefined ? {} : { signal });
   }

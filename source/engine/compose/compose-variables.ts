@@ -1,10 +1,10 @@
-export type Variables = Readonly<Record<string, string | undefined>>;
+export type ComposeVariables = Readonly<Record<string, string | undefined>>;
 
 /**
  * Interpolates variables like Compose (compose-spec, interpolation): `$X`, `${X}`, `${X-default}`, `${X:-default}`,
  * `$$`. A missing required variable (`${X:?why}`) becomes empty; this function does not validate it.
  */
-export function interpolateVariables(text: string, variables: Variables): string {
+export function interpolateVariables(text: string, variables: ComposeVariables): string {
   const reference = /\$(?:(\$)|(\w+)|\{(\w+)(?:(:?)([-+?])([^}]*))?\})/g;
   return text.replace(reference, (_, dollar, bare, name, colon, kind, operand) => {
     if (dollar !== undefined) return '$';

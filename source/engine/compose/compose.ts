@@ -1,15 +1,21 @@
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { createRun, lastLines, type RunResult, type RunSubprocess, type SubprocessOptions } from '../run.ts';
+import {
+  createSubprocessRunner,
+  lastOutputLines,
+  type RunSubprocess,
+  type SubprocessOptions,
+  type SubprocessResult,
+} from '../run.ts';
 import { type ComposeFile, needsComposeToResolve, parseComposeFile } from './compose-file.ts';
-import { type ComposeFiles, composeFilesAt, readComposeFiles, shippedComposeFiles } from './compose-files.ts';
-import type { Variables } from './compose-variables.ts';
-import { secretsFile } from './secrets.ts';
-import { composeDir } from './shipped.ts';
+import { type ComposeFilePaths, composeFilesAt, readComposeFiles, shippedComposeFiles } from './compose-files.ts';
+import type { ComposeVariables } from './compose-variables.ts';
+import { secretsFilePath } from './secrets.ts';
+import { shippedComposeDir } from './shipped.ts';
 
 /** A Compose project. `isShipped` is true if its main file is the one that paws-top ships. */
-export type ComposeProject = Omit<ComposeFiles, 'envFiles'> & {
+export type ComposeProject = Omit<ComposeFilePaths, 'envFiles'> & {
   readonly name: string;
   /** Env files that supply variables; the last one wins. Does not include paws-top's secrets file. */
   readonly envFiles: readonly string[];
@@ -17,7 +23,7 @@ export type ComposeProject = Omit<ComposeFiles, 'envFiles'> & {
   /** The merged content of all compose files. */
   readonly file: ComposeFile;
   /** Values for interpolation: those of `envFiles`, overridden by the environment. */
-  readonly variables: Variables;
+  readonly variables: ComposeVariables;
 };
 
 /**
@@ -25,15 +31,15 @@ export type ComposeProject = Omit<ComposeFiles, 'envFiles'> & {
  * `.env`; ignored for the shipped file), the file's `name`, then its folder.
  * @throws StackError `usage` for a missing or invalid file; `precondition` if Compose is needed to read it and fails
  */
-export async function openComposeProject(options: {
+export async function loadComposeProject(options: {
   readonly project: string | null;
-  readonly composeFile: string | ComposeFiles | null;
+  readonly composeFile: string | ComposeFilePaths | null;
   readonly env: NodeJS.ProcessEnv;
   readonly shipped?: string;
   readonly run?: RunSubprocess;
 }): Promise<ComposeProject> {
   const { composeFile } = options;
-  const shipped = shippedComposeFiles(options.shipped ?? composeDir());
+  const shipped = shippedComposeFiles(options.shipped ?? shippedComposeDir());
   const files = typeof composeFile === 'string' ? composeFilesAt(resolve(composeFile)) : (composeFile ?? shipped);
   const { path, overrides, folder } = files;
   const isShipped = path === shipped.path;
@@ -46,7 +52,7 @@ export async function openComposeProject(options: {
     ...(named !== null && isShipped ? { PAWS_PROJECT: named } : {}),
   };
   const [text = '', ...more] = texts;
-  const { run = createRun(options.env) } = options;
+  const { run = createSubprocessRunner(options.env) } = options;
   const canParseDirectly = isShipped || !texts.some(needsComposeToResolve);
   const file = canParseDirectly
     ? parseComposeFile(text, variables, more)
@@ -64,7 +70,7 @@ function normalizeName(name: string): string {
     .replace(/^[_-]+/, '');
 }
 
-type ProjectLocation = ComposeFiles & { readonly envFiles: readonly string[]; readonly name: string | null };
+type ProjectLocation = ComposeFilePaths & { readonly envFiles: readonly string[]; readonly name: string | null };
 
 /** Lets Compose itself merge and interpolate the files. @throws StackError `precondition` */
 async function resolveWithCompose(run: RunSubprocess, place: ProjectLocation): Promise<ComposeFile | null> {
@@ -89,7 +95,7 @@ const projectArgsOf = ({ name, folder, path, overrides, envFiles }: ProjectLocat
   ...envFiles.flatMap((each) => ['--env-file', each]),
 ];
 
-export type RunCompose = (args: readonly string[], options?: SubprocessOptions) => Promise<RunResult>;
+export type RunCompose = (args: readonly string[], options?: SubprocessOptions) => Promise<SubprocessResult>;
 
 /**
  * Returns a Compose runner for one project, with `profiles` enabled. `command` comes from `findCompose`. The shipped
@@ -105,7 +111,7 @@ export function createComposeRunner(
   },
 ): RunCompose {
   const { project } = options;
-  const secrets = secretsFile(options.env, project.name);
+  const secrets = secretsFilePath(options.env, project.name);
   const hasSecrets = existsSync(secrets) && project.isShipped;
   const unset = project.file.requiredVariables.filter((name) => project.variables[name] === undefined);
   const placeholders = hasSecrets ? {} : Object.fromEntries(unset.map((name) => [name, 'not-given']));
@@ -130,9 +136,9 @@ export function parseComposeProgressLine(line: string, project: string): string 
 }
 
 /** Returns the result of a successful command. @throws StackError `rejected` with Compose's last output lines */
-export function requireSuccess(result: RunResult, what: string): RunResult {
+export function requireZeroExitCode(result: SubprocessResult, what: string): SubprocessResult {
   if (result.exitCode === 0) return result;
-  throw new StackError('rejected.command-failed', `${what} failed: ${lastLines(result, 20)}`);
+  throw new StackError('rejected.command-failed', `${what} failed: ${lastOutputLines(result, 20)}`);
 }
 
 const pluginRoots = ['/usr/local/lib', '/usr/local/libexec', '/usr/lib', '/usr/libexec'];

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { lastLines, type RunSubprocess } from '../run.ts';
-import { stateDir, writePrivateFile } from '../state-dir.ts';
+import { lastOutputLines, type RunSubprocess } from '../run.ts';
+import { projectStateDir, writePrivateFile } from '../state-dir.ts';
 import { baseImageCacheKey } from './base-image.ts';
 import type { ComposeProject, RunCompose } from './compose.ts';
 import type { ComposeService } from './compose-file.ts';
 import { hashBuildContext } from './images-context.ts';
 import { buildContextHashLabel } from './shipped.ts';
 
-export type ImageState = {
+export type ImageFreshness = {
   readonly name: string;
   readonly service: string;
   readonly hash: string;
@@ -19,11 +19,11 @@ export type ImageState = {
 export const classicBuilderEnv = { DOCKER_BUILDKIT: '0' } as const;
 
 /** Checks whether each image that the services need is current, stale or missing, compared with its source files. */
-export async function imageStates(options: {
+export async function checkImageFreshness(options: {
   readonly project: ComposeProject;
   readonly services: readonly ComposeService[];
   readonly cli: RunSubprocess;
-}): Promise<readonly ImageState[]> {
+}): Promise<readonly ImageFreshness[]> {
   const base = baseImageCacheKey(options.project.variables.PAWS_BASE_IMAGE);
   const needed = new Set(options.services.map((service) => service.image));
   const built = options.project.file.services.filter(
@@ -31,9 +31,9 @@ export async function imageStates(options: {
   );
   if (built.length === 0) return [];
   const names = built.map((service) => service.image ?? '');
-  const present = await imageLabelsOf(options.cli, names);
+  const present = await inspectImageLabels(options.cli, names);
   return Promise.all(
-    built.map(async (service): Promise<ImageState> => {
+    built.map(async (service): Promise<ImageFreshness> => {
       const name = service.image ?? '';
       const hash = await hashBuildContext(options.project.folder, service.buildTarget ?? '', base);
       const labels = present.get(withTag(name));
@@ -46,7 +46,7 @@ export async function imageStates(options: {
 /** Builds and labels images, logging to `build.log` in the state directory. @throws StackError `rejected` */
 export async function buildImages(options: {
   readonly project: ComposeProject;
-  readonly images: readonly ImageState[];
+  readonly images: readonly ImageFreshness[];
   readonly compose: RunCompose;
   readonly baseImage: string;
   /** True if the builder builds shared stages only once when images are built in parallel. */
@@ -74,10 +74,10 @@ export async function buildImages(options: {
       if (step !== null) options.onStep(step);
     },
   });
-  const path = join(stateDir(options.env, project.name), 'build.log');
+  const path = join(projectStateDir(options.env, project.name), 'build.log');
   await writePrivateFile(path, `${log.join('\n')}\n`);
   if (result.exitCode === 0) return;
-  const message = `building the images failed (full log: ${path}):\n${lastLines(result, 20)}`;
+  const message = `building the images failed (full log: ${path}):\n${lastOutputLines(result, 20)}`;
   throw new StackError('rejected.build-failed', message);
 }
 
@@ -87,7 +87,7 @@ export async function pruneReplacedImages(cli: RunSubprocess, signal?: AbortSign
 }
 
 /** Returns the labels of each listed image that exists, keyed by name and tag. */
-export async function imageLabelsOf(
+export async function inspectImageLabels(
   cli: RunSubprocess,
   names: readonly string[],
 ): Promise<Map<string, Record<string, string>>> {

@@ -4,14 +4,14 @@ import { readTextOrNull } from '../address.ts';
 /** Describes the process listening on a local TCP port, such as `redis-server (pid 812)`; null if unknown. Linux only. */
 export function findProcessListeningOn(port: number): string | null {
   const tables = ['/proc/net/tcp', '/proc/net/tcp6'].map((path) => readTextOrNull(path) ?? '');
-  const inodes = new Set(tables.flatMap((table) => listeningInodes(table, port)));
+  const inodes = new Set(tables.flatMap((table) => parseListeningInodes(table, port)));
   if (inodes.size === 0) return null;
   const pid = listOrEmpty('/proc').find((name) => /^\d+$/.test(name) && holdsSocket(name, inodes));
   return pid === undefined ? null : `${readTextOrNull(`/proc/${pid}/comm`)?.trim() ?? '?'} (pid ${pid})`;
 }
 
 /** Socket inodes in state LISTEN (0A) on a port, from /proc/net/tcp (proc_net_tcp.rst). */
-export function listeningInodes(table: string, port: number): string[] {
+export function parseListeningInodes(table: string, port: number): string[] {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   return table
     .split('\n')

@@ -41,7 +41,7 @@ export function parseNetworks(json: string): EngineNetwork[] {
 }
 
 /** Returns this machine's IPv4 routes except the default route. Without /proc, returns the networks of its interfaces. */
-export function hostRoutes(): { readonly cidr: string; readonly device: string }[] {
+export function readLocalRoutes(): { readonly cidr: string; readonly device: string }[] {
   if (existsSync('/proc/net/route')) return parseRoutes(readFileSync('/proc/net/route', 'utf8'));
   return Object.entries(networkInterfaces()).flatMap(([device, addresses]) =>
     (addresses ?? []).flatMap(({ family, cidr }) => (family === 'IPv4' && cidr !== null ? [{ cidr, device }] : [])),

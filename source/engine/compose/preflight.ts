@@ -5,7 +5,7 @@ import type { ContainerDetails } from '../types.ts';
 import type { ComposeProject } from './compose.ts';
 import { type ComposeService, servicesInProfile } from './compose-file.ts';
 import { findProcessListeningOn } from './preflight-listener.ts';
-import { cidrsOverlap, type EngineNetwork, hostRoutes } from './preflight-network.ts';
+import { cidrsOverlap, type EngineNetwork, readLocalRoutes } from './preflight-network.ts';
 
 /** A problem that would prevent the stack from starting. The message includes the fix. */
 export type PreflightProblem = {
@@ -40,7 +40,7 @@ export async function runPreflightChecks(input: PreflightInput): Promise<readonl
   const disk = input.local && input.dataFolder !== null ? await freeBytes(input.dataFolder) : null;
   return [
     ...(await findPortConflicts(input)),
-    ...findSubnetConflicts(input, input.local ? hostRoutes() : []),
+    ...findSubnetConflicts(input, input.local ? readLocalRoutes() : []),
     ...checkFreeMemory(input),
     ...checkFreeDisk(disk, input),
   ];

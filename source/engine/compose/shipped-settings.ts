@@ -5,8 +5,8 @@ import { closestMatch } from '../../base/nearest.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { type EnvEntry, readEnvEntries } from '../env-file.ts';
 import { readText } from '../text-file.ts';
-import type { Variables } from './compose-variables.ts';
-import { composeDir } from './shipped.ts';
+import type { ComposeVariables } from './compose-variables.ts';
+import { shippedComposeDir } from './shipped.ts';
 
 const prefix = 'PAWS_';
 /** Alert receivers. They are never read from a `.env` in the current directory, because one is a shell command. */
@@ -16,13 +16,13 @@ const environmentOnly = /^PAWS_(NOTIFY_COMMAND|[A-Z]+_(URL|HEADER))$/;
  * The shipped stack's settings in the `.env` of `folder`. That file usually belongs to an application, so its other
  * variables are never used, and nothing in it is an error. Mistakes in `PAWS_` variables are warnings.
  */
-export async function readShippedSettings(folder: string, env: Variables): Promise<Record<string, string>> {
+export async function readShippedSettings(folder: string, env: ComposeVariables): Promise<Record<string, string>> {
   const path = join(folder, '.env');
   const entries = await entriesOf(path, env);
   if (entries.length === 0) return {};
   const variables = await shippedVariables();
   // An application's file may hold an outdated copy of a password, with which `up` would recreate the members.
-  const known = folder === composeDir() ? variables.all : variables.optional;
+  const known = folder === shippedComposeDir() ? variables.all : variables.optional;
   const settings = entries.flatMap((entry) => {
     const { name, line } = entry;
     if ('value' in entry && known.includes(name)) return entry.value === '' ? [] : [[name, entry.value]];
@@ -40,7 +40,7 @@ function whyUnknown(name: string, known: readonly string[], all: readonly string
   return `there is no such setting${best === null ? '' : `; did you mean ${prefix}${best}?`}`;
 }
 
-async function entriesOf(path: string, env: Variables): Promise<readonly EnvEntry[]> {
+async function entriesOf(path: string, env: ComposeVariables): Promise<readonly EnvEntry[]> {
   try {
     // `.env` is also a common name for a Python virtual environment, and password managers serve it as a pipe.
     return statSync(path).isFile() ? await readEnvEntries(path, env, prefix) : [];
@@ -54,7 +54,7 @@ async function entriesOf(path: string, env: Variables): Promise<readonly EnvEntr
 /** Lists all variables of the shipped files, and those with a default. paws-top sets the rest (passwords and images). */
 async function shippedVariables(): Promise<Record<'all' | 'optional', readonly string[]>> {
   const files = ['compose.yaml', 'observe.yaml', 'swarm.yaml'];
-  const texts = await Promise.all(files.map((name) => readText(join(composeDir(), name))));
+  const texts = await Promise.all(files.map((name) => readText(join(shippedComposeDir(), name))));
   const names = (pattern: RegExp) => [...new Set(texts.join('\n').match(pattern))];
   return { all: names(/(?<=\$\{?)PAWS_\w+/g), optional: names(/(?<=\$\{)PAWS_\w+(?=:?-)/g) };
 }

@@ -11,7 +11,7 @@ export const isShippedStackContainer = (labels: Readonly<Record<string, string>>
   labels[systemLabel] !== undefined && labels[buildContextHashLabel] !== undefined;
 
 /** Finds the shipped `compose/` folder: next to `dist/` in the package, next to `source/` in a clone. */
-export function composeDir(from: string = import.meta.dirname): string {
+export function shippedComposeDir(from: string = import.meta.dirname): string {
   for (let folder = from, levels = 0; levels < 4; levels++, folder = dirname(folder)) {
     const candidate = join(folder, 'compose');
     if (existsSync(join(candidate, 'compose.yaml'))) return candidate;

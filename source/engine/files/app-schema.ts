@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { type App, parseApps } from '../../base/app.ts';
+import { type HealthCheckedApp, parseApps } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
-import { mappingOrOtherSchema, oneOrMany } from './validate.ts';
+import { mappingOrOtherSchema, oneOrManySchema } from './validate.ts';
 
 const scalar = z.union([z.string(), z.number(), z.boolean()], 'must be a single value');
 
@@ -17,7 +17,7 @@ const detailed = z.strictObject({
 
 /** The values are checked by the same code as those of `--app`. */
 const app = mappingOrOtherSchema(detailed, z.string('must be a URL, or a mapping with url or command')).transform(
-  (value, context): readonly App[] => {
+  (value, context): readonly HealthCheckedApp[] => {
     try {
       return parseApps(value, (message, key) => {
         context.issues.push({ code: 'custom', message, input: value, path: key === undefined ? [] : [key] });
@@ -31,7 +31,7 @@ const app = mappingOrOtherSchema(detailed, z.string('must be a URL, or a mapping
 );
 
 /** The `app` key of project files and drill files. */
-export const appsSchema = oneOrMany(app)
+export const appsSchema = oneOrManySchema(app)
   .transform((apps) => apps.flat())
   .nullish()
   .describe('Applications to health-check during a drill.');

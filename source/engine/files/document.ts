@@ -30,7 +30,7 @@ export const isMapping = (value: unknown): value is Mapping =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Quotes and shortens a value from the file for use in a message. */
-export const quote = (value: unknown): string => `"${clip(sanitizeLine(String(value).slice(0, 200)), 60)}"`;
+export const quoteForMessage = (value: unknown): string => `"${clip(sanitizeLine(String(value).slice(0, 200)), 60)}"`;
 
 /**
  * Parses a user's YAML file. Errors never quote values, which may be secrets. `isVerbatim` selects scalars to keep as
@@ -104,7 +104,7 @@ export function parseUserDocument(
         }
         continue;
       }
-      if (own.has(key) && duplicates.size < 10) duplicates.set(keyAt, `duplicate key ${quote(key)}`);
+      if (own.has(key) && duplicates.size < 10) duplicates.set(keyAt, `duplicate key ${quoteForMessage(key)}`);
       own.add(key);
       entries.set(key, convert(pair.value, [...path, key], depth + 1, entry));
       keyOffsets.set(key, keyAt);

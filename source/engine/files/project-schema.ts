@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { hostOf } from '../../base/members.ts';
+import { hostOfAddress } from '../../base/members.ts';
 import { sslModes } from '../../base/ssl-modes.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { ReceiverKind } from '../../commands/flag-table.ts';
 import { appsSchema } from './app-schema.ts';
-import { mappingOrOtherSchema, oneOrMany } from './validate.ts';
+import { mappingOrOtherSchema, oneOrManySchema } from './validate.ts';
 
 // Outside `app`, scalars arrive as the text that was typed, with variables already expanded.
 
@@ -48,7 +48,7 @@ const address = z
   .refine((text) => !text.includes('@'), 'an address cannot contain credentials; use the keys user and password')
   .transform((text) => {
     const [, scheme = '', rest = ''] = /^(?:(\w+):\/\/)?([^/]*)/.exec(text.trim()) ?? [];
-    const host = hostOf(rest);
+    const host = hostOfAddress(rest);
     const port = host === rest.replace(/^\[|\]$/g, '') ? null : Number(rest.slice(rest.lastIndexOf(':') + 1));
     return { host, port, tls: /^(https|rediss)$/.test(scheme) };
   })
@@ -105,7 +105,7 @@ const hostError = 'must be an engine address, or a list such as [ssh://a, ssh://
 export const projectSchema = z
   .strictObject({
     stack: z.string().optional().describe('Name of the stack with --config (default: the name of this file).'),
-    hosts: oneOrMany(z.string(hostError)).optional().describe('Container engines, as for --host.'),
+    hosts: oneOrManySchema(z.string(hostError)).optional().describe('Container engines, as for --host.'),
     services: z.record(z.string(), service).optional().describe('Overrides auto-discovery, by service or container.'),
     app: appsSchema,
     notify: notifySchema.optional(),

@@ -1,21 +1,25 @@
 import * as z from 'zod';
 import type { ErrorCode } from '../../base/errors.ts';
 import { didYouMeanSuffix } from '../../base/nearest.ts';
-import { isMapping, quote, type YamlDocument, type YamlPath } from './document.ts';
+import { isMapping, quoteForMessage, type YamlDocument, type YamlPath } from './document.ts';
 
 /**
  * Validates the document's value, or `value` if given, against a schema.
  * @throws StackError `usage` with the file, the line and the first problem
  */
-export function validate<T>(schema: z.ZodType<T>, document: YamlDocument, value: unknown = document.value): T {
+export function validateYamlDocument<T>(
+  schema: z.ZodType<T>,
+  document: YamlDocument,
+  value: unknown = document.value,
+): T {
   const result = schema.safeParse(value, parseOptions);
   if (result.success) return result.data;
   const [first] = problemsOf(result.error, document);
   return document.fail(first?.path ?? [], first?.text ?? 'invalid content', first?.code);
 }
 
-/** Like `validate`, for problems that are only warnings: returns their messages. */
-export function findProblems(schema: z.ZodType, document: YamlDocument, value: unknown): readonly string[] {
+/** Like `validateYamlDocument`, for problems that are only warnings: returns their messages. */
+export function findSchemaProblems(schema: z.ZodType, document: YamlDocument, value: unknown): readonly string[] {
   const { error } = schema.safeParse(value, parseOptions);
   return error === undefined ? [] : problemsOf(error, document).map(({ path, text }) => document.describe(path, text));
 }
@@ -36,7 +40,7 @@ export function unionChosenBy<const Options extends readonly z.ZodType[]>(
 }
 
 /** One value or a list of them. */
-export function oneOrMany<T>(schema: z.ZodType<T>): z.ZodType<T[]> {
+export function oneOrManySchema<T>(schema: z.ZodType<T>): z.ZodType<T[]> {
   const [one, many] = [schema.transform((value) => [value]), z.array(schema)];
   return unionChosenBy([one, many], (value) => (Array.isArray(value) ? many : one));
 }
@@ -64,13 +68,13 @@ const parseOptions: z.core.ParseContext<z.core.$ZodIssue> = {
         // Without a space after the colon, the value becomes part of the key.
         const [, key = '', rest] = /^(.[^:=\s]*)(.*)/s.exec(issue.keys[0] ?? '') ?? [];
         return rest && keys.includes(key)
-          ? `expected a colon and a space after ${quote(key)}`
-          : `unknown key ${quote(key)}${didYouMeanSuffix(key, keys)}`;
+          ? `expected a colon and a space after ${quoteForMessage(key)}`
+          : `unknown key ${quoteForMessage(key)}${didYouMeanSuffix(key, keys)}`;
       }
       case 'invalid_value':
         return typeof issue.input === 'object'
           ? `must be one of ${issue.values.join(', ')}`
-          : `cannot be ${quote(issue.input)}${didYouMeanSuffix(String(issue.input), issue.values.map(String))}`;
+          : `cannot be ${quoteForMessage(issue.input)}${didYouMeanSuffix(String(issue.input), issue.values.map(String))}`;
       case 'invalid_type':
         return `must be ${keys.length > 0 ? `a mapping with the keys ${keys.join(', ')}` : typeNames[issue.expected]}`;
       default:
@@ -100,5 +104,5 @@ function problemsOf({ issues }: z.ZodError, document: YamlDocument) {
 export function formatYamlPath(path: YamlPath): string {
   if (typeof path.at(-1) === 'number') return `an entry of ${formatYamlPath(path.slice(0, -1))}`;
   const keys = path.slice(path.findLastIndex((part) => typeof part === 'number') + 1);
-  return keys.length === 0 ? 'the file' : quote(keys.join('.'));
+  return keys.length === 0 ? 'the file' : quoteForMessage(keys.join('.'));
 }

@@ -1,5 +1,5 @@
 import { type Problem, StackError, toProblem } from '../../base/errors.ts';
-import { engineHostOf } from '../address.ts';
+import { parseEngineHostname } from '../address.ts';
 import type { ContainerDetails, Engine, HostStatus } from '../types.ts';
 
 /** One engine of a multi-host stack, reachable or not. `cache` holds its last known name and containers. */
@@ -24,7 +24,7 @@ type HostCache = { name: string | null; readonly containers: Map<string, Contain
 const hostCaches = new Map<string, HostCache>();
 
 /** Creates a host. `nameFor` derives a name that is unique among the hosts from the host's own name. */
-export function createHost(
+export function createEngineHost(
   address: string,
   connect: () => Promise<Engine>,
   nameFor: (own: string) => string,
@@ -37,7 +37,7 @@ export function createHost(
   let problem: Problem | null = { kind: 'timeout', message: 'no answer yet', cause: null, tookMs: null };
   let since = Date.now();
   let closed = false;
-  const name = (): string => cache.name ?? engineHostOf(address) ?? address;
+  const name = (): string => cache.name ?? parseEngineHostname(address) ?? address;
 
   function markDown(error: unknown): void {
     if (!(error instanceof StackError)) throw error;

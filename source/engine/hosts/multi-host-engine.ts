@@ -2,11 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 import { withHostSuffix } from '../../base/topology.ts';
-import { engineHostOf, joinEngineAddresses } from '../address.ts';
+import { joinEngineAddresses, parseEngineHostname } from '../address.ts';
 import type { ContainerControl, ContainerDetails, Engine, UsageSampler } from '../types.ts';
 import { remoteSampleIntervalMs } from '../usage.ts';
 import { allHostsLostError, mergeHostEvents, pastEventsOnHosts } from './events.ts';
-import { createHost, type EngineHost, ignoreStackError } from './host.ts';
+import { createEngineHost, type EngineHost, ignoreStackError } from './host.ts';
 
 /** How long to wait for the other hosts after the first has connected. Slower hosts join when they respond. */
 const stragglerMs = 3_000;
@@ -15,15 +15,16 @@ const stragglerMs = 3_000;
  * Combines several engines into one. Containers are named `NAME@HOST`, and each call is routed to the owning engine.
  * @throws StackError `no-engine` if no engine responds
  */
-export async function joinEngines(
+export async function connectMultiHostEngine(
   addresses: readonly string[],
   connect: (address: string) => Promise<Engine>,
 ): Promise<Engine> {
   const isUnused = (name: string): boolean => hosts.every(({ cache }) => cache.name !== name);
   const hosts: readonly EngineHost[] = addresses.map((address, index) => {
     const uniqueName = (own: string): string =>
-      [own.replace(/^([^\d.][^.]*)\..*/, '$1'), engineHostOf(address) ?? own].find(isUnused) ?? `${own}-${index + 1}`;
-    return createHost(address, () => connect(address), uniqueName);
+      [own.replace(/^([^\d.][^.]*)\..*/, '$1'), parseEngineHostname(address) ?? own].find(isUnused) ??
+      `${own}-${index + 1}`;
+    return createEngineHost(address, () => connect(address), uniqueName);
   });
   const connected = hosts.map((host) => host.engine());
   await Promise.race([

@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type ProblemKind, StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
-import { lastLines, type RunSubprocess } from '../run.ts';
+import { lastOutputLines, type RunSubprocess } from '../run.ts';
 import type { SetupAction } from './setup-plan.ts';
 
 export type SetupActionOptions = {
@@ -32,8 +32,8 @@ export async function runSetupAction(
   const result = await run(action.run, { signal, env: { ...action.env }, onLine });
   if (result.exitCode === 0) return;
   const failed = `\`${action.run.join(' ')}\` failed`;
-  if (!action.mayFail) throw new StackError(`${kind}.setup-failed`, `${failed}:\n${lastLines(result, 10)}`);
-  log(`${failed} (${lastLines(result, 1)}); continuing`);
+  if (!action.mayFail) throw new StackError(`${kind}.setup-failed`, `${failed}:\n${lastOutputLines(result, 10)}`);
+  log(`${failed} (${lastOutputLines(result, 1)}); continuing`);
 }
 
 /** Returns a parser that turns apt-get output into progress text, or null for other lines. The package count comes first. */

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { readTextOrNull } from '../address.ts';
-import { lastLines, type RunSubprocess } from '../run.ts';
+import { lastOutputLines, type RunSubprocess } from '../run.ts';
 import { isProgramRunning, removeStaleDaemonFiles } from './setup-leftovers.ts';
 
-export type DaemonOptions = {
+export type StartDockerdOptions = {
   readonly run: RunSubprocess;
   readonly env: NodeJS.ProcessEnv;
   readonly systemd: boolean;
@@ -24,7 +24,7 @@ export type DaemonOptions = {
  * Starts the installed dockerd and waits up to 60 s for it to respond. Uses systemd if available; otherwise removes the
  * leftovers of an unclean shutdown and spawns it detached. @throws StackError `no-engine` with its last log lines
  */
-export async function startDaemon(options: DaemonOptions): Promise<void> {
+export async function startDockerd(options: StartDockerdOptions): Promise<void> {
   const { run, env, log, signal, root = '/', timeoutMs = 60_000 } = options;
   if (options.systemd) return waitUntilReady(options, await startService(options));
   const logFile = join(root, 'var/log/paws-top-dockerd.log');
@@ -60,7 +60,7 @@ const staleEndpointPattern = /Removing stale endpoint/;
 type StartingDaemon = { exited(): boolean; log(): string };
 
 async function waitUntilReady(
-  { isResponding, signal, timeoutMs = 60_000 }: DaemonOptions,
+  { isResponding, signal, timeoutMs = 60_000 }: StartDockerdOptions,
   starting: StartingDaemon,
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs;
@@ -75,11 +75,14 @@ async function waitUntilReady(
   }
 }
 
-async function startService({ run, log, signal, timeoutMs = 60_000 }: DaemonOptions): Promise<StartingDaemon> {
+async function startService({ run, log, signal, timeoutMs = 60_000 }: StartDockerdOptions): Promise<StartingDaemon> {
   log('starting the Docker service (systemctl start docker)');
   const started = await run(['systemctl', 'start', 'docker'], { timeoutMs, signal });
   const journal = await run(['journalctl', '--unit', 'docker', '--lines', '20', '--no-pager', '--output', 'cat'], {});
-  return { exited: () => started.exitCode !== 0, log: () => `${lastLines(started, 5)}\n${journal.stdout}`.trim() };
+  return {
+    exited: () => started.exitCode !== 0,
+    log: () => `${lastOutputLines(started, 5)}\n${journal.stdout}`.trim(),
+  };
 }
 
 /** Spawns dockerd in its own session, so that Ctrl+C in this terminal does not reach it. */

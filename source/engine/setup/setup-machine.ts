@@ -19,7 +19,7 @@ export type MachineInfo = {
 };
 
 /** Appends the system folders to PATH, since a user's PATH may lack those with daemons and package tools. */
-export function withSystemPath(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+export function appendSystemDirsToPath(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const folders = (env.PATH ?? '').split(delimiter).filter(Boolean);
   const system =
     process.platform === 'win32' ? [] : ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
@@ -49,7 +49,7 @@ export function readMachineInfo(env: NodeJS.ProcessEnv, root = '/'): MachineInfo
 }
 
 function isInstalled(name: string, env: NodeJS.ProcessEnv, root: string): boolean {
-  const folders = (withSystemPath(env).PATH ?? '').split(delimiter);
+  const folders = (appendSystemDirsToPath(env).PATH ?? '').split(delimiter);
   const suffixes = process.platform === 'win32' ? ['.exe'] : [''];
   return folders.some((folder) => suffixes.some((suffix) => isProgram(join(root, folder, name + suffix))));
 }

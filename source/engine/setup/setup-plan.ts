@@ -33,8 +33,9 @@ export function planInstall(
   if (packages.length === 0) return [];
   const title = (some: readonly string[]) =>
     `installing ${some.map((name) => name.replace(/\/.*/, '')).join(' and ')} with apt-get`;
-  if (first.length === 0) return [{ title: title(packages), actions: [...compose.actions, ...aptInstall(packages)] }];
-  const [before, rest] = [aptInstall(first), aptInstall(packages).slice(-1)];
+  if (first.length === 0)
+    return [{ title: title(packages), actions: [...compose.actions, ...aptInstallCommands(packages)] }];
+  const [before, rest] = [aptInstallCommands(first), aptInstallCommands(packages).slice(-1)];
   return [
     // The early packages are optional; only a failure to install the missing components is fatal.
     { title: title(first), actions: [...compose.actions, ...before.map((action) => ({ ...action, mayFail: true }))] },
@@ -51,7 +52,7 @@ export const finishInterruptedDpkgCommand: SetupCommand = { run: ['dpkg', '--con
  * Returns the commands that install packages with apt-get. Only the last one must succeed: an unrelated package that
  * fails to configure, or an unreachable source, need not block the installation.
  */
-export function aptInstall(packages: readonly string[]): SetupCommand[] {
+export function aptInstallCommands(packages: readonly string[]): SetupCommand[] {
   const lockTimeoutOption = '-oDPkg::Lock::Timeout=120'; // wait for another apt-get, such as the nightly run
   return [
     finishInterruptedDpkgCommand, // an interrupted run blocks all later ones

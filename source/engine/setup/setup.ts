@@ -1,12 +1,12 @@
 import { StackError } from '../../base/errors.ts';
-import { engineCandidates, engineSearchContext } from '../address.ts';
+import { engineAddressCandidates, engineSearchContext } from '../address.ts';
 import { findCompose } from '../compose/compose.ts';
-import { createRun, createRunInteractive, type RunInteractive, type RunSubprocess } from '../run.ts';
+import { createInteractiveRunner, createSubprocessRunner, type RunInteractive, type RunSubprocess } from '../run.ts';
 import type { Engine } from '../types.ts';
 import { runSetupAction } from './setup-action.ts';
 import { installInstructions } from './setup-advice.ts';
-import { startDaemon } from './setup-daemon.ts';
-import { type MachineInfo, readMachineInfo, withSystemPath } from './setup-machine.ts';
+import { startDockerd } from './setup-daemon.ts';
+import { appendSystemDirsToPath, type MachineInfo, readMachineInfo } from './setup-machine.ts';
 import { finishInterruptedDpkgCommand, type MissingComponents, planInstall } from './setup-plan.ts';
 
 export type SetupOptions = {
@@ -24,11 +24,11 @@ export type SetupOptions = {
   readonly signal?: AbortSignal | undefined;
   readonly machine?: MachineInfo;
   readonly run?: RunSubprocess;
-  readonly start?: typeof startDaemon;
+  readonly start?: typeof startDockerd;
 };
 
 /** A connected engine and the programs that control it. */
-export type EngineSetup = {
+export type EngineWithTools = {
   readonly engine: Engine;
   /** Runs `docker` or `podman` against this engine. */
   readonly cli: RunSubprocess;
@@ -42,9 +42,9 @@ export type EngineSetup = {
  * dockerd, first installing Debian's or Ubuntu's packages if needed and `install` is set. A configured engine
  * (`--host`, DOCKER_HOST, a context) is never replaced. @throws StackError `no-engine` with the commands to run by hand
  */
-export async function ensureEngine(options: SetupOptions): Promise<EngineSetup> {
-  const env = withSystemPath(options.env);
-  const run = options.run ?? createRun(env);
+export async function ensureEngine(options: SetupOptions): Promise<EngineWithTools> {
+  const env = appendSystemDirsToPath(options.env);
+  const run = options.run ?? createSubprocessRunner(env);
   const machine = options.machine ?? readMachineInfo(env);
   const context: SetupContext = { ...options, env, run, machine };
   const engine = await connectOrStartEngine(context);
@@ -75,12 +75,12 @@ async function connectOrStartEngine(context: SetupContext): Promise<Engine> {
   if (await isResponding()) return context.connect({ host, env });
   // An interrupted installation can leave a dockerd that does not start.
   if (context.install && machine.has.apt) await runSetupAction(context, finishInterruptedDpkgCommand, 'no-engine');
-  await (context.start ?? startDaemon)({ ...context, systemd: machine.systemd, isResponding });
+  await (context.start ?? startDockerd)({ ...context, systemd: machine.systemd, isResponding });
   return context.connect({ host, env });
 }
 
 function isEngineConfigured(host: string | null, env: NodeJS.ProcessEnv): boolean {
-  return engineCandidates(host, engineSearchContext(env))[0]?.source !== 'default';
+  return engineAddressCandidates(host, engineSearchContext(env))[0]?.source !== 'default';
 }
 
 async function tryConnect({ connect, host, env }: SetupContext): Promise<Engine | StackError> {
@@ -92,7 +92,7 @@ async function tryConnect({ connect, host, env }: SetupContext): Promise<Engine 
   }
 }
 
-async function ensureCompose(context: SetupContext, run: RunSubprocess): Promise<EngineSetup['compose']> {
+async function ensureCompose(context: SetupContext, run: RunSubprocess): Promise<EngineWithTools['compose']> {
   const found = await findCompose(run);
   if (found !== null) return found;
   const missing = { engine: false, compose: true };
@@ -118,12 +118,12 @@ async function install(context: SetupContext, missing: MissingComponents): Promi
 export function createEngineCliRunners(
   engine: Pick<Engine, 'clientEnvironment'>,
   options: { readonly env: NodeJS.ProcessEnv; readonly run?: RunSubprocess },
-): Pick<EngineSetup, 'cli' | 'run'> & {
+): Pick<EngineWithTools, 'cli' | 'run'> & {
   /** Like `cli`, but attached to this process's terminal. */
   readonly interactive: RunInteractive;
 } {
-  const env = withSystemPath(options.env);
-  const base = options.run ?? createRun(env);
+  const env = appendSystemDirsToPath(options.env);
+  const base = options.run ?? createSubprocessRunner(env);
   const withEngineEnv = async (more?: Readonly<Record<string, string>>) => ({
     ...(await engine.clientEnvironment()),
     ...more,
@@ -132,7 +132,7 @@ export function createEngineCliRunners(
     base(argv, { ...runOptions, env: await withEngineEnv(runOptions.env) });
   const { docker, podman } = readMachineInfo(env).has;
   const program = docker || !podman ? ['docker'] : ['podman', '--remote'];
-  const runInteractive = createRunInteractive(env);
+  const runInteractive = createInteractiveRunner(env);
   return {
     run,
     cli: (argv, runOptions) => run([...program, ...argv], runOptions),

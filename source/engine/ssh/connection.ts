@@ -4,7 +4,7 @@ import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { parseSshAddress } from '../address.ts';
-import { controlSocketOf, isSshMasterRunning, type SshMaster, startSshMaster } from './master.ts';
+import { isSshMasterRunning, type SshMaster, sshControlSocketPath, startSshMaster } from './master.ts';
 import { parseRemoteHostInfo, type RemoteHostInfo, remoteDiscoveryScript } from './remote-host.ts';
 
 /** An ssh connection to an engine. The whole process shares one login, which is re-established on demand after a drop. */
@@ -138,7 +138,7 @@ const addForwards = async (master: SshMaster, env: NodeJS.ProcessEnv, specs: rea
 
 /** Runs ssh over the existing login only. `ProxyCommand=false` stops ssh from opening a new one if the master is gone. */
 function runViaMaster(master: SshMaster, env: NodeJS.ProcessEnv, argv: readonly string[], input = '') {
-  const all = ['-F', '/dev/null', '-S', controlSocketOf(master), '-o', 'ProxyCommand=false', ...argv];
+  const all = ['-F', '/dev/null', '-S', sshControlSocketPath(master), '-o', 'ProxyCommand=false', ...argv];
   return new Promise<{ readonly succeeded: boolean; readonly output: string }>((resolve) => {
     const child = execFile('ssh', all, { env, timeout: 20_000 }, (error, output) =>
       resolve({ succeeded: error === null, output }),

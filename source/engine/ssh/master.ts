@@ -17,10 +17,10 @@ export type SshMaster = {
   readonly keepAlivePipe: Writable | null;
 };
 
-export const controlSocketOf = ({ folder }: SshMaster): string => join(folder, 'control');
+export const sshControlSocketPath = ({ folder }: SshMaster): string => join(folder, 'control');
 /** The folder is removed when ssh exits. Its owner is checked in case another user has since recreated it. */
 export const isSshMasterRunning = (master: SshMaster): boolean =>
-  existsSync(controlSocketOf(master)) &&
+  existsSync(sshControlSocketPath(master)) &&
   lstatSync(master.folder, { throwIfNoEntry: false })?.uid === process.getuid?.();
 
 /**

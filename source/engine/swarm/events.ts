@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Engine, EngineEvent } from '../types.ts';
 import { type SwarmSlot, slotName } from './slots.ts';
-import { taskLabel } from './task.ts';
+import { taskNameLabel } from './task.ts';
 import type { SwarmView } from './view.ts';
 
 const pollMs = 1_000;
@@ -53,7 +53,7 @@ export async function* watchSwarmEvents(
 
 /** Maps an event to its slot. Swarm creates and removes containers long before and after they run; both become `update`. */
 export function toSlotEvent(event: EngineEvent): EngineEvent {
-  const task = event.attributes[taskLabel];
+  const task = event.attributes[taskNameLabel];
   if (task === undefined) return { ...event, name: event.name.replace(/(\.\w+)\.[a-z\d]{25}(@.*)?$/, '$1') };
   return { ...event, name: slotName(task), action: /^(create|destroy)$/.test(event.action) ? 'update' : event.action };
 }

@@ -2,13 +2,13 @@ import type { ContainerNotice } from '../../base/topology.ts';
 import type { ContainerDetails } from '../types.ts';
 import type { SwarmNode, SwarmState, SwarmTask } from './manager.ts';
 import {
-  networksOf,
+  listTaskNetworks,
   nodeName,
   type ResolvedSwarmTask,
-  serviceLabel,
-  taskDetailsOf,
-  taskLabel,
+  serviceNameLabel,
   taskName,
+  taskNameLabel,
+  taskToContainerDetails,
 } from './task.ts';
 
 /** One replica of a service, represented by its newest task. Its name (`shop_db.1`) stays when tasks are replaced. */
@@ -28,7 +28,7 @@ type SlotTask = {
   readonly isOnConnectedNode: boolean;
 };
 
-export const isSwarmTask = ({ labels }: ContainerDetails): boolean => labels[taskLabel] !== undefined;
+export const isSwarmTask = ({ labels }: ContainerDetails): boolean => labels[taskNameLabel] !== undefined;
 export const slotName = (task: string): string => task.replace(/\.\w+$/, '');
 
 /** Merges the connected engines' task containers with the manager's state, which is stale if `managerProblem` is set. */
@@ -45,13 +45,13 @@ export function buildSwarmSlots(
     const image = task.Spec.ContainerSpec?.Image;
     if (service === undefined || image === undefined || task.DesiredState === 'remove') continue;
     const resolved = { task, service, node: nodes.get(task.NodeID ?? ''), image: state.images[image] ?? {} };
-    tasks.set(taskName(resolved), { details: taskDetailsOf(resolved), resolved, isOnConnectedNode: false });
+    tasks.set(taskName(resolved), { details: taskToContainerDetails(resolved), resolved, isOnConnectedNode: false });
   }
   for (const details of containers) {
-    const name = details.labels[taskLabel] ?? '';
+    const name = details.labels[taskNameLabel] ?? '';
     tasks.set(name, { details, resolved: tasks.get(name)?.resolved, isOnConnectedNode: true });
   }
-  const slots = Map.groupBy(tasks.values(), ({ details }) => slotName(details.labels[taskLabel] ?? ''));
+  const slots = Map.groupBy(tasks.values(), ({ details }) => slotName(details.labels[taskNameLabel] ?? ''));
   const newestFirst = (a: SlotTask, b: SlotTask) => createdAtOf(b) - createdAtOf(a);
   return [...slots].map(([name, all]) => buildSlot(name, all.toSorted(newestFirst), managerProblem));
 }
@@ -65,7 +65,7 @@ function buildSlot(name: string, newestFirst: readonly SlotTask[], managerProble
     newestFirst[0]) as SlotTask;
   const { details, resolved, isOnConnectedNode } = shown;
   const { container, labels } = details;
-  const serviceName = labels[serviceLabel] ?? name;
+  const serviceName = labels[serviceNameLabel] ?? name;
   const prefix = `${container.project}_`;
   const host = container.host ?? (resolved?.node && nodeName(resolved.node));
   const waiting = newestFirst.filter(
@@ -84,7 +84,9 @@ function buildSlot(name: string, newestFirst: readonly SlotTask[], managerProble
     details: {
       ...details,
       networks:
-        resolved === undefined ? details.networks : addAliases(details.networks, networksOf(resolved), container.state),
+        resolved === undefined
+          ? details.networks
+          : addAliases(details.networks, listTaskNetworks(resolved), container.state),
       container: {
         ...container,
         name,

@@ -1,18 +1,18 @@
 import { StackError } from '../../base/errors.ts';
-import { closeTunnels, portForwardCommand, tunnelTo } from '../tunnel.ts';
+import { closeTunnels, ensureExecTunnel, portForwardCommand } from '../tunnel.ts';
 import type { ContainerControl, Engine, UsageSampler } from '../types.ts';
 import { toSlotEvent, watchSwarmEvents } from './events.ts';
 import { createManagerClient } from './manager.ts';
 import { createRemoteTaskAccess, startForwarder } from './neighbours.ts';
 import type { SwarmSlot } from './slots.ts';
-import { serviceLabel } from './task.ts';
+import { serviceNameLabel } from './task.ts';
 import { createSwarmView, type SwarmView } from './view.ts';
 
 /**
  * Wraps a single or multi-host engine so that it lists the tasks of all swarm nodes, as one container per slot. Other
  * containers pass through unchanged. `nodes` returns the underlying single engines.
  */
-export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Engine {
+export function createSwarmEngine(engine: Engine, nodes: () => readonly Engine[]): Engine {
   const manager = createManagerClient(nodes);
   const isConnected = (id: string | undefined) => id !== undefined && nodes().some(({ node }) => node?.id === id);
   const view = createSwarmView(engine, manager, isConnected);
@@ -45,7 +45,11 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
         if ((state !== 'running' && state !== 'paused') || (slot !== undefined && !neighbours.canDial(slot)))
           return null;
         // Key the tunnel by slot name, so that the same listener reaches the replacement task.
-        return { via: 'exec', host: '127.0.0.1', port: await tunnelTo(swarm, name, port, () => dial(name, port)) };
+        return {
+          via: 'exec',
+          host: '127.0.0.1',
+          port: await ensureExecTunnel(swarm, name, port, () => dial(name, port)),
+        };
       },
     },
     list: view.list,
@@ -121,7 +125,7 @@ function createSwarmControl(control: ContainerControl, view: SwarmView): Contain
       const slot = await view.find(id);
       if (slot === undefined) return view.hadTask(id) ? undefined : control.start(id);
       if (slot.isScheduled) return;
-      const service = slot.details.labels[serviceLabel];
+      const service = slot.details.labels[serviceNameLabel];
       const message = `Swarm has stopped restarting ${service}; run docker service update --force ${service}`;
       throw new StackError('precondition.swarm-not-restarting', message);
     },

@@ -9,8 +9,8 @@ export type ResolvedSwarmTask = {
   readonly image: ImageInspectResponse;
 };
 
-export const taskLabel = 'com.docker.swarm.task.name';
-export const serviceLabel = 'com.docker.swarm.service.name';
+export const taskNameLabel = 'com.docker.swarm.task.name';
+export const serviceNameLabel = 'com.docker.swarm.service.name';
 
 /** Returns the task's name (`shop_db.1.k3x…`), which is also the name of its container. */
 export const taskName = ({ task, service }: ResolvedSwarmTask): string =>
@@ -30,7 +30,7 @@ function stateOf({ Status: { State, ContainerStatus } }: SwarmTask): string {
 }
 
 /** Builds container details from the manager's data, for a task on a node whose engine is not connected. */
-export function taskDetailsOf(resolved: ResolvedSwarmTask): ContainerDetails {
+export function taskToContainerDetails(resolved: ResolvedSwarmTask): ContainerDetails {
   const { task, service, node, image } = resolved;
   const { Status, Spec } = task;
   const [spec, imageConfig] = [Spec.ContainerSpec ?? {}, image.Config ?? {}];
@@ -56,16 +56,16 @@ export function taskDetailsOf(resolved: ResolvedSwarmTask): ContainerDetails {
       Image: spec.Image ?? '',
       Hostname: expandTemplates(spec.Hostname ?? id.slice(0, 12), resolved),
       Env: [...(imageConfig.Env ?? []), ...(spec.Env ?? []).map((line) => expandTemplates(line, resolved))],
-      Labels: { ...labels, [taskLabel]: taskName(resolved), [serviceLabel]: service.Spec.Name },
+      Labels: { ...labels, [taskNameLabel]: taskName(resolved), [serviceNameLabel]: service.Spec.Name },
       ExposedPorts: imageConfig.ExposedPorts ?? null,
     },
     HostConfig: { Memory: Spec.Resources?.Limits?.MemoryBytes ?? 0, PortBindings: Object.fromEntries(published) },
   });
-  return { ...details, networks: networksOf(resolved) };
+  return { ...details, networks: listTaskNetworks(resolved) };
 }
 
 /** Returns the task's networks. The aliases include all its Swarm DNS names and the service's virtual IP. */
-export function networksOf(resolved: ResolvedSwarmTask): ContainerDetails['networks'] {
+export function listTaskNetworks(resolved: ResolvedSwarmTask): ContainerDetails['networks'] {
   const { task, service } = resolved;
   const bare = (cidr: string | undefined): string | null => cidr?.replace(/\/\d+$/, '') ?? null;
   return (task.NetworksAttachments ?? [])

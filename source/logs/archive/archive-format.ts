@@ -1,7 +1,7 @@
 import { createTimestampReader } from '../timestamp.ts';
 import type { LineKind, LogTimestamp } from '../types.ts';
 
-export type ArchivedStream = { readonly service: string; readonly container: string };
+export type ArchiveHeader = { readonly service: string; readonly container: string };
 
 /** An archive file, as described by its file name. */
 export type ArchiveFile = {
@@ -16,14 +16,14 @@ export type ArchiveFile = {
 const namePattern = /^(.+)\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z(?:-(\d+))?\.log\.gz$/;
 
 /** Builds a name like `redis1.20261123T211057.123Z.log.gz`. The service name is sanitized against path traversal. */
-export function formatArchiveName(service: string, startedAt: number, copy: number): string {
+export function formatArchiveFileName(service: string, startedAt: number, copy: number): string {
   const start = new Date(startedAt).toISOString().replace(/[-:]/g, '');
   const name = service.replace(/[^\w.-]|^\./g, '_').slice(0, 100) || '_';
   return `${name}.${start}${copy === 0 ? '' : `-${copy}`}.log.gz`;
 }
 
 /** Returns null if the name is not that of an archive file. */
-export function parseArchiveName(name: string): ArchiveFile | null {
+export function parseArchiveFileName(name: string): ArchiveFile | null {
   const [, service, year, month, day, hour, minute, second, copy = '0'] = namePattern.exec(name) ?? [];
   const startedAt = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
   return service === undefined || Number.isNaN(startedAt) ? null : { name, service, startedAt, copy: Number(copy) };
@@ -34,15 +34,15 @@ export function compareArchiveFiles(a: ArchiveFile, b: ArchiveFile): number {
 }
 
 /** Formats the header line of an archive file, which holds the details that do not fit in the file name. */
-export function formatArchiveHeader({ service, container }: ArchivedStream): string {
+export function formatArchiveHeader({ service, container }: ArchiveHeader): string {
   return `# paws-top archive 1 ${JSON.stringify({ service, container })}\n`;
 }
 
 /** Returns null if the line is not an archive header. */
-export function parseArchiveHeader(line: string): ArchivedStream | null {
+export function parseArchiveHeader(line: string): ArchiveHeader | null {
   if (!line.startsWith('# paws-top archive 1 {')) return null;
   try {
-    const { service, container } = JSON.parse(line.slice(line.indexOf('{'))) as Partial<ArchivedStream>;
+    const { service, container } = JSON.parse(line.slice(line.indexOf('{'))) as Partial<ArchiveHeader>;
     return typeof service === 'string' && typeof container === 'string' ? { service, container } : null;
   } catch {
     return null;
@@ -63,7 +63,7 @@ export function formatLogTimestamp({ ms, ns }: LogTimestamp): string {
 }
 
 /** Returns a parser for archive lines (`2026-11-23T21:10:57.123456789Z out text`). Malformed lines are skipped. */
-export function archivedLineReader(
+export function createArchiveLineParser(
   found: (at: LogTimestamp, kind: LineKind, text: Uint8Array) => void,
 ): (bytes: Uint8Array, from: number, to: number) => void {
   const stamp = createTimestampReader();

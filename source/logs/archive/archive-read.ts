@@ -5,16 +5,16 @@ import { constants, createGunzip } from 'node:zlib';
 import { StackError } from '../../base/errors.ts';
 import type { LineKind, LogTimestamp } from '../types.ts';
 import {
-  type ArchivedStream,
   type ArchiveFile,
-  archivedLineReader,
+  type ArchiveHeader,
   compareArchiveFiles,
+  createArchiveLineParser,
+  parseArchiveFileName,
   parseArchiveHeader,
-  parseArchiveName,
 } from './archive-format.ts';
 
 /** The archive files of one container, oldest first. */
-export type ArchivedSource = ArchivedStream & { readonly files: readonly ArchiveFile[] };
+export type ArchivedSource = ArchiveHeader & { readonly files: readonly ArchiveFile[] };
 
 export type LogArchive = {
   readonly dir: string;
@@ -25,15 +25,15 @@ export type LogArchive = {
 };
 
 /** Lists the log archive in a directory. Throws StackError `precondition` if the directory cannot be read. */
-export async function openArchive(dir: string): Promise<LogArchive> {
+export async function listLogArchive(dir: string): Promise<LogArchive> {
   const entries = await readdir(dir, { withFileTypes: true }).catch((cause: unknown) => {
     const message = `cannot read ${dir}: --from requires a directory written by --archive`;
     throw new StackError('precondition.cannot-read', message, { cause });
   });
-  const sources = new Map<string, ArchivedStream & { files: ArchiveFile[] }>();
+  const sources = new Map<string, ArchiveHeader & { files: ArchiveFile[] }>();
   const otherFiles: string[] = [];
   for (const { name } of entries.filter((entry) => entry.isFile())) {
-    const file = parseArchiveName(name);
+    const file = parseArchiveFileName(name);
     const archived = file === null ? null : await readHeader(join(dir, name));
     if (archived === 'empty') continue;
     if (file === null || archived === null) {
@@ -51,8 +51,8 @@ export async function openArchive(dir: string): Promise<LogArchive> {
 }
 
 /** Reads a file's header. null: not an archive file. 'empty': e.g. the writer was killed before its first flush. */
-async function readHeader(path: string): Promise<ArchivedStream | null | 'empty'> {
-  let archived: ArchivedStream | null | 'empty' = 'empty';
+async function readHeader(path: string): Promise<ArchiveHeader | null | 'empty'> {
+  let archived: ArchiveHeader | null | 'empty' = 'empty';
   const readError = await readLines(path, (bytes, from, to) => {
     archived = parseArchiveHeader(Buffer.from(bytes.subarray(from, to)).toString());
     return false;
@@ -93,7 +93,7 @@ export async function readArchivedLines(options: ArchiveReadOptions): Promise<vo
     skip = Math.max(0, -left);
     if (tail === 0) return;
   }
-  const read = archivedLineReader((at, kind, text) => {
+  const read = createArchiveLineParser((at, kind, text) => {
     if (!wanted(at)) return;
     if (skip > 0) skip -= 1;
     else line(at, kind, text);
@@ -114,7 +114,7 @@ export async function readArchivedLines(options: ArchiveReadOptions): Promise<vo
 
   async function count(name: string): Promise<number> {
     let lines = 0;
-    const reader = archivedLineReader((at) => {
+    const reader = createArchiveLineParser((at) => {
       if (wanted(at)) lines += 1;
     });
     await readFile(name, reader);

@@ -5,19 +5,19 @@ import { finished } from 'node:stream/promises';
 import { constants, createGzip, type Gzip } from 'node:zlib';
 import type { LogLine } from '../types.ts';
 import {
-  type ArchivedStream,
+  type ArchiveHeader,
   compareArchiveFiles,
+  formatArchiveFileName,
   formatArchiveHeader,
-  formatArchiveName,
   formatLogTimestamp,
-  parseArchiveName,
+  parseArchiveFileName,
 } from './archive-format.ts';
 
 export type ArchiveWriterOptions = {
   readonly dir: string;
   /** Maximum total size of the archive files, in bytes. */
   readonly limit: number;
-  readonly sourceOf: (source: number) => ArchivedStream;
+  readonly sourceOf: (source: number) => ArchiveHeader;
   /** Prints a one-line notice about files that were removed to stay below the limit. */
   readonly print: (line: string) => void;
   /** A file is rotated after this many uncompressed bytes or this many ms. Defaults: 8 MiB, 1 h. */
@@ -41,7 +41,7 @@ export type ArchiveWriter = {
 type OpenArchiveFile = Readonly<{ name: string; gzip: Gzip; closed: Promise<void>; openedAt: number }>;
 
 type Stream = {
-  readonly archived: ArchivedStream;
+  readonly archived: ArchiveHeader;
   /** Formatted lines waiting to be written, in bytes 0 to `used`. */
   pending: Buffer;
   used: number;
@@ -125,9 +125,9 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     });
   }
 
-  async function openFile(archived: ArchivedStream, startedAt: number): Promise<OpenArchiveFile> {
+  async function openFile(archived: ArchiveHeader, startedAt: number): Promise<OpenArchiveFile> {
     for (let copy = 0; ; copy++) {
-      const name = formatArchiveName(archived.service, startedAt, copy);
+      const name = formatArchiveFileName(archived.service, startedAt, copy);
       try {
         const file = await open(join(dir, name), 'wx', 0o600);
         const gzip = createGzip();
@@ -165,7 +165,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
       print(`${current.name} was deleted while it was being written; continuing in a new file`);
       await closeFile(stream);
     }
-    const files = names.map(parseArchiveName).filter((file) => file !== null);
+    const files = names.map(parseArchiveFileName).filter((file) => file !== null);
     const sized = await Promise.all(
       files.map(async (file) => ({ file, bytes: (await stat(join(dir, file.name)).catch(() => null))?.size ?? 0 })),
     );

@@ -7,12 +7,12 @@ import { createLogBookmark, isEarlierTimestamp } from './follow-bookmark.ts';
 import { createDuplicateLineDetector } from './follow-duplicates.ts';
 
 /** Returns the timestamp of the multi-line entry that a line belongs to; see entries.ts. */
-export type EntryTracker = (text: Uint8Array, at: LogTimestamp) => LogTimestamp;
+export type MultilineEntryTracker = (text: Uint8Array, at: LogTimestamp) => LogTimestamp;
 
 /** The range of lines requested by the first read. */
 export type InitialLogRange = { readonly tail?: number; readonly since?: LogTimestamp; readonly until?: LogTimestamp };
 
-export type LogFollower = {
+export type ContainerLogFollower = {
   /**
    * Resumes reading, once or until the container exits. Resolves when the stream ends or the signal aborts.
    * @throws StackError if the stream cannot be opened or breaks; a partly read line is then read again next time
@@ -29,13 +29,21 @@ type Options = {
   readonly source: number;
   readonly initialRange: InitialLogRange;
   readonly sink: LogSink;
-  readonly tracker: () => EntryTracker;
+  readonly tracker: () => MultilineEntryTracker;
   readonly throttle: ReadThrottle;
   readonly now: () => number;
 };
 
 /** Delivers each log line of a container exactly once, however often the stream ends or breaks. */
-export function followContainerLog({ id, source, initialRange, sink, tracker, throttle, now }: Options): LogFollower {
+export function createContainerLogFollower({
+  id,
+  source,
+  initialRange,
+  sink,
+  tracker,
+  throttle,
+  now,
+}: Options): ContainerLogFollower {
   const position = createLogBookmark(initialRange.tail);
   /** The first line delivered, which marks the start of the tail. */
   let head: { readonly at: LogTimestamp; readonly text: Buffer } | null = null;
@@ -53,7 +61,10 @@ export function followContainerLog({ id, source, initialRange, sink, tracker, th
     };
   }
 
-  async function attach(engine: Engine, { follow, signal }: Parameters<LogFollower['attach']>[1]): Promise<void> {
+  async function attach(
+    engine: Engine,
+    { follow, signal }: Parameters<ContainerLogFollower['attach']>[1],
+  ): Promise<void> {
     if (signal.aborted) return;
     let opened: LogStream;
     try {

@@ -3,7 +3,7 @@ import type { LogLine, LogSink, LogTimestamp } from '../types.ts';
 import { isEarlierTimestamp } from './follow-bookmark.ts';
 
 /** Inserts paws-top's own notes into a container's log, e.g. that the container exited or restarted. */
-export type ContainerNotes = {
+export type LogNoteInserter = {
   /** The sink that the container's lines must pass through. */
   readonly sink: LogSink;
   add(text: string, at: LogTimestamp): void;
@@ -27,7 +27,7 @@ type Options = {
   readonly after: (ms: number, callback: () => void) => () => void;
 };
 
-export function createContainerNotes({ source, sink, after }: Options): ContainerNotes {
+export function createLogNoteInserter({ source, sink, after }: Options): LogNoteInserter {
   let followed = false;
   let queued: { text: string; at: LogTimestamp }[] = [];
   let end: LogTimestamp | null = null;

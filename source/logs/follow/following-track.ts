@@ -3,13 +3,13 @@ import { isNotFound } from '../../engine/request.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import type { LogSink, LogSource, LogSourceState } from '../types.ts';
 import {
-  type EntryTracker,
-  followContainerLog,
+  type ContainerLogFollower,
+  createContainerLogFollower,
   type InitialLogRange,
-  type LogFollower,
+  type MultilineEntryTracker,
   type ReadThrottle,
 } from './follow.ts';
-import { createContainerNotes, describeContainerExit, formatExitNote, toLogTimestamp } from './following-notes.ts';
+import { createLogNoteInserter, describeContainerExit, formatExitNote, toLogTimestamp } from './following-notes.ts';
 
 /** Follows one log source while its container stops, restarts or is recreated under the same name. */
 export type LogSourceReader = {
@@ -37,7 +37,7 @@ export type LogSourceReaderOptions = {
   /** Returns the source's name, which changes when its service is scaled up. */
   readonly name: () => string;
   readonly sink: LogSink;
-  readonly tracker: () => EntryTracker;
+  readonly tracker: () => MultilineEntryTracker;
   readonly throttle: ReadThrottle;
   readonly now: () => number;
   readonly after: (ms: number, callback: () => void) => () => void;
@@ -58,7 +58,7 @@ export function createLogSourceReader(
   options: LogSourceReaderOptions,
 ): LogSourceReader {
   const { follow, initialRange, tracker, throttle, now, after, changed } = options;
-  const notes = createContainerNotes({ source: source.index, sink: options.sink, after });
+  const notes = createLogNoteInserter({ source: source.index, sink: options.sink, after });
   /** SIGKILL and OOM events since the container started. */
   const killEvents = new Set<string>();
   let { id } = details.container;
@@ -68,7 +68,7 @@ export function createLogSourceReader(
   let state: LogSourceReader['state'] = 'waiting';
   let readError: string | null = null;
   let refused = false;
-  let follower: LogFollower | null = null;
+  let follower: ContainerLogFollower | null = null;
   /** The ID of a container that started while being followed. All its output is new, so it is read from the beginning. */
   let freshId: string | null = null;
   let attached: AbortController | null = null;
@@ -151,7 +151,7 @@ export function createLogSourceReader(
   }
 
   /** Sets the state to 'following' once the existing log has been read. Returns a function that cancels the check. */
-  function watchReading(current: LogFollower): () => void {
+  function watchReading(current: ContainerLogFollower): () => void {
     const began = now();
     let lastNewest = current.newest;
     let cancel = after(quietMs, checkProgress);
@@ -166,7 +166,12 @@ export function createLogSourceReader(
     return () => cancel();
   }
 
-  async function read(engine: Engine, current: LogFollower, live: boolean, signal: AbortSignal): Promise<void> {
+  async function read(
+    engine: Engine,
+    current: ContainerLogFollower,
+    live: boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
     attached = new AbortController();
     const stopWatching = live ? watchReading(current) : () => {};
     try {
@@ -189,7 +194,7 @@ export function createLogSourceReader(
     let waitMs = minRetryDelayMs;
     while (!signal.aborted) {
       const common = { id, source: source.index, sink: notes.sink, tracker, throttle, now };
-      follower ??= followContainerLog({ ...common, initialRange: freshId === id ? {} : initialRange() });
+      follower ??= createContainerLogFollower({ ...common, initialRange: freshId === id ? {} : initialRange() });
       follower.setPaused(isPaused);
       const current = follower;
       const live = follow && running;

@@ -3,8 +3,8 @@ import { stripComposeTempPrefix } from '../../base/replicas.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
-import { createEntryTracker } from '../entries.ts';
-import { isLogSourceSelected, logSourceName, nameReplicas } from '../source-names.ts';
+import { createMultilineEntryTracker } from '../entries.ts';
+import { isLogSourceSelected, logSourceName, nameLogSourceReplicas } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';
 import { createReadThrottle, type InitialLogRange } from './follow.ts';
 import { createLogSourceReader, type LogSourceReader } from './following-track.ts';
@@ -99,7 +99,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
       if (reader === undefined) add(name, details);
       else if (touched === null || touched.has(details.container.id)) reader.update(details);
     }
-    if (named.length < readers.size) named = nameReplicas([...readers.values()].map(({ source }) => source));
+    if (named.length < readers.size) named = nameLogSourceReplicas([...readers.values()].map(({ source }) => source));
     start();
     changed();
   }
@@ -110,7 +110,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
   function add(name: string, details: ContainerDetails): void {
     const service = serviceWithHostSuffix(details.container) ?? name;
     const source: LogSource = { index: readers.size, container: name, service };
-    const common = { ...options, follow, tracker: createEntryTracker, throttle, changed };
+    const common = { ...options, follow, tracker: createMultilineEntryTracker, throttle, changed };
     const currentName = () => logSourceName(named[source.index] ?? source);
     const initialRange = () => initialRangeOf(name);
     readers.set(name, createLogSourceReader(source, details, { ...common, initialRange, name: currentName }));

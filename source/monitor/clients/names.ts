@@ -1,15 +1,15 @@
 import { networkInterfaces } from 'node:os';
 import { formatList } from '../../base/format.ts';
-import { findMemberByAddress, hostOf } from '../../base/members.ts';
+import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
 import { displayName } from '../../base/replicas.ts';
-import { withReplicaNames } from '../../engine/replicas.ts';
+import { assignReplicaNames } from '../../engine/replicas.ts';
 import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
 import type { Session } from '../../systems/kit/sessions.ts';
 import type { ProgramSocket } from './programs.ts';
 
 /** Maps IP addresses to container display names. */
 export function containersByAddress(containers: readonly ContainerDetails[]): ReadonlyMap<string, string> {
-  const all = withReplicaNames(containers).flatMap(({ container, networks }) =>
+  const all = assignReplicaNames(containers).flatMap(({ container, networks }) =>
     networks
       .flatMap(({ address, ipv6 }) => [address, ipv6].filter((ip) => ip != null))
       .map((ip) => ({ ip, name: displayName(container) })),
@@ -28,7 +28,7 @@ export function accessForPeer(
   peer: string,
   own: ReadonlySet<string>,
 ): MemberAccess | undefined {
-  const host = hostOf(peer);
+  const host = hostOfAddress(peer);
   const byPort = accessList.find(({ endpoint, postgres }) => {
     const listener = postgres?.endpoint ?? endpoint;
     if (listener === null || peer !== `${host}:${listener.port}`) return false;

@@ -1,12 +1,15 @@
 import type { Problem } from '../../base/errors.ts';
 import { type Container, isTunnel } from '../../base/topology.ts';
 import type { MemberAccess } from '../../engine/types.ts';
-import type { EngineView } from '../../stack/snapshot.ts';
+import type { EngineConnectionStatus } from '../../stack/snapshot.ts';
 
 /** Returns a problem if our own tunnel to a member is down, so that its errors are not blamed on the member; else null. */
 export type TunnelProblemCheck = (access: MemberAccess) => Problem | null;
 
-type GetState = () => { readonly view: EngineView | undefined; readonly containers: ReadonlyMap<string, Container> };
+type GetState = () => {
+  readonly view: EngineConnectionStatus | undefined;
+  readonly containers: ReadonlyMap<string, Container>;
+};
 
 export const createTunnelProblemCheck =
   (getState: GetState): TunnelProblemCheck =>

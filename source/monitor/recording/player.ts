@@ -1,7 +1,7 @@
 import { toProblem } from '../../base/errors.ts';
 import type { StackEvent } from '../../base/events.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
-import { type Incident, incidentsOf } from '../../stack/incidents.ts';
+import { deriveIncidents, type Incident } from '../../stack/incidents.ts';
 import { createStore } from '../store.ts';
 import { adjacentTime, countUntil, eventObservedAt, firstSnapshotTimeFrom, isSnapshotGap } from '../time-steps.ts';
 import type { MetricHistory, SnapshotHistory, StackView, TimeTravel } from '../types.ts';
@@ -160,14 +160,14 @@ function createPlayedLog(recorded: readonly StackEvent[]) {
       const count = countUntil(observedTimes, at, Number);
       if (count !== known) {
         if (count < known) incidents = [];
-        incidents = incidentsOf(recorded.slice(0, count), { after: incidents, from: count < known ? 0 : known });
+        incidents = deriveIncidents(recorded.slice(0, count), { after: incidents, from: count < known ? 0 : known });
         known = count;
         events = recorded.slice(Math.max(0, count - maxEvents), count);
       }
       return { events, incidents };
     },
     all(): Pick<StackView, 'events' | 'incidents'> {
-      allIncidents ??= incidentsOf(recorded);
+      allIncidents ??= deriveIncidents(recorded);
       return { events: recorded, incidents: allIncidents };
     },
   };

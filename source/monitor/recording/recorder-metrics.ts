@@ -1,4 +1,4 @@
-import { bucketMs } from '../history-view.ts';
+import { sparklinePointMs } from '../history-view.ts';
 import type { StackView } from '../types.ts';
 import { type MinuteMetrics, metricKeysOf, minuteMs } from './recording-metrics.ts';
 
@@ -13,14 +13,14 @@ export function createMetricsRecorder(emit: (minute: number, metrics: MinuteMetr
 
   function emitMinute({ history }: StackView, minute: number, until: number): void {
     const from = minute * minuteMs;
-    const count = Math.floor((Math.min(until, from + minuteMs) - from) / bucketMs);
-    const historyUntilEnd = history.until(from + count * bucketMs);
+    const count = Math.floor((Math.min(until, from + minuteMs) - from) / sparklinePointMs);
+    const historyUntilEnd = history.until(from + count * sparklinePointMs);
     const metrics: Record<string, readonly (number | null)[]> = {};
     for (const key of keys) {
       const points = historyUntilEnd.series(key).slice(-count);
       if (count === 0 || points.every((point) => point === null)) continue;
       const before = Array<null>(count - points.length).fill(null);
-      const after = Array<null>(minuteMs / bucketMs - count).fill(null);
+      const after = Array<null>(minuteMs / sparklinePointMs - count).fill(null);
       metrics[key] = [...before, ...points.map(rounded), ...after];
     }
     if (Object.keys(metrics).length > 0) emit(minute, metrics);

@@ -12,7 +12,7 @@ const [minTimestamp, maxTimestamp] = [1e12, 1e14];
  * set back, all times are shifted later by whole minutes so that they do not overlap earlier ones. The shift shrinks
  * again when the clock is corrected or the recording has a gap.
  */
-export function createRecordedClock(onClockSetBack: (from: number, to: number, laterMs: number) => void) {
+export function createPlaybackClock(onClockSetBack: (from: number, to: number, laterMs: number) => void) {
   let [before, last] = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY];
   let [shiftMs, shiftBefore] = [0, 0];
   return {

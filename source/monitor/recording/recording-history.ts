@@ -14,7 +14,7 @@ const windowsBySpan: Readonly<Record<GraphSpan, HistoryWindow>> = {
 /** Time slice for reading snapshots, and thus the longest that this can delay a key press. */
 const sliceMs = 15;
 
-export type RecordedHistory = {
+export type RecordedMetricHistory = {
   /**
    * Returns the metric history up to `at` (epoch ms). `onLoaded` is called when more detail has loaded for the requested
    * series. If it is omitted, all data is read synchronously, which can take seconds.
@@ -28,7 +28,7 @@ export type RecordedHistory = {
  * minutes are available immediately. Data that needs snapshots (per-second values for the ten-minute graph, or anything
  * in an older recording) is read on demand in short slices.
  */
-export function createRecordedHistory(recordedMetrics: RecordedMetrics): RecordedHistory {
+export function createRecordedMetricHistory(recordedMetrics: RecordedMetrics): RecordedMetricHistory {
   const { range } = recordedMetrics.past;
   const minutes = createMinuteMetricsCache(recordedMetrics);
   /** One identity object per metric. They are discarded when more data is loaded, which invalidates the cached graphs. */

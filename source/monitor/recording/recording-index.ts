@@ -1,7 +1,7 @@
 import type { StackEvent } from '../../base/events.ts';
 import { formatDuration, plural } from '../../base/format.ts';
 import type { RecordingMeta } from './recorder.ts';
-import { createRecordedClock } from './recording-clock.ts';
+import { createPlaybackClock } from './recording-clock.ts';
 import { decompressJson } from './recording-compression.ts';
 import { type CorruptRange, type RecordingFile, recordKinds } from './recording-file.ts';
 import { minuteMs } from './recording-metrics.ts';
@@ -42,7 +42,7 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
   /** Set after corruption: the deltas up to the next keyframe depend on unreadable data and are skipped. */
   let lost: Loss | null = null;
   let last = 0;
-  const clock = createRecordedClock((from, to, laterMs) => notes.push(describeClockSetBack(from, to, laterMs)));
+  const clock = createPlaybackClock((from, to, laterMs) => notes.push(describeClockSetBack(from, to, laterMs)));
 
   const endLoss = (until: string): void => {
     if (lost !== null) notes.push(describeCorruption(lost, last, until));

@@ -1,6 +1,6 @@
 import { assessSnapshot } from '../../stack/assess.ts';
 import type { Report } from '../../stack/report.ts';
-import { createHistory } from '../history.ts';
+import { createMetricHistory } from '../history.ts';
 import { forEachMetricRow, trackedMetrics } from '../tracked-metrics.ts';
 import type { RecordedSnapshots } from './recording-snapshots.ts';
 
@@ -39,7 +39,7 @@ export function* computePerSecondMetrics(
 ): Generator<void, MinuteMetrics> {
   const from = minute * minuteMs;
   const to = from + minuteMs;
-  const history = createHistory(intervalMs);
+  const history = createMetricHistory(intervalMs);
   const keys = new Set<string>();
   // Include a snapshot before the minute (a value covers the time since then) and one after, to end the last second.
   for (const snapshot of past.between(from - 2 * intervalMs, past.adjacentTime(to - 0.5, 1) ?? to)) {

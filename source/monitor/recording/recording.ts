@@ -1,12 +1,12 @@
 import { StackError } from '../../base/errors.ts';
 import type { EventCode, StackEvent } from '../../base/events.ts';
 import { isAnnouncement } from '../../stack/announced-actions.ts';
-import { type Incident, incidentsOf } from '../../stack/incidents.ts';
+import { deriveIncidents, type Incident } from '../../stack/incidents.ts';
 import type { SnapshotHistory } from '../types.ts';
 import type { RecordingMeta } from './recorder.ts';
 import { decompressJson } from './recording-compression.ts';
 import { openRecordingFile } from './recording-file.ts';
-import { createRecordedHistory, type RecordedHistory } from './recording-history.ts';
+import { createRecordedMetricHistory, type RecordedMetricHistory } from './recording-history.ts';
 import { indexRecording } from './recording-index.ts';
 import type { MinuteMetrics } from './recording-metrics.ts';
 import { createRecordedSnapshots } from './recording-snapshots.ts';
@@ -19,7 +19,7 @@ export type OpenedRecording = {
   readonly incidents: readonly Incident[];
   /** The raw reports of the drills that finished during the recording. */
   readonly drills: readonly unknown[];
-  readonly historyAt: RecordedHistory['at'];
+  readonly historyAt: RecordedMetricHistory['at'];
   /** User-facing notes about data that could not be read. */
   readonly notes: readonly string[];
   close(): void;
@@ -38,7 +38,7 @@ export function openRecording(path: string): OpenedRecording {
     throw new StackError('precondition.empty-recording', `${path} has no data: recording ended before the first poll`);
   }
   const past = createRecordedSnapshots(file, snapshots);
-  const history = createRecordedHistory({
+  const history = createRecordedMetricHistory({
     past,
     recorded(minute) {
       const place = metrics.get(minute);
@@ -52,7 +52,7 @@ export function openRecording(path: string): OpenedRecording {
     past,
     events,
     get incidents() {
-      incidents ??= incidentsOf(events);
+      incidents ??= deriveIncidents(events);
       return incidents;
     },
     drills,

@@ -1,7 +1,7 @@
 import type { Fact } from '../../base/events.ts';
 import type { ChangeEvent } from '../../stack/differences.ts';
 import type { EtcdReport } from '../../stack/report.ts';
-import { createDifference, eventFactFields, formatTransition, pairRowsByName } from '../kit/changes.ts';
+import { createChangeEvent, eventFactFields, formatTransition, pairRowsByName } from '../kit/changes.ts';
 import type { FactInterpretation } from '../system.ts';
 
 /** Lists changes of quorum, leader and alarms. */
@@ -9,8 +9,8 @@ export function diffEtcdReports(old: EtcdReport, now: EtcdReport): ChangeEvent[]
   const hasQuorum = (report: EtcdReport) => report.quorum.healthy >= report.quorum.needed;
   const isQuorumLost = (report: EtcdReport) => report.verdict === 'down' && !hasQuorum(report);
   const ratio = `${now.quorum.healthy}/${now.quorum.size}`;
-  const lost = createDifference('etcd.quorum-lost', 'bad', `quorum lost · ${ratio}`);
-  const restored = createDifference('etcd.quorum-restored', 'good', `quorum restored · ${ratio}`);
+  const lost = createChangeEvent('etcd.quorum-lost', 'bad', `quorum lost · ${ratio}`);
+  const restored = createChangeEvent('etcd.quorum-restored', 'good', `quorum restored · ${ratio}`);
   return [
     ...(!isQuorumLost(old) && isQuorumLost(now) ? [lost] : []),
     ...(isQuorumLost(old) && hasQuorum(now) ? [restored] : []),
@@ -18,10 +18,10 @@ export function diffEtcdReports(old: EtcdReport, now: EtcdReport): ChangeEvent[]
     ...pairRowsByName(old.members, now.members).flatMap(({ was, is: { name, alarms } }) => [
       ...alarms
         .filter((alarm) => !was.alarms.includes(alarm))
-        .map((alarm) => createDifference('etcd.alarm-raised', 'bad', `${name} raised the ${alarm} alarm`, name)),
+        .map((alarm) => createChangeEvent('etcd.alarm-raised', 'bad', `${name} raised the ${alarm} alarm`, name)),
       ...was.alarms
         .filter((alarm) => !alarms.includes(alarm))
-        .map((alarm) => createDifference('etcd.alarm-cleared', 'good', `${name} cleared the ${alarm} alarm`, name)),
+        .map((alarm) => createChangeEvent('etcd.alarm-cleared', 'good', `${name} cleared the ${alarm} alarm`, name)),
     ]),
   ];
 }
@@ -30,12 +30,12 @@ function leaderChanges(old: EtcdReport, { leader, term }: EtcdReport): ChangeEve
   const leaderFact = eventFactFields('etcd.leader', leader === null ? null : `${leader} term ${term ?? '?'}`);
   const terms = `term ${formatTransition(old.term, term)}`;
   if (leader !== old.leader) {
-    if (leader === null) return [{ ...createDifference('etcd.leader-lost', 'bad', 'no leader'), ...leaderFact }];
+    if (leader === null) return [{ ...createChangeEvent('etcd.leader-lost', 'bad', 'no leader'), ...leaderFact }];
     const text = `${leader} is now leader · ${terms}`;
-    return [{ ...createDifference('etcd.leader-changed', 'info', text, leader), ...leaderFact }];
+    return [{ ...createChangeEvent('etcd.leader-changed', 'info', text, leader), ...leaderFact }];
   }
   if (term === null || old.term === null || term <= old.term) return [];
-  const election = createDifference('etcd.term-changed', 'info', `new election · ${terms}`);
+  const election = createChangeEvent('etcd.term-changed', 'info', `new election · ${terms}`);
   return [leader === null ? election : { ...election, ...leaderFact }];
 }
 

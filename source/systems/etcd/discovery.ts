@@ -1,13 +1,13 @@
 import { optionValue } from '../find/command.ts';
 import {
-  absolutePathOrEmpty,
+  listIfAbsolutePath,
   type MemberConfig,
   parseYamlConfig,
   readFirstExisting,
   stringAtPath,
 } from '../find/config.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
-import { portOf } from '../find/ports.ts';
+import { parseAddressPort } from '../find/ports.ts';
 
 const isClientCertAuthFlag = (arg: string): boolean => /^--?client-cert-auth(=true)?$/.test(arg);
 
@@ -28,7 +28,7 @@ export const etcdDiscovery: DiscoveryRules = {
   readsEnvironment: true,
   readConfigFile: async ({ args, env }, read) =>
     parseYamlConfig(
-      await readFirstExisting(absolutePathOrEmpty(optionValue(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read),
+      await readFirstExisting(listIfAbsolutePath(optionValue(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read),
     ),
   names(config) {
     const advertised = (setting(config, 'advertise-client-urls') ?? '').split(',');
@@ -60,8 +60,8 @@ export const etcdDiscovery: DiscoveryRules = {
     const password = env.ETCD_ROOT_PASSWORD ?? joined ?? env.ETCDCTL_PASSWORD ?? null;
     const credentials = password === null ? noCredentials : { username: name || 'root', password };
     const tls = url.startsWith('https:');
-    const tlsPort = tls ? null : portOf(urls.find((text) => text.startsWith('https:')));
-    return { port: portOf(url), tls, ...(tlsPort === null ? {} : { tlsPort }), credentials };
+    const tlsPort = tls ? null : parseAddressPort(urls.find((text) => text.startsWith('https:')));
+    return { port: parseAddressPort(url), tls, ...(tlsPort === null ? {} : { tlsPort }), credentials };
   },
   // etcd requires no client certificate or password by default. ETCD_ROOT_PASSWORD is used by the Bitnami image.
   allowsUnauthenticated: ({ argv, env }) =>

@@ -7,7 +7,7 @@ import { splitEtcdClusters } from './clusters.ts';
 import { etcdDiscovery } from './discovery.ts';
 import type { EtcdFacts } from './doctor/examine.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
-import { assessEtcd, type QuorumState } from './rules.ts';
+import { assessEtcd, type EtcdQuorumState } from './rules.ts';
 
 /** In the order of their graphs. */
 const etcdMetrics: readonly RowMetric<EtcdRow>[] = [
@@ -19,7 +19,7 @@ const etcdMetrics: readonly RowMetric<EtcdRow>[] = [
 type Etcd = {
   probeResults: { etcd: EtcdProbeResult };
   report: EtcdReport;
-  shared: QuorumState;
+  shared: EtcdQuorumState;
   doctorFacts: EtcdFacts;
 };
 

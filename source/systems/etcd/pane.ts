@@ -6,11 +6,11 @@ import { span } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
+  type ListPeerReports,
   latencyColumn,
   memberNameColumn,
   memberTable,
   type PeerReport,
-  type PeerReports,
   type SystemPane,
 } from '../kit/pane.ts';
 
@@ -78,7 +78,7 @@ const columns: readonly Column<EtcdRow>[] = [
   latencyColumn(),
 ];
 
-export const etcdPeerReports: PeerReports = ({ etcd }, self) => {
+export const etcdPeerReports: ListPeerReports = ({ etcd }, self) => {
   const own = etcd?.find((row) => row.name === self)?.reading.value?.memberId;
   return (etcd ?? [])
     .filter((row) => row.name !== self && row.reading.value !== null)

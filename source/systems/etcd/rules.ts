@@ -1,13 +1,13 @@
 import { formatBytes, formatCount, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberReasons } from '../../base/member-reasons.ts';
+import { createReason, memberProblemReasons } from '../../base/member-reasons.ts';
 import { findMemberByAddress, maxOrNull, mostFrequent } from '../../base/members.ts';
 import {
+  addMemberAvailability,
+  commonRowFields,
   isKnownDown,
   isStartingOrPending,
-  type MemberWithPresence,
-  rowReading,
-  withPresence,
+  type MemberWithAvailability,
 } from '../../base/presence.ts';
 import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../../base/probe-results.ts';
 import { majorityOf, spareVotes } from '../../base/tolerance.ts';
@@ -15,7 +15,7 @@ import type { EtcdReport, EtcdRow, Reason, ReasonCode } from '../../stack/report
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 
 type EtcdMember = ProbedMember<EtcdProbeResult>;
-type EtcdNode = MemberWithPresence<EtcdMember>;
+type EtcdNode = MemberWithAvailability<EtcdMember>;
 type MemberList = readonly EtcdPeer[] | null;
 
 /** A follower that lags by more entries needs a full snapshot (etcd DefaultSnapshotCatchUpEntries). */
@@ -26,9 +26,9 @@ const wholeClusterId = '0';
 /** Returns etcd's report and the reasons for its verdict; null if the stack has no etcd. */
 export function assessEtcd(
   snapshot: Snapshot,
-): { report: EtcdReport; quorum: QuorumState; reasons: readonly Reason[] } | null {
+): { report: EtcdReport; quorum: EtcdQuorumState; reasons: readonly Reason[] } | null {
   if (snapshot.etcd === null || snapshot.etcd.length === 0) return null;
-  const nodes = withPresence(snapshot.etcd, snapshot);
+  const nodes = addMemberAvailability(snapshot.etcd, snapshot);
   const peers = latestMemberList(nodes);
   const voters = nodes.filter((node) => isVoter(node, peers));
   const unknownVoters = (peers ?? []).filter((peer) => !peer.learner && findMemberForEtcdPeer(peer, nodes) === null);
@@ -114,7 +114,7 @@ function nameOf(id: string, nodes: readonly EtcdNode[], peers: MemberList): stri
 }
 
 /** `refuses`: there is a quorum, but an alarm makes etcd reject writes. */
-export type QuorumState = 'held' | 'refuses' | 'lost' | 'leaderless' | 'unknown';
+export type EtcdQuorumState = 'held' | 'refuses' | 'lost' | 'leaderless' | 'unknown';
 
 /**
  * Returns the cluster's alarms according to the responding members. Alarms are replicated through Raft, and one raised
@@ -147,7 +147,7 @@ function alarmReason({ memberId, alarm }: EtcdAlarm, nodes: readonly EtcdNode[],
  * Reports `lost` only when certain: too many voters are down, or the responding ones have no leader. A member that we
  * cannot reach may still vote, and a follower learns within an election timeout that the leader has lost its majority.
  */
-function quorumState(voters: readonly EtcdNode[], size: number, needed: number, hasLeader: boolean): QuorumState {
+function quorumState(voters: readonly EtcdNode[], size: number, needed: number, hasLeader: boolean): EtcdQuorumState {
   const out = voters.filter(isKnownDown).length;
   const answering = voters.filter((node) => node.presence === 'current').length;
   if (size - out < needed) return 'lost';
@@ -156,7 +156,7 @@ function quorumState(voters: readonly EtcdNode[], size: number, needed: number, 
   return answering < needed ? 'lost' : 'leaderless';
 }
 
-function quorumReasons(state: QuorumState, voters: readonly EtcdNode[], size: number, needed: number): Reason[] {
+function quorumReasons(state: EtcdQuorumState, voters: readonly EtcdNode[], size: number, needed: number): Reason[] {
   if (state === 'held') return [];
   const votes = `${voters.filter((node) => node.presence === 'current').length} of ${plural(size, 'voter')} responding`;
   if (state === 'leaderless') return [createReason('etcd.no-leader', 'down', null, `etcd has no leader: ${votes}`)];
@@ -166,9 +166,9 @@ function quorumReasons(state: QuorumState, voters: readonly EtcdNode[], size: nu
   return voters.every(isStartingOrPending) ? [] : [createReason('etcd.state-unknown', 'unknown', null, text)];
 }
 
-function nodeReasons(nodes: readonly EtcdNode[], leader: string | null, state: QuorumState, canLose: number) {
+function nodeReasons(nodes: readonly EtcdNode[], leader: string | null, state: EtcdQuorumState, canLose: number) {
   const isLearner = (node: EtcdNode) => node.reading.value?.learner === true;
-  return memberReasons(nodes, {
+  return memberProblemReasons(nodes, {
     system: 'etcd',
     role: (node) => (node.name === leader ? 'leader' : isLearner(node) ? 'learner' : null),
     isSystemUnknown: state === 'unknown',
@@ -226,7 +226,7 @@ function rows(
     const last = node.reading.value;
     const peer = peers?.find((entry) => findMemberForEtcdPeer(entry, [node]) !== null);
     return {
-      ...rowReading(node, now),
+      ...commonRowFields(node, now),
       leader: node.name === leader,
       learner: last?.learner ?? peer?.learner ?? false,
       version: last?.version ?? null,

@@ -10,7 +10,7 @@ const loopback = /^(localhost|127\..*|::1|0\.0\.0\.0|::)$/;
 export const isLoopback = (alias: string): boolean => loopback.test(alias);
 
 /** Lists every name and address that others may use for a member. `machine` holds the addresses of the engine's host. */
-export function memberAliasesOf(
+export function collectMemberAliases(
   system: SystemName,
   { container, hostname, networks, ports }: ContainerDetails,
   config: MemberConfig,

@@ -1,5 +1,5 @@
 import type { ContainerRole } from '../../base/topology.ts';
-import { isOneOff } from '../../engine/replicas.ts';
+import { isOneOffContainer } from '../../engine/replicas.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { recogniseContainerRole } from './recognise.ts';
 
@@ -14,7 +14,7 @@ const shippedProject = 'paws';
 
 /** Chooses the stack to monitor: the requested project, or else the group of containers with the most members. */
 export function chooseStack(all: readonly ContainerDetails[], project: string | null): ContainerGroup {
-  const groups = groupsOf(all.filter(({ labels }) => !isOneOff(labels)));
+  const groups = groupsOf(all.filter(({ labels }) => !isOneOffContainer(labels)));
   if (project !== null) return groups.find(({ name }) => name === project) ?? { name: project, containers: [] };
   const rank = (group: ContainerGroup) => (group.name === shippedProject ? 0 : 1);
   const [best] = groups

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
 import { readProcessEnvironment } from '../../engine/processes.ts';
-import type { Certificate, ContainerDetails, Engine } from '../../engine/types.ts';
+import type { ClientCertificate, ContainerDetails, Engine } from '../../engine/types.ts';
 import { extractCommands, withoutScriptExtension } from './command.ts';
 import type { CertificateFiles, DiscoveryRules } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
@@ -16,14 +16,14 @@ export type MemberConfig = {
   /** The parsed configuration file: a tree for YAML, directive → value for line formats; null if none could be read. */
   readonly file: Readonly<Record<string, unknown>> | null;
   /** Certificates from the member's configuration that we can present as client certificates. */
-  readonly certificates?: Readonly<Partial<Record<'own' | 'postgres', Certificate>>>;
+  readonly certificates?: Readonly<Partial<Record<'own' | 'postgres', ClientCertificate>>>;
   readonly servers?: ServerTrust;
   /** The listening ports in the container; absent if the configuration specifies the port. */
   readonly listening?: readonly number[];
 };
 
 /** Reads a text file from the container; null if it does not exist. */
-export type ReadFile = {
+export type ReadContainerFile = {
   (path: string): Promise<string | null>;
   /** Lists the names in a directory; empty if it does not exist. */
   list?(path: string): Promise<readonly string[]>;
@@ -65,7 +65,7 @@ export const fallbackOnStackError =
 async function load(engine: Engine, details: ContainerDetails, discovery: DiscoveryRules): Promise<MemberConfig> {
   const launchText = JSON.stringify([details.argv, details.env, details.processes]);
   // A file on tmpfs, such as one generated at startup, can only be read from inside the container.
-  const read: ReadFile = async (path) =>
+  const read: ReadContainerFile = async (path) =>
     (await engine.readFile(details.container.id, path).catch(nullIfRejected)) ??
     (details.pid !== null && (launchText.includes(path) || launchText.includes(`"${posix.dirname(path)}"`))
       ? runInside(engine, details.container.id, ['cat', path]).catch(nullIfRejected)
@@ -103,7 +103,7 @@ async function load(engine: Engine, details: ContainerDetails, discovery: Discov
 async function certificateIn(
   portKind: 'own' | 'postgres',
   files: CertificateFiles | null,
-  read: ReadFile,
+  read: ReadContainerFile,
 ): Promise<MemberConfig['certificates']> {
   const cert = files?.cert ?? null;
   if (cert === null) return {};
@@ -117,7 +117,7 @@ async function configFrom(
   given: Readonly<Record<string, string>>,
   details: ContainerDetails,
   discovery: DiscoveryRules,
-  read: ReadFile,
+  read: ReadContainerFile,
 ): Promise<MemberConfig> {
   const env: Record<string, string> = { ...given };
   for (const [name, path] of Object.entries(given)) {
@@ -161,7 +161,7 @@ function argsOf(discovery: DiscoveryRules, { argv, env, processes = [] }: Launch
 }
 
 /** Expands `$(cat /run/secrets/password)` in a script argument, as the shell would. */
-async function expandSecretFile(arg: string, read: ReadFile): Promise<string> {
+async function expandSecretFile(arg: string, read: ReadContainerFile): Promise<string> {
   const [whole, path] = /\$\(\s*(?:cat\s|<)\s*(\/[^\s)]+)\s*\)/.exec(arg) ?? [];
   const text = path === undefined ? null : await read(path);
   return whole === undefined || text === null ? arg : arg.replace(whole, () => text.trimEnd());
@@ -178,11 +178,11 @@ function nullIfRejected(error: unknown): null {
   throw error;
 }
 
-export const absolutePathOrEmpty = (arg: string | null | undefined): readonly string[] =>
+export const listIfAbsolutePath = (arg: string | null | undefined): readonly string[] =>
   arg?.startsWith('/') ? [arg] : [];
 
 /** Returns the content of the first file that exists; null if none does. */
-export async function readFirstExisting(paths: readonly string[], read: ReadFile): Promise<string | null> {
+export async function readFirstExisting(paths: readonly string[], read: ReadContainerFile): Promise<string | null> {
   for (const path of paths) {
     const text = await read(path);
     if (text !== null) return text;
@@ -191,7 +191,7 @@ export async function readFirstExisting(paths: readonly string[], read: ReadFile
 }
 
 export const parseYamlConfig = async (text: string | null): Promise<MemberConfig['file']> =>
-  text === null ? null : (await import('../../engine/yaml.ts')).parseYaml(text);
+  text === null ? null : (await import('../../engine/yaml.ts')).parseYamlMapping(text);
 
 /** Returns the string at a key path in a tree; null if there is none. Numbers and booleans are converted to strings. */
 export const stringAtPath = (tree: MemberConfig['file'], ...path: readonly string[]): string | null =>

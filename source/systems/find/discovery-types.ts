@@ -2,7 +2,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { ConfiguredSettings } from '../../engine/project-file.ts';
 import type { ContainerDetails, Credentials, MemberAccess } from '../../engine/types.ts';
 import type { ProgramCommand } from './command.ts';
-import type { MemberConfig, ReadFile } from './config.ts';
+import type { MemberConfig, ReadContainerFile } from './config.ts';
 
 /** Describes how to recognise a system's members among containers, and how to connect to them. */
 export type DiscoveryRules = {
@@ -18,7 +18,7 @@ export type DiscoveryRules = {
   /** The system is also configured by environment variables, which an entrypoint may add to those of the container. */
   readonly readsEnvironment?: true;
   /** Finds and parses the configuration file; null if there is none or it is not needed (each read costs about 45 ms). */
-  readConfigFile(given: Omit<MemberConfig, 'file'>, read: ReadFile): Promise<MemberConfig['file']>;
+  readConfigFile(given: Omit<MemberConfig, 'file'>, read: ReadContainerFile): Promise<MemberConfig['file']>;
   /** Returns the member's names within its cluster, and the host names that it advertises. */
   names(config: MemberConfig): readonly (string | null)[];
   /** Returns the configured cluster name, and the addresses of the servers that store the cluster's state. */
@@ -29,8 +29,8 @@ export type DiscoveryRules = {
   /** The server certificates of the member's own port and of its PostgreSQL; null if TLS is off on that port. */
   serverFiles?(
     config: MemberConfig,
-    read: ReadFile,
-  ): Promise<Readonly<Partial<Record<'own' | 'postgres', ServerFiles | null>>>>;
+    read: ReadContainerFile,
+  ): Promise<Readonly<Partial<Record<'own' | 'postgres', ServerTlsFiles | null>>>>;
   /** The member's own port speaks the PostgreSQL protocol, in which TLS is negotiated. */
   readonly speaksPostgres?: true;
   /** Returns the port and credentials for querying the member; null if it has no monitoring endpoint. */
@@ -49,7 +49,7 @@ export type DiscoveryRules = {
 export type CertificateFiles = { readonly cert: string | null; readonly key: string | null };
 
 /** Paths in the container. */
-export type ServerFiles = {
+export type ServerTlsFiles = {
   /** The certificate that the server presents. */
   readonly cert: string | null;
   /** The CA with which the server verifies its clients. It may have signed the server's certificate too. */

@@ -1,4 +1,4 @@
-import { findMemberByAddress, hostOf } from '../../base/members.ts';
+import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
 import { createReplicaNamer, displayName } from '../../base/replicas.ts';
 import {
   type Container,
@@ -14,10 +14,10 @@ import type { ContainerDetails, DiscoveredStack, Engine, MemberAccess } from '..
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import {
+  collectMemberAliases,
   createSharedNetworkResolver,
   disambiguateAliases,
   type MemberNetworkPlacement,
-  memberAliasesOf,
   type NetworkedContainer,
 } from './aliases.ts';
 import { type ContainerGroup, chooseStack } from './choose-stack.ts';
@@ -29,7 +29,7 @@ import { resolveListenConfig } from './listen-config.ts';
 import { resolveMemberTlsPolicies } from './member-policies.ts';
 import { applyListenOverrides, listenOverridesOf, serviceConfigOf } from './project-config.ts';
 import { colocatedSystems } from './recognise.ts';
-import { fallbackServerTrust, withoutExposedPasswords } from './server-trust.ts';
+import { fallbackServerTrust, withholdPasswordsIfUnverified } from './server-trust.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
 
 /** The services that should exist, so that absent ones can be shown as missing. The caller keeps it between calls. */
@@ -80,7 +80,7 @@ export async function discoverTopology(
     }),
   );
   const access = (await inheritCredentials(engine, found)).map((entry) =>
-    unreadRemote.has(memberKey(entry.member)) ? withoutExposedPasswords(entry) : entry,
+    unreadRemote.has(memberKey(entry.member)) ? withholdPasswordsIfUnverified(entry) : entry,
   );
   const missing = missingFrom(group, expectedServices);
   const members = [...found.map(({ access }) => access.member), ...missing.members].sort(bySystemAndName);
@@ -144,7 +144,7 @@ async function resolveAccess(
   const postgres = own === undefined ? undefined : applyListenOverrides(own, overrides.postgres);
   const { machine, local } = engine.hosts?.of(details.container.id) ?? engine;
   const hostAddresses = [machine.name, 'host.docker.internal', ...machine.addresses];
-  const aliases = memberAliasesOf(system, details, config, hostAddresses);
+  const aliases = collectMemberAliases(system, details, config, hostAddresses);
   const hasTls = Boolean(listenConfig?.tls);
   const policies = await resolveMemberTlsPolicies({
     discovery,
@@ -153,7 +153,7 @@ async function resolveAccess(
     hasTls,
     servers: config === fallback ? await fallbackServerTrust(discovery, fallback) : config.servers,
     // A published port or a tunnel is not the address that the certificate was issued for.
-    hostNames: [...new Set([...aliases.map(hostOf), 'localhost', '127.0.0.1'])],
+    hostNames: [...new Set([...aliases.map(hostOfAddress), 'localhost', '127.0.0.1'])],
   });
   const isSecured = usesTls(policies.own, hasTls);
   const port = (isSecured && settings?.port === undefined ? listenConfig?.tlsPort : undefined) ?? listenConfig?.port;

@@ -1,4 +1,4 @@
-import { tunnelTo } from '../../engine/tunnel.ts';
+import { ensureExecTunnel } from '../../engine/tunnel.ts';
 import type { ContainerDetails, Endpoint, Engine } from '../../engine/types.ts';
 
 /** Reaches a container's port through its published port, else its address, else a tunnel. Null if there is no route. */
@@ -42,5 +42,5 @@ async function addressEndpoint(
 
 async function tunnelled(engine: Engine, { container, pid }: ContainerDetails, port: number): Promise<Endpoint | null> {
   if (pid === null) return null;
-  return { via: 'exec', host: '127.0.0.1', port: await tunnelTo(engine, container.id, port) };
+  return { via: 'exec', host: '127.0.0.1', port: await ensureExecTunnel(engine, container.id, port) };
 }

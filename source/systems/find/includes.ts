@@ -1,11 +1,16 @@
 import { posix } from 'node:path';
-import type { ReadFile } from './config.ts';
+import type { ReadContainerFile } from './config.ts';
 
 /** PgBouncer's own limit (libusual, cfparser.c). */
 const maxDepth = 10;
 
 /** Replaces each line that matches `directive` with the file that its first group names. */
-export async function expandIncludes(text: string, directive: RegExp, read: ReadFile, depth = 0): Promise<string> {
+export async function expandIncludes(
+  text: string,
+  directive: RegExp,
+  read: ReadContainerFile,
+  depth = 0,
+): Promise<string> {
   const lines: string[] = [];
   for (const line of text.replace(/^\uFEFF/, '').split(/\r?\n/)) {
     const name = directive.exec(line)?.[1];
@@ -19,7 +24,7 @@ export async function expandIncludes(text: string, directive: RegExp, read: Read
  * Expands `include` in redis.conf or sentinel.conf. Since Redis 7, the name may have wildcards, whose files are loaded in
  * alphabetical order (redis.conf, "INCLUDES"). A relative path starts at a working directory that is not known here.
  */
-export const expandRedisIncludes = (text: string, read: ReadFile): Promise<string> =>
+export const expandRedisIncludes = (text: string, read: ReadContainerFile): Promise<string> =>
   expandIncludes(text, /^\s*include\s+["']?(\/.*?)["']?\s*$/i, async (path) => {
     const [folder, pattern] = [posix.dirname(path), posix.basename(path)];
     if (!/[*?]/.test(pattern)) return read(path);

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import { hostOf } from '../../base/members.ts';
+import { hostOfAddress } from '../../base/members.ts';
 import { compareByName, type SystemName as Name } from '../../base/topology.ts';
 import type { ConfiguredSettings, ConfiguredSystem, ProjectFile, SslSettings } from '../../engine/project-file.ts';
 import type { DiscoveredStack, Endpoint, MemberAccess } from '../../engine/types.ts';
@@ -41,7 +41,7 @@ const localhost = ['127.0.0.1', 'localhost', '::1'];
 
 /** Members on one host may refer to each other by any name of the loopback address. 127.0.0.2 counts as a separate host. */
 function loopbacksOf(aliases: readonly string[], isOneHost: boolean): readonly string[] {
-  const own = aliases.filter((alias) => isLoopback(alias) && alias === hostOf(alias));
+  const own = aliases.filter((alias) => isLoopback(alias) && alias === hostOfAddress(alias));
   return isOneHost || own.some((alias) => localhost.includes(alias)) ? [...own, ...localhost] : own;
 }
 

@@ -1,11 +1,11 @@
 import type { SystemName as Name } from '../../base/topology.ts';
-import type { Tls } from '../../engine/types.ts';
+import type { TlsSetting } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import type { MemberConfig } from './config.ts';
 import type { ListenConfig } from './discovery-types.ts';
 
-type ResolvedListenConfig = Omit<ListenConfig, 'port' | 'tls'> & { readonly port: number; readonly tls: Tls };
+type ResolvedListenConfig = Omit<ListenConfig, 'port' | 'tls'> & { readonly port: number; readonly tls: TlsSetting };
 
 /**
  * Determines the port on which a member is queried: the configured port, else the default port, else the only listening

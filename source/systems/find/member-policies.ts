@@ -3,7 +3,7 @@ import type { ConfiguredSettings, SslSettings } from '../../engine/project-file.
 import type { SslPolicy } from '../../engine/types.ts';
 import type { DiscoveryRules } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
-import { sslPolicyOf } from './ssl-policy.ts';
+import { resolveSslPolicy } from './ssl-policy.ts';
 
 type PolicyInput = {
   readonly discovery: DiscoveryRules;
@@ -24,7 +24,7 @@ export async function resolveMemberTlsPolicies(input: PolicyInput): Promise<Memb
   const { discovery, settings, defaults, hasTls, servers, hostNames } = input;
   const found = servers === 'unknown' ? { own: { ca: undefined }, postgres: { ca: undefined } } : servers;
   const forPostgres = (port: 'own' | 'postgres', layers: readonly (SslSettings | undefined)[]) =>
-    sslPolicyOf({
+    resolveSslPolicy({
       hasTls: found?.[port] !== undefined,
       ca: found?.[port]?.ca,
       settings: layers,
@@ -37,7 +37,7 @@ export async function resolveMemberTlsPolicies(input: PolicyInput): Promise<Memb
   async function forOwnPort(): Promise<SslPolicy | undefined> {
     // With `tls: false`, the sslmode of a Patroni member applies only to its PostgreSQL.
     const layers = discovery.postgres === undefined ? [settings, plaintext] : [plaintext, settings];
-    const policy = await sslPolicyOf({ hasTls, ca: found?.own?.ca, settings: layers, defaults, hostNames });
+    const policy = await resolveSslPolicy({ hasTls, ca: found?.own?.ca, settings: layers, defaults, hostNames });
     return policy && requiresTls(policy.mode) && !hasTls ? { ...policy, isTlsAssumed: true } : policy;
   }
   return {

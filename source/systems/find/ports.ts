@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 
 /** Returns the port of `host:port`, `[::]:port`, `http://host:port`, or of a bare number. */
-export function portOf(text: string | null | undefined): number | null {
+export function parseAddressPort(text: string | null | undefined): number | null {
   const match = /(?:^|:)(\d{1,5})(?:\/.*)?$/.exec((text ?? '').trim());
   return match === null ? null : Number(match[1]);
 }

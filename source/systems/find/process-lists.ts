@@ -1,4 +1,4 @@
-import type { ContainerDetails, Engine, Process } from '../../engine/types.ts';
+import type { ContainerDetails, ContainerProcess, Engine } from '../../engine/types.ts';
 import { fallbackOnStackError } from './config.ts';
 import { conclusiveContainerRole } from './recognise.ts';
 import { cachePerContainerStart } from './start-cache.ts';
@@ -7,7 +7,7 @@ import { cachePerContainerStart } from './start-cache.ts';
 const lateStartWindowMs = 120_000;
 export const processRecheckMs = 10_000;
 
-const processCache = cachePerContainerStart<readonly Process[], []>(
+const processCache = cachePerContainerStart<readonly ContainerProcess[], []>(
   async (engine, { container: { id, startedAt }, pid }) => (startedAt === null ? [] : engine.processes({ id, pid })),
   { settledAfterMs: lateStartWindowMs, rereadAfterMs: processRecheckMs - 1_000 },
 );
@@ -16,7 +16,7 @@ const processCache = cachePerContainerStart<readonly Process[], []>(
  * Adds the process list to containers whose command does not reveal whether they are members. Other projects are
  * skipped, because each container costs the engine a run of `ps`. A stopped container keeps its last process list.
  */
-export function withProcessLists(
+export function attachProcessLists(
   engine: Engine,
   all: readonly ContainerDetails[],
   monitoredProject: string | null,
@@ -35,7 +35,7 @@ export function withProcessLists(
 }
 
 /** Whether a member's process may still appear in one of the containers. */
-export const hasPendingMembers = (all: readonly ContainerDetails[]): boolean =>
+export const mayStillStartMembers = (all: readonly ContainerDetails[]): boolean =>
   all.some((details) => isUnidentified(details) && Date.now() - (details.container.startedAt ?? 0) < lateStartWindowMs);
 
 /** Whether the container is running but neither its command nor its processes identify it. */

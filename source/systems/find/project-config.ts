@@ -4,7 +4,7 @@ import { sanitizeLine } from '../../base/format.ts';
 import { didYouMeanSuffix } from '../../base/nearest.ts';
 import { type Member, systemLabel } from '../../base/topology.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { projectFileNames, startupEnvVars } from '../../engine/address.ts';
+import { projectFileNames, startupEnvVarNames } from '../../engine/address.ts';
 import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
 import type { ConfiguredService, ConfiguredSettings, ProjectFile } from '../../engine/project-file.ts';
 import type { ContainerDetails, Credentials, DiscoveredStack } from '../../engine/types.ts';
@@ -22,7 +22,7 @@ export const projectFileIn = (folder: string): string | null =>
   projectFileNames.map((name) => join(folder, name)).find(existsSync) ?? null;
 
 /** True for the shipped stack, whose directory is inside the installed package, and for containers not made by Compose. */
-export const usesCurrentFolder = ({ labels }: ContainerDetails): boolean =>
+export const usesProjectFileInCwd = ({ labels }: ContainerDetails): boolean =>
   isShippedStackContainer(labels) || labels[folderLabel] === undefined;
 
 /**
@@ -30,12 +30,12 @@ export const usesCurrentFolder = ({ labels }: ContainerDetails): boolean =>
  * `all`: every container of the engine. `folder`: the current directory, or null to read no file from it.
  * @throws StackError `usage`
  */
-export async function loadProjectConfig(
+export async function loadStackProjectFile(
   containers: readonly ContainerDetails[],
   all: readonly ContainerDetails[] = containers,
   folder: string | null = process.cwd(),
 ): Promise<ProjectFile | null> {
-  const hostsFile = process.env[startupEnvVars.hostsFile];
+  const hostsFile = process.env[startupEnvVarNames.hostsFile];
   // Compose files on other hosts can't be read from here.
   const paths = hostsFile === undefined ? projectFilesOf(containers, all, folder) : [hostsFile];
   if (paths.length === 0) return null;
@@ -60,7 +60,7 @@ function projectFilesOf(
   if (current === null || adjacent.some((path) => realpathSync(path) === realpathSync(current))) return adjacent;
   // The passwords, members and applications of one stack must not be used for another.
   const owner = all.find((details) => details.labels[folderLabel] === dirname(current) && isMember(details));
-  if (owner === undefined && containers.some(usesCurrentFolder)) return [...adjacent, current];
+  if (owner === undefined && containers.some(usesProjectFileInCwd)) return [...adjacent, current];
   const reason =
     owner === undefined
       ? `the monitored stack reads its project file from ${[...folders].join(', ')}`
@@ -79,8 +79,8 @@ export function serviceConfigOf(
   const { container, labels } = details;
   const applies =
     labels[folderLabel] === dirname(path) ||
-    path === process.env[startupEnvVars.hostsFile] ||
-    (usesCurrentFolder(details) && isInCurrentFolder);
+    path === process.env[startupEnvVarNames.hostsFile] ||
+    (usesProjectFileInCwd(details) && isInCurrentFolder);
   return applies ? (services[container.service ?? ''] ?? services[container.name]) : undefined;
 }
 
@@ -99,7 +99,7 @@ export function warnOfUnknownServices(
 }
 
 /** Labels containers with the system that the project file assigns to them. */
-export const withConfiguredLabels = (
+export const labelConfiguredMembers = (
   configured: ProjectFile,
   containers: readonly ContainerDetails[],
 ): readonly ContainerDetails[] =>
@@ -110,16 +110,16 @@ export const withConfiguredLabels = (
     return { ...details, labels: { ...details.labels, [systemLabel]: system } };
   });
 
-export async function listedMembersOf(file: ProjectFile): Promise<DiscoveredStack> {
+export async function discoverListedStack(file: ProjectFile): Promise<DiscoveredStack> {
   const found = await (await import('./listed-members.ts')).discoverListedMembers(file);
   if (file.systems.patroni === undefined || file.systems.patroni.settings.postgres?.port !== undefined) return found;
-  return (await import('../patroni/probes/postgres-ports.ts')).withPostgresPorts(found);
+  return (await import('../patroni/probes/postgres-ports.ts')).resolvePostgresPorts(found);
 }
 
 /** Adds the members listed by address. A listed member that was also discovered is queried through its container. */
-export async function withListedMembers(found: DiscoveredStack, configured: ProjectFile): Promise<DiscoveredStack> {
+export async function addListedMembers(found: DiscoveredStack, configured: ProjectFile): Promise<DiscoveredStack> {
   if (Object.keys(configured.systems).length === 0) return found;
-  const { access, rediscoverAfterMs } = await listedMembersOf(configured);
+  const { access, rediscoverAfterMs } = await discoverListedStack(configured);
   const isKnown = ({ system, name }: Member) =>
     found.topology.members.some((member) => member.system === system && member.name === name);
   const others = access.filter(({ member }) => !isKnown(member));

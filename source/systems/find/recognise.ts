@@ -1,5 +1,5 @@
 import { type ContainerRole, type SystemName as Name, systemLabel } from '../../base/topology.ts';
-import type { ContainerDetails, Process } from '../../engine/types.ts';
+import type { ContainerDetails, ContainerProcess } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
@@ -11,7 +11,7 @@ import { isRecentlyStarted } from './start-cache.ts';
 type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'labels' | 'ports'> & {
   readonly container: Pick<ContainerDetails['container'], 'image'> &
     Partial<Pick<ContainerDetails['container'], 'project' | 'startedAt'>>;
-  readonly processes?: readonly Process[];
+  readonly processes?: readonly ContainerProcess[];
 };
 
 /** Identifies a container's system by its program, image, environment or ports, never by its name. Null if none. */
@@ -47,7 +47,8 @@ export function conclusiveContainerRole(details: Recognisable): ContainerRole | 
   return mainOf(systemsRunBy(processCommands(processes)));
 }
 
-const processCommands = (processes: readonly Process[]) => processes.flatMap(({ argv }) => extractCommands(argv, {}));
+const processCommands = (processes: readonly ContainerProcess[]) =>
+  processes.flatMap(({ argv }) => extractCommands(argv, {}));
 
 const systemsRunBy = (commands: readonly ProgramCommand[]): readonly Name[] =>
   commands.flatMap((command) => systemOfCommand(withoutScriptExtension(command)) ?? []);

@@ -1,17 +1,17 @@
 import type { X509Certificate } from 'node:crypto';
-import { isVerifying } from '../../base/ssl-modes.ts';
+import { verifiesCertificate } from '../../base/ssl-modes.ts';
 import { isTunnel } from '../../base/topology.ts';
 import type { MemberAccess } from '../../engine/types.ts';
-import type { MemberConfig, ReadFile } from './config.ts';
-import type { DiscoveryRules, ServerFiles } from './discovery-types.ts';
+import type { MemberConfig, ReadContainerFile } from './config.ts';
+import type { DiscoveryRules, ServerTlsFiles } from './discovery-types.ts';
 import { parseCertificates } from './ssl-policy.ts';
 
 /** The ports on which a member's configuration enables TLS, each with the CAs that verify the server, if any. */
 export type ServerTrust = Readonly<Partial<Record<'own' | 'postgres', { readonly ca: readonly string[] | undefined }>>>;
 
 export async function readServerTrust(
-  { own, postgres }: Readonly<Partial<Record<'own' | 'postgres', ServerFiles | null>>>,
-  read: ReadFile,
+  { own, postgres }: Readonly<Partial<Record<'own' | 'postgres', ServerTlsFiles | null>>>,
+  read: ReadContainerFile,
 ): Promise<ServerTrust> {
   return {
     ...(own ? { own: { ca: await readServerCa(own, read) } } : {}),
@@ -22,17 +22,17 @@ export async function readServerTrust(
 /** Fallback while a member's files are unreadable: if its command or environment names a CA, no server is trusted. */
 export async function fallbackServerTrust(rules: DiscoveryRules, config: MemberConfig): Promise<ServerTrust> {
   const { own, postgres } = (await rules.serverFiles?.(config, async () => null)) ?? {};
-  const trust = ({ clientCa, serverCa }: ServerFiles) => ({ ca: (serverCa ?? clientCa) === null ? undefined : [] });
+  const trust = ({ clientCa, serverCa }: ServerTlsFiles) => ({ ca: (serverCa ?? clientCa) === null ? undefined : [] });
   return { ...(own ? { own: trust(own) } : {}), ...(postgres ? { postgres: trust(postgres) } : {}) };
 }
 
 /** Withholds the passwords of a remote member whose files could not be read, since those files may require a CA check. */
-export function withoutExposedPasswords(access: MemberAccess): MemberAccess {
+export function withholdPasswordsIfUnverified(access: MemberAccess): MemberAccess {
   function protect<Port extends Pick<MemberAccess, 'endpoint' | 'credentials'>>(port: Port): Port {
     if (port.endpoint === null || isTunnel(port.endpoint.via)) return port;
     const { mode, ca } = port.endpoint.ssl ?? {};
     // The files cannot override a verifying mode, or a mode with which the user has turned verification off.
-    const isDecided = isVerifying(mode) || (mode !== undefined && mode !== 'require' && ca === undefined);
+    const isDecided = verifiesCertificate(mode) || (mode !== undefined && mode !== 'require' && ca === undefined);
     return isDecided ? port : { ...port, credentials: { ...port.credentials, password: null } };
   }
   return { ...protect(access), postgres: access.postgres && protect(access.postgres) };
@@ -45,7 +45,7 @@ export function withoutExposedPasswords(access: MemberAccess): MemberAccess {
  * which may differ from its own issuer. That CA is therefore only used if it issued the certificate in the member's
  * files. The files come through the engine, so the peer on the member's port cannot influence whether it is verified.
  */
-async function readServerCa(files: ServerFiles, read: ReadFile): Promise<readonly string[] | undefined> {
+async function readServerCa(files: ServerTlsFiles, read: ReadContainerFile): Promise<readonly string[] | undefined> {
   const certificatesIn = async (path: string | null | undefined) =>
     path?.startsWith('/') ? parseCertificates((await read(path)) ?? '') : [];
   const declared = await certificatesIn(files.serverCa);

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { isVerifying, requiresTls, type SslMode, sslModeOf, sslVariables } from '../../base/ssl-modes.ts';
+import { parseSslMode, requiresTls, type SslMode, sslVariables, verifiesCertificate } from '../../base/ssl-modes.ts';
 import type { SslSettings } from '../../engine/project-file.ts';
 import type { Endpoint, MemberAccess, SslPolicy } from '../../engine/types.ts';
 
@@ -29,7 +29,10 @@ export type PortTlsConfig = {
  * Decides how a port is secured: flags override the project file, which overrides libpq's variables, which override the
  * member's own CA. undefined: nothing is configured. @throws StackError `usage`
  */
-export async function sslPolicyOf(listener: PortTlsConfig, env: Env = process.env): Promise<SslPolicy | undefined> {
+export async function resolveSslPolicy(
+  listener: PortTlsConfig,
+  env: Env = process.env,
+): Promise<SslPolicy | undefined> {
   const { hasTls, settings, defaults, usesLibpqDefaults = false, hostNames } = listener;
   const flags = settingsFrom(env[sslVariables.mode], env[sslVariables.rootCert], '--sslmode');
   const libpq = usesLibpqDefaults ? settingsFrom(env.PGSSLMODE, env.PGSSLROOTCERT, 'PGSSLMODE') : {};
@@ -43,7 +46,7 @@ export async function sslPolicyOf(listener: PortTlsConfig, env: Env = process.en
   const ca = rootCert === undefined ? found : [await readRootCert(rootCert)];
   if (ca === undefined) {
     if (chosen === undefined) return undefined;
-    if (!isVerifying(chosen)) return { mode: chosen, hostNames };
+    if (!verifiesCertificate(chosen)) return { mode: chosen, hostNames };
     const home = join(homedir(), '.postgresql', 'root.crt');
     return { mode: chosen, ca: usesLibpqDefaults && existsSync(home) ? [await readRootCert(home)] : [], hostNames };
   }
@@ -61,7 +64,7 @@ function modeWithCa(mode: SslMode, rootCert: string | undefined, chosen: SslMode
 }
 
 const settingsFrom = (mode: string | undefined, rootCert: string | undefined, name: string): SslSettings => ({
-  ...(mode ? { sslmode: sslModeOf(mode, name) } : {}),
+  ...(mode ? { sslmode: parseSslMode(mode, name) } : {}),
   ...(rootCert ? { sslrootcert: rootCert } : {}),
 });
 
@@ -103,7 +106,8 @@ export function withProxySslPolicy(
 ): Endpoint | null {
   const policies = servers.flatMap(({ postgres }) => (postgres?.endpoint ? [postgres.endpoint.ssl] : []));
   const known = policies.filter((policy) => policy !== undefined);
-  const weakest = known.find(({ ca }) => ca === undefined) ?? known.find(({ mode }) => !isVerifying(mode)) ?? known[0];
+  const weakest =
+    known.find(({ ca }) => ca === undefined) ?? known.find(({ mode }) => !verifiesCertificate(mode)) ?? known[0];
   if (weakest === undefined || known.length < policies.length) return endpoint;
   const hostNames = [...known, proxy.endpoint?.ssl].flatMap((policy) => policy?.hostNames ?? []);
   return withSslPolicy(endpoint, {

@@ -6,7 +6,7 @@ import {
   needsComposeToResolve,
   parseComposeFile,
 } from '../../engine/compose/compose-file.ts';
-import { type ComposeFiles, composeFilesFromLabels, readComposeFiles } from '../../engine/compose/compose-files.ts';
+import { type ComposeFilePaths, composeFilesFromLabels, readComposeFiles } from '../../engine/compose/compose-files.ts';
 import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
 import type { ContainerDetails, DiscoveredStack, Engine } from '../../engine/types.ts';
@@ -14,22 +14,22 @@ import { chooseStack } from './choose-stack.ts';
 import { fallbackOnStackError } from './config.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { discoverTopology, type ExpectedServices } from './discovery.ts';
-import { hasPendingMembers, processRecheckMs, withProcessLists } from './process-lists.ts';
+import { attachProcessLists, mayStillStartMembers, processRecheckMs } from './process-lists.ts';
 import {
-  listedMembersOf,
-  loadProjectConfig,
+  addListedMembers,
+  discoverListedStack,
+  labelConfiguredMembers,
+  loadStackProjectFile,
   warnOfUnknownServices,
-  withConfiguredLabels,
-  withListedMembers,
 } from './project-config.ts';
 import { recogniseContainerRole } from './recognise.ts';
-import { withRegisteredMembers } from './registered-members.ts';
+import { labelRegisteredMembers } from './registered-members.ts';
 
 type StackDiscoveryOptions = {
   readonly project: string | null;
   /** Do not wait for files that only Compose can parse; request another discovery instead. */
   readonly skipSlowCompose?: boolean;
-  /** Replaces the current directory, as in `loadProjectConfig`. */
+  /** Replaces the current directory, as in `loadStackProjectFile`. */
   readonly folder?: string | null;
 };
 
@@ -39,14 +39,14 @@ export async function runStackDiscovery(
   listed: readonly ContainerDetails[],
   { project: wanted, skipSlowCompose = false, folder }: StackDiscoveryOptions,
 ): Promise<DiscoveredStack> {
-  if (engine.membersFile !== undefined) return listedMembersOf(engine.membersFile);
-  const inspected = await withProcessLists(engine, listed, wanted);
+  if (engine.membersFile !== undefined) return discoverListedStack(engine.membersFile);
+  const inspected = await attachProcessLists(engine, listed, wanted);
   const chosen = chooseStack(inspected, wanted);
   const monitored = chosen.containers.map((entry) => entry.details);
   // If no stack was recognised, a project file may still define one.
   const candidates = monitored.length > 0 || wanted !== null ? monitored : inspected;
-  const projectFile = await loadProjectConfig(candidates, inspected, folder);
-  const details = projectFile === null ? inspected : withConfiguredLabels(projectFile, inspected);
+  const projectFile = await loadStackProjectFile(candidates, inspected, folder);
+  const details = projectFile === null ? inspected : labelConfiguredMembers(projectFile, inspected);
   // Labels from the project file must not change which stack is chosen.
   const project = projectFile === null || chosen.name === '' ? wanted : chosen.name;
   const { containers } = projectFile === null ? chosen : chooseStack(details, project);
@@ -61,11 +61,11 @@ export async function runStackDiscovery(
   const expectedServices = known ? expectedServicesFrom(known, own, projectFile) : null;
   const options = { project, projectFile, expectedServices };
   const discovered = await discoverTopology(engine, details, options);
-  const labeled = await withRegisteredMembers(own, discovered.access);
+  const labeled = await labelRegisteredMembers(own, discovered.access);
   const found = labeled === null ? discovered : await discoverTopology(engine, labeled, options);
-  const rediscoverAfterMs = isComposePending ? composeRetryMs : hasPendingMembers(own) ? processRecheckMs : null;
+  const rediscoverAfterMs = isComposePending ? composeRetryMs : mayStillStartMembers(own) ? processRecheckMs : null;
   const shipped = own.some(({ labels }) => isShippedStackContainer(labels));
-  const all = projectFile === null ? found : await withListedMembers(found, projectFile);
+  const all = projectFile === null ? found : await addListedMembers(found, projectFile);
   const dashboard = shipped ? await findDashboardServer(engine, listed, all.topology.stack) : {};
   return {
     ...all,
@@ -114,7 +114,7 @@ async function loadComposeFor(containers: readonly ContainerDetails[]): Promise<
   return reading;
 }
 
-async function loadCompose(files: ComposeFiles, project: string | null): Promise<ComposeLoad> {
+async function loadCompose(files: ComposeFilePaths, project: string | null): Promise<ComposeLoad> {
   const unreadable = { known: null, parsed: Promise.resolve(null) };
   try {
     const { texts, defaults } = await readComposeFiles(files, process.env);
@@ -125,7 +125,7 @@ async function loadCompose(files: ComposeFiles, project: string | null): Promise
       return file === null ? unreadable : { known: { file, active }, parsed: Promise.resolve({ file, active }) };
     }
     const parsed = import('../../engine/compose/compose.ts')
-      .then(({ openComposeProject }) => openComposeProject({ project, composeFile: files, env: process.env }))
+      .then(({ loadComposeProject }) => loadComposeProject({ project, composeFile: files, env: process.env }))
       .then(({ file }) => ({ file, active }), fallbackOnStackError(null));
     const reading: ComposeLoad = { parsed };
     void parsed.then((known) => {

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { SystemOperations } from '../kit/actions/operations.ts';
-import { undoLeftoverChanges, waitUntilDisplayed, withRollback } from '../kit/actions/rollback.ts';
+import { undoLeftoverChanges, waitForPollToShow, withRollback } from '../kit/actions/rollback.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
 import { createActionPreview, refusedPreview } from '../kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../kit/types.ts';
@@ -10,11 +10,11 @@ import {
   createRestoreStateUndo,
   encodeAdminForm,
   formatServerName,
-  readServer,
+  readHaproxyServer,
   restoreAdminState,
   setAdminState,
 } from './admin-state.ts';
-import type { ServerName } from './drains.ts';
+import type { BackendServerName } from './drains.ts';
 import { type AdminState, adminStateOf, type HaproxyBackend, type HaproxyServer } from './parse-stats.ts';
 
 type AdminActionSpec = {
@@ -68,7 +68,10 @@ const nameOf = ({ route, server }: BackendServer): string => `${route.name}/${se
 const selectedServer = ({ targets: [target], input }: ActionContext, state: StackState): BackendServer | null =>
   backendServersOf(target ?? { member: null }, state).find((entry) => nameOf(entry) === input.trim()) ?? null;
 
-const serverNameOf = ({ route, server }: BackendServer): ServerName => ({ backend: route.name, server: server.name });
+const serverNameOf = ({ route, server }: BackendServer): BackendServerName => ({
+  backend: route.name,
+  server: server.name,
+});
 
 async function run(context: ActionRunContext, { action: state, result }: AdminActionSpec): Promise<string> {
   const { dependencies, targets, stackState } = context;
@@ -79,7 +82,7 @@ async function run(context: ActionRunContext, { action: state, result }: AdminAc
   // Re-enabling a server uses neither the journal nor its lock, so that nothing can block it.
   if (state !== 'ready') await undoLeftoverChanges(dependencies);
   const access = await findMemberAccess(dependencies, 'haproxy', member);
-  const before = await readServer(access, name);
+  const before = await readHaproxyServer(access, name);
   if (before === null) throw missing;
   const apply = () => setAdminState(access, name, before, state);
   const what = `${state === 'drain' ? 'drain' : 'maintenance'} of ${formatServerName(name)} on ${member}`;
@@ -87,7 +90,7 @@ async function run(context: ActionRunContext, { action: state, result }: AdminAc
   const after = await (state === 'ready'
     ? apply()
     : withRollback(dependencies, { what, steps, undo: (step) => restoreAdminState(access, step) }, apply));
-  await waitUntilDisplayed(context, (now) => adminStateOf(selectedServer(context, now)?.server ?? before) === state);
+  await waitForPollToShow(context, (now) => adminStateOf(selectedServer(context, now)?.server ?? before) === state);
   const isHidden = state === 'drain' && !after.status.startsWith('DRAIN');
   return `${formatServerName(name)} ${result}${isHidden ? '; HAProxy itself shows it as DOWN until it passes its health check' : ''}`;
 }

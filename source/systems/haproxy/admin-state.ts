@@ -2,30 +2,34 @@ import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { MemberAccess } from '../../engine/types.ts';
 import { undoIfStillRunning } from '../kit/actions/rollback.ts';
-import { createPersistentProbe, formatMemberLabel } from '../kit/connection.ts';
+import { createPersistentProbe, formatMemberWithAddress } from '../kit/connection.ts';
 import type { SystemUndo } from '../kit/types.ts';
-import type { ServerName } from './drains.ts';
+import type { BackendServerName } from './drains.ts';
 import { type AdminState, adminStateOf, type HaproxyServer, hidesAdminState } from './parse-stats.ts';
 import { isStatsPageReadOnlyError, openStatsPage, type StatsPageClient } from './stats-page.ts';
 
 const timeoutMs = 6_000;
 
-export const formatServerName = ({ backend, server }: ServerName): string => sanitizeLine(`${backend}/${server}`);
+export const formatServerName = ({ backend, server }: BackendServerName): string =>
+  sanitizeLine(`${backend}/${server}`);
 
-export const encodeAdminForm = ({ backend, server }: ServerName, action: string): string =>
+export const encodeAdminForm = ({ backend, server }: BackendServerName, action: string): string =>
   new URLSearchParams({ s: server, action, b: backend }).toString();
 
 /** Runs one request on a new connection, within a timeout. @throws StackError */
 async function withStatsPage<T>(access: MemberAccess, request: (page: StatsPageClient) => Promise<T>): Promise<T> {
   const { member, endpoint } = access;
-  const subject = formatMemberLabel(member.name, endpoint);
+  const subject = formatMemberWithAddress(member.name, endpoint);
   const open = () => openStatsPage(access);
   const probe = createPersistentProbe({ subject, endpoint, timeoutMs, open, query: request });
   return probe.query().finally(() => probe.close());
 }
 
 /** Reads a server's current state; null if HAProxy has no server of that name. @throws StackError */
-export async function readServer(access: MemberAccess, { backend, server }: ServerName): Promise<HaproxyServer | null> {
+export async function readHaproxyServer(
+  access: MemberAccess,
+  { backend, server }: BackendServerName,
+): Promise<HaproxyServer | null> {
   const { routes } = await withStatsPage(access, (page) => page.read());
   return routes.find(({ name }) => name === backend)?.servers.find(({ name }) => name === server) ?? null;
 }
@@ -40,18 +44,18 @@ export const adminActionsForState = (server: HaproxyServer, state: AdminState): 
 /** Sets the state and reads it back. A DOWN server hides `drain`, so HAProxy's reply is trusted. @throws StackError */
 export async function setAdminState(
   access: MemberAccess,
-  name: ServerName,
+  name: BackendServerName,
   before: HaproxyServer,
   state: AdminState,
 ): Promise<HaproxyServer> {
   for (const action of adminActionsForState(before, state)) {
     // Without a health check, nothing would mark the server as up again.
-    if (action === 'hdown' && (await readServer(access, name))?.check == null) continue;
+    if (action === 'hdown' && (await readHaproxyServer(access, name))?.check == null) continue;
     await withStatsPage(access, (page) => page.submit(encodeAdminForm(name, action)));
     if (action !== 'hdown')
       await withStatsPage(access, ({ drains }) => drains[action === 'drain' ? 'add' : 'delete'](name));
   }
-  const after = await readServer(access, name);
+  const after = await readHaproxyServer(access, name);
   if (after !== null && adminStateOf(after) === state) return after;
   const reported = sanitizeLine(after?.status ?? 'missing');
   const message = `${access.member.name} accepted "${state}" but reports ${formatServerName(name)} as ${reported}`;
@@ -60,7 +64,7 @@ export async function setAdminState(
 
 export const createRestoreStateUndo = (
   { member }: MemberAccess,
-  name: ServerName,
+  name: BackendServerName,
   state: AdminState,
   what: string,
 ): SystemUndo => ({
@@ -74,7 +78,7 @@ export const createRestoreStateUndo = (
 export async function restoreAdminState(access: MemberAccess, { data }: SystemUndo): Promise<string | null> {
   const name = { backend: String(data.backend), server: String(data.server) };
   const state = data.state === 'drain' || data.state === 'maint' ? data.state : 'ready';
-  const server = await readServer(access, name);
+  const server = await readHaproxyServer(access, name);
   if (server === null || (adminStateOf(server) === state && !hidesAdminState(server))) return null;
   try {
     await setAdminState(access, name, server, state);

@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
-import { type ReadFile, readFirstExisting } from '../find/config.ts';
-import type { ServerFiles } from '../find/discovery-types.ts';
+import { type ReadContainerFile, readFirstExisting } from '../find/config.ts';
+import type { ServerTlsFiles } from '../find/discovery-types.ts';
 import { maxTimeToMarkUpMs, roleSelectedByHealthCheck } from './health-checks.ts';
-import { type HaproxyListener, listenersOf } from './listeners.ts';
+import { type HaproxyListener, listenersLeadingTo } from './listeners.ts';
 import {
   directiveArguments,
   type HaproxyConfigLine,
@@ -22,7 +22,7 @@ export type StatsListenConfig = {
   readonly port: number;
   readonly tls: boolean;
   /** The `crt` and `ca-file` of the `bind` line; present only if it names a CA. */
-  readonly files?: ServerFiles;
+  readonly files?: ServerTlsFiles;
   /** The path of the stats page, such as `/haproxy?stats`. */
   readonly uri: string;
   readonly username: string | null;
@@ -45,7 +45,7 @@ export type BackendConfiguration = {
 };
 
 /** Parses `text`, which is all of HAProxy's configuration files, concatenated in load order. */
-export function parseHaproxy(text: string, env: HaproxyEnvironment): HaproxyConfiguration {
+export function parseHaproxyConfig(text: string, env: HaproxyEnvironment): HaproxyConfiguration {
   const sections = parseProxySections(text, env);
   const routes = sections.flatMap((section) => {
     const route = routeOf(section, sections);
@@ -63,7 +63,7 @@ function statsOf(sections: readonly HaproxySection[]): StatsListenConfig | null 
     ...sections.filter((section) => hasStats(section.lines) && isHttp(section)),
   ];
   for (const section of candidates) {
-    const [listener] = listenersOf(section, sections);
+    const [listener] = listenersLeadingTo(section, sections);
     if (listener !== undefined) return statsAt(section, listener);
   }
   return null;
@@ -95,7 +95,7 @@ function routeOf(section: HaproxySection, all: readonly HaproxySection[]): Backe
     role: roleSelectedByHealthCheck(section.lines),
     servers: Object.fromEntries(servers.map(({ name, address }) => [name, address])),
     markUpMs: Math.max(...servers.map(({ options }) => maxTimeToMarkUpMs(options))),
-    port: listenersOf(section, all)[0]?.port ?? null,
+    port: listenersLeadingTo(section, all)[0]?.port ?? null,
     ...(disabled.length === 0 ? {} : { disabled: disabled.map(({ name }) => name) }),
   };
 }
@@ -127,7 +127,7 @@ const defaultPaths = [
 ];
 
 /** Reads all configuration files that the command line names, in order; null if none can be read. */
-export async function readConfiguration(args: readonly string[], read: ReadFile): Promise<string | null> {
+export async function readHaproxyConfigText(args: readonly string[], read: ReadContainerFile): Promise<string | null> {
   const paths = pathsIn(args);
   if (paths.length === 0) return readFirstExisting(defaultPaths, read);
   const texts = (await Promise.all(paths.map((path) => readPath(path, read)))).flat().filter((text) => text !== null);
@@ -145,7 +145,7 @@ function pathsIn(args: readonly string[]): readonly string[] {
 }
 
 /** Reads a file or a directory. From a directory, HAProxy loads the non-hidden `.cfg` files in lexical order. */
-async function readPath(path: string, read: ReadFile): Promise<readonly (string | null)[]> {
+async function readPath(path: string, read: ReadContainerFile): Promise<readonly (string | null)[]> {
   // Reading a directory through the engine returns its first file, so only a listing distinguishes the two.
   const listed = path.endsWith('.cfg') ? [] : ((await read.list?.(path)) ?? []);
   const names = listed.filter((name) => /^[^.].*\.cfg$/.test(name)).toSorted();

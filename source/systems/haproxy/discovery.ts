@@ -7,8 +7,8 @@ export const haproxyDiscovery: DiscoveryRules = {
 
   async readConfigFile({ args, env }, read) {
     const configuration = await import('./configuration.ts');
-    const text = await configuration.readConfiguration(args, read);
-    return text === null ? null : configuration.parseHaproxy(text, env);
+    const text = await configuration.readHaproxyConfigText(args, read);
+    return text === null ? null : configuration.parseHaproxyConfig(text, env);
   },
   names: () => [],
   port: 8404,

@@ -6,7 +6,7 @@ import type { MemberAccess } from '../../engine/types.ts';
 import { systemErrorCodeOf } from '../kit/failures.ts';
 import { adminStateOf, type HaproxyServer, type HaproxyStatus, hidesAdminState } from './parse-stats.ts';
 
-export type ServerName = { readonly backend: string; readonly server: string };
+export type BackendServerName = { readonly backend: string; readonly server: string };
 
 /** The computed start time varies, because uptime is in whole seconds and requesting it takes time. */
 const startToleranceMs = 3_000;
@@ -20,7 +20,7 @@ export function openDrainTracker({ member, endpoint }: MemberAccess, readStartTi
   const proxy = member.container || `${endpoint?.host}:${endpoint?.port}`;
   // This cannot collide with a stack's directory, because no Compose project name begins with a dot.
   const folder = join(stackStateDir(process.env, '.haproxy-drains'), digestOf(proxy));
-  const keyOf = ({ backend, server }: ServerName): string => digestOf(`${backend}/${server}`);
+  const keyOf = ({ backend, server }: BackendServerName): string => digestOf(`${backend}/${server}`);
   const list = (): Promise<readonly string[]> =>
     readdir(folder).catch((error: unknown) => {
       if (['ENOENT', 'ENOTDIR', 'EACCES'].includes(systemErrorCodeOf(error))) return [];
@@ -29,10 +29,10 @@ export function openDrainTracker({ member, endpoint }: MemberAccess, readStartTi
   const remove = (file: string): Promise<void> => rm(join(folder, file), { force: true });
 
   return {
-    async add(name: ServerName): Promise<void> {
+    async add(name: BackendServerName): Promise<void> {
       await writePrivateFile(join(folder, `${keyOf(name)}-${await readStartTime()}`), '');
     },
-    async delete(name: ServerName): Promise<void> {
+    async delete(name: BackendServerName): Promise<void> {
       await Promise.all((await list()).filter((file) => file.startsWith(keyOf(name))).map(remove));
     },
     /** Marks the drained servers that are DOWN, and forgets drains that have visibly ended. */

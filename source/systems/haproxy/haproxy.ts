@@ -1,6 +1,6 @@
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { ChangeEvent } from '../../stack/differences.ts';
-import { createDifference, eventFactFields, pairRowsByName } from '../kit/changes.ts';
+import { createChangeEvent, eventFactFields, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
 import { haproxyDiscovery } from './discovery.ts';
@@ -20,7 +20,7 @@ const haproxyChanges = (old: HaproxyReport, now: HaproxyReport): readonly Change
       const text = `backend ${sanitizeLine(name)} ${change}`;
       const level = to.length === 0 ? 'bad' : before.length === 0 ? 'good' : 'info';
       const factFields = eventFactFields(`haproxy.${is.name}.${name}`, to.join());
-      return [{ ...createDifference(code, level, text, is.name), ...factFields }];
+      return [{ ...createChangeEvent(code, level, text, is.name), ...factFields }];
     }),
   );
 

@@ -8,7 +8,7 @@ export type HaproxyListener = {
 };
 
 /** Lists the ports that lead to a proxy, unconditional ones first (manual, "use_backend" and "default_backend"). */
-export function listenersOf(target: HaproxySection, all: readonly HaproxySection[]): readonly HaproxyListener[] {
+export function listenersLeadingTo(target: HaproxySection, all: readonly HaproxySection[]): readonly HaproxyListener[] {
   const certain: HaproxyListener[] = [];
   const possible: HaproxyListener[] = [];
   for (const frontend of all) {

@@ -1,9 +1,9 @@
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberReasons } from '../../base/member-reasons.ts';
+import { createReason, memberProblemReasons } from '../../base/member-reasons.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import { type MemberWithPresence, rowReading, withPresence } from '../../base/presence.ts';
-import type { Level, Reason, RowReading } from '../../stack/report.ts';
+import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../base/presence.ts';
+import type { Level, MemberRowBase, Reason } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 import type { DependencyAssessments } from '../system.ts';
 import type { BackendRole } from './configuration.ts';
@@ -18,7 +18,7 @@ import {
 
 type DisabledServer = { readonly backend: string; readonly server: string; readonly state: 'drain' | 'maint' };
 
-export type HaproxyRow = RowReading & {
+export type HaproxyRow = MemberRowBase & {
   readonly routes: readonly {
     readonly name: string;
     readonly wants: BackendRole;
@@ -61,7 +61,7 @@ const disabledServersOf = ({ name, servers }: HaproxyBackend): readonly Disabled
     return [{ backend: name, server: server.name, state }];
   });
 
-type HaproxyNode = MemberWithPresence<ProbedMember<HaproxyStatus>> & { readonly routes: readonly ResolvedRoute[] };
+type HaproxyNode = MemberWithAvailability<ProbedMember<HaproxyStatus>> & { readonly routes: readonly ResolvedRoute[] };
 /** A backend with its databases and the members that currently get new sessions. */
 type ResolvedRoute = HaproxyBackend & BackendDatabases & { readonly to: readonly string[] };
 
@@ -71,7 +71,7 @@ export function assessHaproxy(
   dependencyReports: DependencyAssessments,
 ): { readonly report: HaproxyReport; readonly reasons: readonly Reason[] } | null {
   if (!snapshot.haproxy?.length) return null;
-  const nodes = withPresence(snapshot.haproxy, snapshot).map((node): HaproxyNode => {
+  const nodes = addMemberAvailability(snapshot.haproxy, snapshot).map((node): HaproxyNode => {
     const routes = (node.presence === 'current' && node.status?.routes) || [];
     const join = (route: HaproxyBackend): ResolvedRoute => {
       const databases = backendDatabasesOf(route, snapshot, dependencyReports);
@@ -80,7 +80,7 @@ export function assessHaproxy(
     return { ...node, routes: routes.map(join) };
   });
   const reasons = [
-    ...memberReasons(nodes, { system: 'haproxy', role: () => null, isSystemUnknown: false, canLose: null }),
+    ...memberProblemReasons(nodes, { system: 'haproxy', role: () => null, isSystemUnknown: false, canLose: null }),
     ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => routeReasons(name, route))),
     ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => disabledServerReasons(name, route))),
   ];
@@ -134,7 +134,7 @@ function rowOf(node: HaproxyNode, at: number): HaproxyRow {
   const sum = (field: 'sessions' | 'queued') =>
     routes.length === 0 ? null : routes.reduce((all, route) => all + route[field], 0);
   return {
-    ...rowReading(node, at),
+    ...commonRowFields(node, at),
     routes: routes.map(({ name, wants, to, sessions, queued }) => ({ name, wants, to, sessions, queued })),
     ...(withheld.length === 0 ? {} : { withheld }),
     sessions: sum('sessions'),

@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import type { MemberAccess } from '../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type Probe, type ProbeConnection } from '../kit/connection.ts';
-import { createProbeError, noEndpointError, socketFailure } from '../kit/failures.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe, type ProbeConnection } from '../kit/connection.ts';
+import { createProbeError, noEndpointError, toSocketError } from '../kit/failures.ts';
 import { basicAuthorization, openJsonClient } from '../kit/http.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { openDrainTracker } from './drains.ts';
@@ -24,7 +24,7 @@ export const isStatsPageReadOnlyError = (error: unknown): boolean =>
 /** Opens one HAProxy's stats page, which is also used to change server states (management guide, "stats admin"). */
 export function openStatsPage(access: MemberAccess): StatsPageClient {
   const { member, endpoint, tls, credentials, path = '/', configured } = access;
-  const subject = formatMemberLabel(member.name, endpoint);
+  const subject = formatMemberWithAddress(member.name, endpoint);
   if (endpoint === null) throw noEndpointError(subject);
   const { username, password } = credentials;
   const secret = password === null ? null : basicAuthorization(username ?? '', password);
@@ -51,7 +51,7 @@ export function openStatsPage(access: MemberAccess): StatsPageClient {
       const signal = AbortSignal.timeout(submitTimeoutMs);
       const { status, location } = await client.submit(path, form, signal).catch((error: unknown) => {
         if (error instanceof StackError) throw error;
-        throw signal.aborted ? createProbeError('timeout', subject, error) : socketFailure(subject, error);
+        throw signal.aborted ? createProbeError('timeout', subject, error) : toSocketError(subject, error);
       });
       // HAProxy responds with a redirect whose URL contains the result.
       const result = /[;?&]st=(\w+)/.exec(location)?.[1];
@@ -66,7 +66,7 @@ export function openStatsPage(access: MemberAccess): StatsPageClient {
 
 export const openHaproxyProbe = (access: MemberAccess, timeoutMs: number): Probe<HaproxyStatus> =>
   createPersistentProbe({
-    subject: formatMemberLabel(access.member.name, access.endpoint),
+    subject: formatMemberWithAddress(access.member.name, access.endpoint),
     endpoint: access.endpoint,
     timeoutMs,
     open: () => openStatsPage(access),

@@ -1,14 +1,14 @@
 import type { Fact } from '../../base/events.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { ChangeEvent } from '../../stack/differences.ts';
-import type { RowReading } from '../../stack/report.ts';
+import type { MemberRowBase } from '../../stack/report.ts';
 
-export type DifferenceLevel = ChangeEvent['level'];
+export type ChangeEventLevel = ChangeEvent['level'];
 
 /** Creates the event for a change between two reports. The code's prefix is the event's source. */
-export const createDifference = (
+export const createChangeEvent = (
   code: `${SystemName}.${string}`,
-  level: DifferenceLevel,
+  level: ChangeEventLevel,
   text: string,
   subject: string | null = null,
 ): ChangeEvent => ({ source: code.split('.', 1)[0] as SystemName, subject, level, code, text });
@@ -20,7 +20,7 @@ export const eventFactFields = (topic: string, value: string | null, ...implies:
 });
 
 /** Pairs the old and new version of each row that appears in both lists. */
-export function pairRowsByName<R extends RowReading>(old: readonly R[], now: readonly R[]): { was: R; is: R }[] {
+export function pairRowsByName<R extends MemberRowBase>(old: readonly R[], now: readonly R[]): { was: R; is: R }[] {
   const before = new Map(old.map((row) => [row.name, row]));
   return now.flatMap((is) => {
     const was = before.get(is.name);

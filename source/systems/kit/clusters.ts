@@ -18,7 +18,7 @@ export const mergeOverlappingGroups = (groups: readonly (readonly string[])[]): 
 export const firstSortedName = (names: readonly string[]): string => names.toSorted()[0] ?? '';
 
 /** Drops the system's heartbeat unless it writes to one of these members, since it is no evidence for other clusters. */
-export function heartbeatForMembers(
+export function dropOtherClustersHeartbeat(
   { heartbeat }: Snapshot,
   system: SystemName,
   members: readonly { readonly name: string }[],

@@ -1,11 +1,11 @@
 import { compareByName, isTunnel, type SystemName, withoutHostSuffix } from '../../base/topology.ts';
-import { withReplicaNames } from '../../engine/replicas.ts';
+import { assignReplicaNames } from '../../engine/replicas.ts';
 import type { ContainerDetails, Credentials, Endpoint, MemberAccess } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
 import { noCredentials } from '../find/discovery-types.ts';
 import type { ClientName, ConnectionString } from './console-types.ts';
 
-export type MemberConnections = {
+export type ConnectionStringInput = {
   readonly access: readonly MemberAccess[];
   /** All containers. Those of the shipped stack provide the application's database user. */
   readonly containers: readonly ContainerDetails[];
@@ -13,7 +13,7 @@ export type MemberConnections = {
 
 /** Builds connection strings with which applications follow the leader after a failover. Pure. */
 export type ConnectionStringsBuilder = (
-  connections: MemberConnections,
+  connections: ConnectionStringInput,
   report: Report | null,
 ) => {
   /** For clients on this machine. */
@@ -33,7 +33,7 @@ const redactedPassword = '…';
 export type PasswordFormatter = (value: string | null, encode?: (text: string) => string) => string;
 
 /** Encodes a URL component, including the characters `encodeURIComponent` skips, so it is safe in single quotes. */
-export const percentEncoded = (text: string): string =>
+export const percentEncode = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
 
 /** Formats a password as a JavaScript or Python string literal; '' if there is no password. */
@@ -51,7 +51,7 @@ export function buildConnectionString(
     title,
     clients,
     redacted: make((value) => (value === null ? '' : redactedPassword)),
-    withPassword: make((value, encode = percentEncoded) => (value === null ? '' : encode(value))),
+    withPassword: make((value, encode = percentEncode) => (value === null ? '' : encode(value))),
     note,
   };
 }
@@ -67,12 +67,12 @@ export function containerPortOf(route: Endpoint | null, { ports }: ContainerDeta
   return ports.find((binding) => binding.hostPort === endpoint.port)?.port ?? defaultPort;
 }
 
-export const connectionsOfSystem = (system: SystemName, { access }: MemberConnections): readonly MemberAccess[] =>
+export const connectionsOfSystem = (system: SystemName, { access }: ConnectionStringInput): readonly MemberAccess[] =>
   access.filter(({ member }) => member.system === system).toSorted((a, b) => compareByName(a.member, b.member));
 
 export const containerOfMember = (
   { member }: MemberAccess,
-  { containers }: MemberConnections,
+  { containers }: ConnectionStringInput,
 ): ContainerDetails | undefined => containers.find(({ container }) => container.name === member.container);
 
 const endpointOf = ({ endpoint }: MemberAccess): Endpoint | null => endpoint;
@@ -91,7 +91,7 @@ export const localAddressesOf = (members: readonly MemberAccess[], endpoint = en
 /** Lists the addresses on the stack's own network, for the members that have a service name. */
 export const networkAddressesOf = (
   members: readonly MemberAccess[],
-  connections: MemberConnections,
+  connections: ConnectionStringInput,
   defaultPort: number,
   endpoint = endpointOf,
 ): readonly MemberAddress[] =>
@@ -103,10 +103,10 @@ export const networkAddressesOf = (
   });
 
 /** The name of a scaled service resolves to any of its replicas; Compose also registers each container's own name. */
-function hostInside({ container, labels }: ContainerDetails, { containers }: MemberConnections): string {
+function hostInside({ container, labels }: ContainerDetails, { containers }: ConnectionStringInput): string {
   const isScaled =
     labels['com.docker.compose.container-number'] !== undefined &&
-    withReplicaNames(containers).some(
+    assignReplicaNames(containers).some(
       (other) => other.container.id === container.id && other.container.replica !== undefined,
     );
   return isScaled || container.service === null ? withoutHostSuffix(container.name) : container.service;

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import type { Endpoint } from '../../engine/types.ts';
-import { explainAssumedTlsFailure, noEndpointError, socketFailure } from './failures.ts';
+import { explainAssumedTlsFailure, noEndpointError, toSocketError } from './failures.ts';
 import { withMemberTimeout } from './timeout.ts';
 
 /** A connection that is reused between probes, until it fails or `isDead` reports that it is unusable. */
@@ -49,7 +49,7 @@ export function createPersistentProbe<C extends ProbeConnection, T>(options: Per
         used?.close();
         if (connection === used) connection = null;
         const plain =
-          error instanceof StackError ? error : (options.classifyError?.(error) ?? socketFailure(subject, error));
+          error instanceof StackError ? error : (options.classifyError?.(error) ?? toSocketError(subject, error));
         const known = endpoint?.ssl?.isTlsAssumed && !hasAnswered ? explainAssumedTlsFailure(subject, plain) : plain;
         const tookMs = Math.round(performance.now() - startedAt);
         throw new StackError(known.code, known.message, { cause: known.cause, tookMs });
@@ -64,7 +64,7 @@ export function createPersistentProbe<C extends ProbeConnection, T>(options: Per
 }
 
 /** Formats a member's label for messages: its name and the address that was queried. */
-export function formatMemberLabel(name: string, endpoint: Endpoint | null): string {
+export function formatMemberWithAddress(name: string, endpoint: Endpoint | null): string {
   if (endpoint?.remote !== undefined) return `${name} (port ${endpoint.remote.port}, over SSH)`;
   return endpoint === null ? name : `${name} (${endpoint.host}:${endpoint.port})`;
 }

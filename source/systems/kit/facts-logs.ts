@@ -6,7 +6,7 @@ import { readFramedOutput } from '../../engine/demux.ts';
 import type { ContainerDetails, Engine, LogRange } from '../../engine/types.ts';
 import type { PatroniRow, RedisRow } from '../../stack/report.ts';
 import type { ReadFailures } from './read-failures.ts';
-import type { MemberLog } from './sessions.ts';
+import type { MemberLogSource } from './sessions.ts';
 
 /** Log lines to read per container. A Redis replica in a resync loop logs about 30 lines per attempt. */
 const tailLineCount = 120;
@@ -33,7 +33,7 @@ const hasDied = ({ state, exitCode }: Pick<ContainerDetails['container'], 'state
   state === 'dead' || (state === 'exited' && ![0, 137, 143, null].includes(exitCode));
 
 /** Reads the last log lines of containers that crashed or are in a crash loop, with their secrets redacted. */
-export async function readLastLines(
+export async function readCrashedContainerLogs(
   engine: Engine,
   details: readonly ContainerDetails[],
   now: number,
@@ -49,7 +49,7 @@ export function readBrokenReplicaLogs(
   { stackState, containers }: Pick<DoctorFacts, 'stackState' | 'containers'>,
   readFailures: ReadFailures,
 ): Promise<DoctorFacts['lastLogLines']> {
-  const rows = [...nonStreamingReplicas(stackState), ...unlinkedRedisNodes(stackState)];
+  const rows = [...nonStreamingReplicas(stackState), ...nonReplicatingRedisNodes(stackState)];
   const names = new Set(rows.map(({ container }) => container));
   const broken = containers.filter(({ container }) => names.has(container.name));
   return readLogTails(engine, broken, readFailures);
@@ -63,7 +63,7 @@ export const nonStreamingReplicas = (stackState: DoctorFacts['stackState']): rea
   );
 
 /** Returns Redis replicas whose master link is down, and unresponsive nodes, since a failing sync can block responses. */
-export const unlinkedRedisNodes = (stackState: DoctorFacts['stackState']): readonly RedisRow[] =>
+export const nonReplicatingRedisNodes = (stackState: DoctorFacts['stackState']): readonly RedisRow[] =>
   (stackState?.report.redis?.members ?? []).filter(({ name, reading, role, link }) =>
     reading === 'ok'
       ? role === 'slave' && link === 'down'
@@ -84,7 +84,7 @@ async function readLogTails(
 }
 
 /** Reads a range of a container's log, truncated to the size limit. @throws StackError */
-export async function readLogText({ engine, id }: MemberLog, range: LogRange): Promise<string> {
+export async function readLogText({ engine, id }: MemberLogSource, range: LogRange): Promise<string> {
   const { stream, framed } = await engine.logs(id, range, AbortSignal.timeout(logTimeoutMs));
   return (framed ? readFramedOutput(stream, maxBytes) : textOf(stream)).catch((cause: unknown) => {
     throw new StackError('closed', 'the log stream ended unexpectedly', { cause });

@@ -47,12 +47,12 @@ export const missingPasswordError = (subject: string, cause?: unknown): StackErr
   new StackError('unauthorized.no-password', `${subject} ${passwordNotFoundText}`, { cause });
 
 /** Converts a socket error to a StackError by its code. A StackError passes through; unknown errors become `internal`. */
-export function socketFailure(subject: string, error: unknown): StackError {
+export function toSocketError(subject: string, error: unknown): StackError {
   if (error instanceof StackError) return error;
-  const rejected = tlsFailure(subject, error);
+  const rejected = toTlsVerificationError(subject, error);
   if (rejected !== null) return rejected;
   const kind = kindOfCode[systemErrorCodeOf(error)] ?? (isTls(error) ? 'garbage' : 'internal');
-  const detail = kind === 'internal' || kind === 'unreachable' ? messageOf(error) : '';
+  const detail = kind === 'internal' || kind === 'unreachable' ? errorMessageOf(error) : '';
   return createProbeError(kind, subject, error, detail);
 }
 
@@ -64,12 +64,12 @@ export function explainAssumedTlsFailure(subject: string, error: StackError): St
   const hint = 'if the server does not use TLS, enable it there, or set "tls: false" for the member and omit --sslmode';
   const { kind, cause } = error;
   if (kind === 'timeout') return new StackError('timeout.tls-handshake', `${error.message}; ${hint}`, { cause });
-  if (!/wrong version number|packet length too long|before secure TLS/.test(messageOf(cause))) return error;
+  if (!/wrong version number|packet length too long|before secure TLS/.test(errorMessageOf(cause))) return error;
   return new StackError('precondition.tls-handshake', `the TLS handshake with ${subject} failed; ${hint}`);
 }
 
 /** The error code used when sslmode requires TLS but the PostgreSQL server does not offer it. */
-export const tlsNotOffered = 'TLS_NOT_OFFERED';
+export const tlsNotOfferedCode = 'TLS_NOT_OFFERED';
 
 /** Hints by Node's error code (Node manual, "X509 certificate error codes"); the first match wins. */
 const tlsHints: readonly (readonly [nodeCodes: RegExp, errorCase: string, hint: string])[] = [
@@ -84,11 +84,11 @@ const tlsHints: readonly (readonly [nodeCodes: RegExp, errorCase: string, hint: 
 ];
 
 /** Returns the error for a server that failed the checks that sslmode requires; null for any other error. */
-export function tlsFailure(subject: string, error: unknown): StackError | null {
+export function toTlsVerificationError(subject: string, error: unknown): StackError | null {
   const [, errorCase, hint] = tlsHints.find(([codes]) => codes.test(systemErrorCodeOf(error))) ?? [];
   if (hint === undefined) return null;
   // Node appends advice on its own flags after a semicolon.
-  const reason = oneLine(messageOf(error).split(';', 1)[0] ?? '');
+  const reason = oneLine(errorMessageOf(error).split(';', 1)[0] ?? '');
   return new StackError(`precondition.${errorCase}`, `TLS verification of ${subject} failed: ${reason}; ${hint}`);
 }
 
@@ -98,7 +98,7 @@ export function systemErrorCodeOf(error: unknown): string {
   return typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';
 }
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+export const errorMessageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 const isTls = (error: unknown): boolean => /^ERR_(SSL|TLS)|CERT/.test(systemErrorCodeOf(error));
 const oneLine = (text: string): string => text.replace(/\s+/g, ' ').trim().slice(0, 160);

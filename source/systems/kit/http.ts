@@ -1,7 +1,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
-import type { Endpoint, Tls } from '../../engine/types.ts';
-import { createProbeError, messageOf, tlsFailure } from './failures.ts';
+import type { Endpoint, TlsSetting } from '../../engine/types.ts';
+import { createProbeError, errorMessageOf, toTlsVerificationError } from './failures.ts';
 import { tlsOptions } from './tls.ts';
 
 export type HttpJsonResponse = { readonly status: number; readonly body: unknown };
@@ -34,7 +34,7 @@ const maxBytes = 1024 * 1024;
 /** Opens a keep-alive HTTP client for one member. `authorization` is called for each request; null sends no header. */
 export function openJsonClient(
   endpoint: Endpoint,
-  tls: Tls,
+  tls: TlsSetting,
   subject: string,
   authorization: () => string | null = () => null,
 ): JsonClient {
@@ -63,7 +63,7 @@ export function openJsonClient(
       outgoing.once('close', () => running.delete(outgoing));
       outgoing.on('error', (error) => {
         if (isParseError(error)) reject(createProbeError('garbage.not-http', subject, error, 'not HTTP'));
-        else reject(tlsFailure(subject, error) ?? error);
+        else reject(toTlsVerificationError(subject, error) ?? error);
       });
       outgoing.end(text);
     });
@@ -162,7 +162,7 @@ function parseJsonLine(line: string, subject: string): unknown {
 
 function notJsonError(status: number, text: string, subject: string, error: unknown): Error {
   // An HTTP/1.0 response may have no length, so a dropped connection looks like a truncated body.
-  if (text === '' || /end of JSON|Unterminated/i.test(messageOf(error)))
+  if (text === '' || /end of JSON|Unterminated/i.test(errorMessageOf(error)))
     return createProbeError('closed', subject, error);
   return createProbeError('garbage.not-json', subject, error, `HTTP ${status} with a body that is not JSON`);
 }

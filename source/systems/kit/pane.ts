@@ -1,7 +1,7 @@
 import { formatCount, formatDuration, formatList } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { MetricHistory, StackView } from '../../monitor/types.ts';
-import type { Level, Report, RowReading } from '../../stack/report.ts';
+import type { Level, MemberRowBase, Report } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { TextFilter } from '../../text/filter.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
@@ -58,7 +58,7 @@ export type SystemPane = Pane & {
 };
 
 /** Returns what each of the other members reports about one member, so that disagreement is visible. */
-export type PeerReports = (snapshot: Snapshot, self: string) => readonly PeerReport[];
+export type ListPeerReports = (snapshot: Snapshot, self: string) => readonly PeerReport[];
 export type PeerReport = readonly [peer: string, report: string];
 
 /** Returns the ms elapsed since the view was created. Short times are only rendering delay and count as 0. */
@@ -83,7 +83,7 @@ export const levelMark = (level: Level): TextSpan => span(levelMarks[level], lev
 const isDim = ({ report }: StackView): boolean => report.engine.state === 'reconnecting';
 
 /** Returns the texts that replace a member's metrics when its reading is not ok, longest first; null if it is ok. */
-function problemTextsOf(row: RowReading, view: StackView, now: number): readonly TextSpan[] | null {
+function problemTextsOf(row: MemberRowBase, view: StackView, now: number): readonly TextSpan[] | null {
   if (row.reading === 'ok') return null;
   const age = row.ageMs === null ? null : row.ageMs + viewAgeMs(view, now);
   if (row.reading === 'absent') {
@@ -117,7 +117,7 @@ export function parseMemberRowKey(key: string): { readonly system: SystemName; r
   return { system: member.slice(0, end) as SystemName, name: member.slice(end + 1) };
 }
 
-export const memberTable = <Row extends RowReading>(
+export const memberTable = <Row extends MemberRowBase>(
   system: SystemName,
   { columns, rows }: { readonly columns: readonly Column<Row>[]; readonly rows: readonly Row[] },
   view: StackView,

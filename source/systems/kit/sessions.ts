@@ -56,7 +56,7 @@ export type ClientRuntime = 'node' | 'python' | 'java' | 'libpq' | 'unknown';
 export type RuntimeRemedy = ClientRemedy & { readonly runtimes?: readonly ClientRuntime[] };
 
 /** Access to a member's log. `id` is the id of its container. */
-export type MemberLog = { readonly engine: Pick<Engine, 'logs'>; readonly id: string };
+export type MemberLogSource = { readonly engine: Pick<Engine, 'logs'>; readonly id: string };
 
 /** Queries about a system's clients. Unsupported ones are omitted. All of them can throw StackError. */
 export type ClientQueries = {
@@ -73,10 +73,10 @@ export type ClientQueries = {
   readonly writing?: (
     sessions: readonly Session[],
     access: MemberAccess,
-    log: MemberLog,
+    log: MemberLogSource,
   ) => Promise<readonly Session[]>;
   /** Whether the member was the previous leader and lost that role recently. */
-  readonly wasLeader?: (client: StrandedClient, snapshot: Snapshot, log: MemberLog) => Promise<boolean>;
+  readonly wasLeader?: (client: StrandedClient, snapshot: Snapshot, log: MemberLogSource) => Promise<boolean>;
   readonly remedies?: readonly RuntimeRemedy[];
 };
 

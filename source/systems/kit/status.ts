@@ -1,8 +1,8 @@
 import * as format from '../../base/format.ts';
-import type { Level, RowReading } from '../../stack/report.ts';
+import type { Level, MemberRowBase } from '../../stack/report.ts';
 import { type Cell, cell } from '../../text/plain-table.ts';
 
-type SystemStatusReport = { readonly verdict: Level; readonly members: readonly RowReading[] };
+type SystemStatusReport = { readonly verdict: Level; readonly members: readonly MemberRowBase[] };
 
 /** Describes how the `status` command prints one system. */
 export type StatusTableSpec<Report extends SystemStatusReport = SystemStatusReport> = {
@@ -14,7 +14,7 @@ export type StatusTableSpec<Report extends SystemStatusReport = SystemStatusRepo
 };
 
 /** Builds the cell with a member's name, with a star for the leader. */
-export const nameCell = (row: RowReading, isLeader: boolean): Cell =>
+export const nameCell = (row: MemberRowBase, isLeader: boolean): Cell =>
   cell(`${row.name}${isLeader ? ' ★' : ''}`, isLeader ? 'bold' : undefined);
 
 /** Builds the note cell: the status, age and error of the reading if it is not ok, and otherwise the given notes. */
@@ -27,7 +27,7 @@ export function noteCell(row: { reading: string; ageMs: number | null; error?: s
 }
 
 /** Returns `value` only if the row's reading is ok or stale, so that outdated metrics are not shown as current. */
-export const valueIfCurrent = <T>(row: RowReading, value: T): T | null =>
+export const valueIfCurrent = <T>(row: MemberRowBase, value: T): T | null =>
   row.reading === 'ok' || row.reading === 'stale' ? value : null;
 
 export const formatRtt = (ms: number | null): string =>

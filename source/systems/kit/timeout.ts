@@ -1,4 +1,4 @@
-import { countdown } from '../../base/countdown.ts';
+import { startCountdown } from '../../base/countdown.ts';
 import { StackError } from '../../base/errors.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 
@@ -14,7 +14,7 @@ export function withMemberTimeout<T>(
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const waitMs = timeoutMs * timeoutMultiplier();
-    const stop = countdown(waitMs, () =>
+    const stop = startCountdown(waitMs, () =>
       settle(() => reject(new StackError('timeout', `${subject} did not answer within ${seconds(waitMs)}`))),
     );
     const onAbort = () => settle(() => reject(new StackError('closed', `the request to ${subject} was cancelled`)));
@@ -33,7 +33,7 @@ export function withMemberTimeout<T>(
 }
 
 /** For optional data: returns null if the work fails or takes longer than `timeoutMs`. */
-export function nullOnFailure<T>(work: Promise<T>, timeoutMs: number): Promise<T | null> {
+export function nullOnFailureOrTimeout<T>(work: Promise<T>, timeoutMs: number): Promise<T | null> {
   return withMemberTimeout(work, timeoutMs, '').catch(() => null);
 }
 

@@ -1,12 +1,12 @@
 import { isIP } from 'node:net';
 import tls, { type ConnectionOptions, type PeerCertificate, type SecureContext } from 'node:tls';
-import type { Certificate, Endpoint, SslPolicy, Tls } from '../../engine/types.ts';
+import type { ClientCertificate, Endpoint, SslPolicy, TlsSetting } from '../../engine/types.ts';
 
 /**
  * Options for every TLS connection to a member. Node aborts a handshake that fails verification before it sends any
  * application data, so a password never reaches a server that was rejected.
  */
-export function tlsOptions(client: Tls, { host, ssl }: Endpoint): ConnectionOptions {
+export function tlsOptions(client: TlsSetting, { host, ssl }: Endpoint): ConnectionOptions {
   const certificate = typeof client === 'object' ? client : null;
   // Server Name Indication does not allow IP addresses (RFC 6066, section 3).
   const sni = isIP(host) === 0 ? { servername: host } : {};
@@ -19,13 +19,13 @@ export function tlsOptions(client: Tls, { host, ssl }: Endpoint): ConnectionOpti
   };
 }
 
-const keyPair = (certificate: Certificate | null) =>
+const keyPair = (certificate: ClientCertificate | null) =>
   certificate === null ? {} : { cert: certificate.cert, key: certificate.key };
 
 /** Caches TLS contexts, because Patroni closes each connection and a CA bundle is too slow to parse on every poll. */
 const contexts = new WeakMap<object, Map<string | undefined, SecureContext>>();
 
-function contextFor(ca: NonNullable<SslPolicy['ca']>, certificate: Certificate | null): SecureContext {
+function contextFor(ca: NonNullable<SslPolicy['ca']>, certificate: ClientCertificate | null): SecureContext {
   const known = contexts.get(ca) ?? new Map<string | undefined, SecureContext>();
   // An empty list trusts no CA. An intermediate CA is trusted like a root, as in etcd.
   const context =

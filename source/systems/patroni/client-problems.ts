@@ -1,5 +1,5 @@
 import { formatBytes, formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
-import type { BlockingSession, PostgresCaller, PostgresProbeResult } from '../../base/probe-results.ts';
+import type { BlockingSession, PostgresClientIdentity, PostgresProbeResult } from '../../base/probe-results.ts';
 import type { PatroniMemberProblem } from './leader.ts';
 
 /**
@@ -12,7 +12,7 @@ export function findPostgresClientProblems(
   containers: Readonly<Record<string, string>> = {},
 ): readonly PatroniMemberProblem[] {
   const { locks, full, crowded, old } = held ?? {};
-  const nameOf = ({ application, address = '' }: PostgresCaller): string =>
+  const nameOf = ({ application, address = '' }: PostgresClientIdentity): string =>
     sanitizeLine(containers[address] ?? (application || address));
   const describeSession = (by: BlockingSession): string =>
     nameOf(by) === '' ? `pid ${by.pid}` : `${nameOf(by)} (pid ${by.pid})`;

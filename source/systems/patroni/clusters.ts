@@ -1,11 +1,11 @@
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { splitEtcdClusters } from '../etcd/clusters.ts';
-import { type Cluster, heartbeatForMembers } from '../kit/clusters.ts';
+import { type Cluster, dropOtherClustersHeartbeat } from '../kit/clusters.ts';
 
 type PatroniSnapshotRow = NonNullable<Snapshot['patroni']>[number];
 
 /** Groups members by scope (as reported, else as configured) and Citus group. Members with no known scope join the first. */
-export function patroniClusters(snapshot: Snapshot): readonly Cluster[] {
+export function splitPatroniClusters(snapshot: Snapshot): readonly Cluster[] {
   const nodes = snapshot.patroni ?? [];
   const clusterOf = ({ cluster, reading }: PatroniSnapshotRow): string | null => {
     const scope = reading.value?.scope;
@@ -19,7 +19,7 @@ export function patroniClusters(snapshot: Snapshot): readonly Cluster[] {
   if (sorted.length < 2) return [{ name: sorted[0]?.[0] ?? '', snapshot: keepOwnEtcdCluster(snapshot, nodes) }];
   return sorted.map(([name, members], index) => {
     const patroni = index === 0 ? nodes.filter((node) => members.includes(node) || unknown.includes(node)) : members;
-    const own = { ...snapshot, patroni, ...heartbeatForMembers(snapshot, 'patroni', patroni) };
+    const own = { ...snapshot, patroni, ...dropOtherClustersHeartbeat(snapshot, 'patroni', patroni) };
     return { name: name ?? '', snapshot: keepOwnEtcdCluster(own, patroni) };
   });
 }

@@ -4,17 +4,17 @@ import { noCredentials } from '../find/discovery-types.ts';
 import type { HaproxyConfiguration } from '../haproxy/configuration.ts';
 import {
   buildConnectionString,
+  type ConnectionStringInput,
   type ConnectionStringsBuilder,
   connectionsOfSystem,
   containerOfMember,
   formatHostPort,
   localAddressesOf,
   type MemberAddress,
-  type MemberConnections,
   networkAddressesOf,
   type PasswordFormatter,
   passwordLiteral,
-  percentEncoded,
+  percentEncode,
   toStringLiteral,
 } from '../kit/connection-strings.ts';
 import type { ClientName, ConnectionString } from '../kit/console-types.ts';
@@ -70,8 +70,8 @@ const connectTimeoutSeconds = 3;
 /** libpq asks each host whether it is writable, so a multi-host URI follows the leader after a failover. */
 const libpqUri = ({ addresses, user }: PostgresTarget, password: PasswordFormatter, parameters: string): string => {
   const userInfo =
-    user.username === null ? '' : `${percentEncoded(user.username)}${secretPart(password(user.password))}@`;
-  return `postgresql://${userInfo}${addresses.map(formatHostPort).join(',')}/${percentEncoded(user.database)}?${parameters}`;
+    user.username === null ? '' : `${percentEncode(user.username)}${secretPart(password(user.password))}@`;
+  return `postgresql://${userInfo}${addresses.map(formatHostPort).join(',')}/${percentEncode(user.database)}?${parameters}`;
 };
 const secretPart = (password: string): string => (password === '' ? '' : `:${password}`);
 
@@ -125,20 +125,20 @@ function singleHostConnection(title: string, postgres: PostgresTarget, address: 
 /** See jdbc.postgresql.org/documentation/use, "Connection Fail-over". */
 function jdbcUrl({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
   const parameters = [
-    ...(user.username === null ? [] : [`user=${percentEncoded(user.username)}`]),
+    ...(user.username === null ? [] : [`user=${percentEncode(user.username)}`]),
     ...(user.password === null ? [] : [`password=${password(user.password)}`]),
     'targetServerType=primary',
     `connectTimeout=${connectTimeoutSeconds}`,
     'hostRecheckSeconds=2',
   ];
-  return `jdbc:postgresql://${addresses.map(formatHostPort).join(',')}/${percentEncoded(user.database)}?${parameters.join('&')}`;
+  return `jdbc:postgresql://${addresses.map(formatHostPort).join(',')}/${percentEncode(user.database)}?${parameters.join('&')}`;
 }
 
 /** SQLAlchemy accepts multiple hosts only in the query string. Separate host and port lists also work with IPv6 addresses. */
 function sqlalchemyUrl({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
   const hosts = `host=${addresses.map(({ host }) => host).join(',')}&port=${addresses.map(({ port }) => port).join(',')}`;
-  const login = `${percentEncoded(user.username ?? '')}${secretPart(password(user.password))}`;
-  return `postgresql+psycopg://${login}@/${percentEncoded(user.database)}?${hosts}&${readWriteParameters}`;
+  const login = `${percentEncode(user.username ?? '')}${secretPart(password(user.password))}`;
+  return `postgresql+psycopg://${login}@/${percentEncode(user.database)}?${hosts}&${readWriteParameters}`;
 }
 
 function nodeSnippet({ addresses, user }: PostgresTarget, password: PasswordFormatter): string {
@@ -157,7 +157,7 @@ function networkConnectionStrings(postgres: PostgresTarget): readonly Connection
 }
 
 /** Returns the HAProxy addresses that route to these members' leader, as seen from this machine and inside the network. */
-function proxiesOf(members: readonly MemberAccess[], memberConnections: MemberConnections) {
+function proxiesOf(members: readonly MemberAccess[], memberConnections: ConnectionStringInput) {
   const patroniMembers = members.map(({ member }) => member);
   const isMember = ([name, address]: readonly [string, string]): boolean =>
     findMemberByAddress(patroniMembers, address) !== null || patroniMembers.some((member) => member.name === name);
@@ -175,7 +175,11 @@ function proxiesOf(members: readonly MemberAccess[], memberConnections: MemberCo
 }
 
 /** Returns the endpoint for another port of a member, reached like the monitored port; null if it is not published. */
-function endpointForPort(member: MemberAccess, port: number, memberConnections: MemberConnections): Endpoint | null {
+function endpointForPort(
+  member: MemberAccess,
+  port: number,
+  memberConnections: ConnectionStringInput,
+): Endpoint | null {
   const { endpoint } = member;
   if (endpoint?.via !== 'published') return endpoint && { ...endpoint, port };
   const container = containerOfMember(member, memberConnections);

@@ -9,7 +9,7 @@ export const psqlConsole: SystemConsole = {
   clients: ['psql'],
   command: ({ access, details, client }) => ({
     argv: [client],
-    env: postgresEnv(access, details),
+    env: libpqEnv(access, details),
     name: client,
     exitHint: '\\q or Ctrl+D',
     hasOwnExitStatus: true,
@@ -21,13 +21,13 @@ export const patronictlConsole: SystemConsole = {
   clients: ['patronictl'],
   command: (context) => ({
     ...commandsThenShell(['patronictl list'], context),
-    env: { ...patronictlEnv(context.details), ...postgresEnv(context.access, context.details) },
+    env: { ...patronictlEnv(context.details), ...libpqEnv(context.access, context.details) },
     name: 'patronictl',
   }),
 };
 
 /** Returns the libpq variables. Connects over TCP like a client: to loopback first, then to the container's addresses. */
-export function postgresEnv({ postgres }: MemberAccess, details: ContainerDetails): Readonly<Record<string, string>> {
+export function libpqEnv({ postgres }: MemberAccess, details: ContainerDetails): Readonly<Record<string, string>> {
   const { username, password } = postgres?.credentials ?? noCredentials;
   const certificateFiles = postgres?.certificate?.files;
   const addresses = details.networks.map(({ address }) => address).filter((address) => address !== null);

@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
 import {
-  absolutePathOrEmpty,
+  listIfAbsolutePath,
   type MemberConfig,
   parseYamlConfig,
-  type ReadFile,
+  type ReadContainerFile,
   readFirstExisting,
   stringAtPath,
 } from '../find/config.ts';
@@ -18,7 +18,7 @@ const isYaml = (name: string): boolean => /\.ya?ml$/.test(name);
 export const readPatroniConfig: DiscoveryRules['readConfigFile'] = async ({ args, env }, read) => {
   const inline = env.PATRONI_CONFIGURATION ?? env.SPILO_CONFIGURATION;
   if (inline) return parseYamlConfig(inline);
-  const paths = [...args, env.PATRONI_CONFIG_FILE].flatMap(absolutePathOrEmpty);
+  const paths = [...args, env.PATRONI_CONFIG_FILE].flatMap(listIfAbsolutePath);
   const named = paths.filter(isYaml);
   if (named.length > 0) return parseYamlConfig(await readFirstExisting(named, read));
   for (const folder of paths) {
@@ -45,7 +45,7 @@ function patch(base: Tree, change: Tree): Tree {
 const isOn = (value: string | null): boolean => /^(on|true|yes|1)$/i.test(value ?? '');
 
 /** Locates the certificates of the REST API and of PostgreSQL (Patroni's manual, "YAML Configuration Settings"). */
-export const patroniServerFiles: NonNullable<DiscoveryRules['serverFiles']> = async ({ env, file }, read) => {
+export const findPatroniTlsFiles: NonNullable<DiscoveryRules['serverFiles']> = async ({ env, file }, read) => {
   const at = (section: string, name: string) =>
     env[`PATRONI_${section}_${name}`.toUpperCase()] ?? stringAtPath(file, section, name);
   const superuser = (name: string) =>
@@ -78,8 +78,8 @@ export const patroniServerFiles: NonNullable<DiscoveryRules['serverFiles']> = as
 };
 
 /** Patroni writes each parameter as `name = 'value'` (patroni/postgresql/config.py, ConfigWriter). */
-async function readSslParameters(folder: string | null, read: ReadFile): Promise<Tree | null> {
-  const text = await readFirstExisting(absolutePathOrEmpty(folder && posix.join(folder, 'postgresql.conf')), read);
+async function readSslParameters(folder: string | null, read: ReadContainerFile): Promise<Tree | null> {
+  const text = await readFirstExisting(listIfAbsolutePath(folder && posix.join(folder, 'postgresql.conf')), read);
   if (text === null) return null;
   return Object.fromEntries([...text.matchAll(/^(ssl\w*) = '(.*)'$/gm)].map(([, name, value]) => [name, value]));
 }

@@ -1,6 +1,6 @@
 import { type MemberConfig, stringAtPath, stringsAtPath } from '../find/config.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
-import { parsePlainPort, portOf } from '../find/ports.ts';
+import { parseAddressPort, parsePlainPort } from '../find/ports.ts';
 
 /** Discovers Patroni, including in Spilo images, whose variable names come from configure_spilo.py. */
 export const patroniDiscovery: DiscoveryRules = {
@@ -56,14 +56,15 @@ export const patroniDiscovery: DiscoveryRules = {
             : { cert: server('ssl_cert_file'), key: server('ssl_key_file') },
     };
   },
-  serverFiles: async (config, read) => (await import('./discovery-files.ts')).patroniServerFiles(config, read),
+  serverFiles: async (config, read) => (await import('./discovery-files.ts')).findPatroniTlsFiles(config, read),
   listenConfig({ env, file }) {
     const configured = (key: string) => stringAtPath(file, 'restapi', 'authentication', key);
     const password = env.PATRONI_RESTAPI_PASSWORD ?? configured('password') ?? env.RESTAPI_PASSWORD;
     const username = env.PATRONI_RESTAPI_USERNAME ?? configured('username') ?? env.RESTAPI_USERNAME;
     return {
       port:
-        portOf(env.PATRONI_RESTAPI_LISTEN ?? stringAtPath(file, 'restapi', 'listen')) ?? parsePlainPort(env.APIPORT),
+        parseAddressPort(env.PATRONI_RESTAPI_LISTEN ?? stringAtPath(file, 'restapi', 'listen')) ??
+        parsePlainPort(env.APIPORT),
       tls: Boolean(env.PATRONI_RESTAPI_CERTFILE ?? stringAtPath(file, 'restapi', 'certfile')),
       credentials: password === undefined || username === undefined ? noCredentials : { username, password },
     };
@@ -93,7 +94,7 @@ export const patroniDiscovery: DiscoveryRules = {
 
 function postgresPort({ env, file }: MemberConfig): number {
   const listen = env.PATRONI_POSTGRESQL_LISTEN ?? stringAtPath(file, 'postgresql', 'listen');
-  return portOf(listen) ?? parsePlainPort(env.PGPORT) ?? 5432;
+  return parseAddressPort(listen) ?? parsePlainPort(env.PGPORT) ?? 5432;
 }
 
 function superuser({ env, file }: MemberConfig) {

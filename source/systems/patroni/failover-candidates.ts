@@ -1,5 +1,5 @@
 import { formatBytes, formatList } from '../../base/format.ts';
-import { parseSyncNames, patroniTolerance } from '../../base/tolerance.ts';
+import { parseSyncStandbyNames, patroniTolerance } from '../../base/tolerance.ts';
 import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
 import { type PatroniNode, reportsPrimary } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
@@ -7,7 +7,7 @@ import { isStreaming, isSyncRole } from './rows.ts';
 type FailoverRules = { readonly syncMode: PatroniReport['syncMode']; readonly maximumLagBytes: number };
 
 /** Whether the member is tagged nofailover. Patroni treats failover_priority 0 the same way (patroni/tags.py). */
-export const isNoFailover = ({ tags }: Pick<PatroniRow, 'tags'>): boolean =>
+export const hasNofailoverTag = ({ tags }: Pick<PatroniRow, 'tags'>): boolean =>
   tags.nofailover === true || Number(tags.failover_priority ?? 1) <= 0;
 
 /**
@@ -23,13 +23,13 @@ function failoverLagOf({ status }: PatroniNode, { lagBytes }: PatroniRow, leader
 
 /** Whether Patroni would promote the replica, not considering synchronous mode. */
 const isFailoverCandidate = (node: PatroniNode, row: PatroniRow, leader: PatroniNode, maxLagBytes: number): boolean =>
-  !isNoFailover(row) && failoverLagOf(node, row, leader) <= maxLagBytes;
+  !hasNofailoverTag(row) && failoverLagOf(node, row, leader) <= maxLagBytes;
 
 /**
  * Explains why no responsive replica can replace a lost leader, and what to do, as a sentence fragment; null if one
  * can. In synchronous mode only the last leader or its sync standby is eligible (patroni/ha.py, is_healthiest_node).
  */
-export function noCandidateReason(
+export function noFailoverCandidateReason(
   nodes: readonly PatroniNode[],
   members: readonly PatroniRow[],
   { syncMode, maximumLagBytes }: FailoverRules,
@@ -40,12 +40,12 @@ export function noCandidateReason(
   });
   if (replicas.length === 0) return null;
   const obstacles = replicas.map(({ node, row }) => {
-    if (isNoFailover(row)) return `${node.name} is tagged nofailover`;
+    if (hasNofailoverTag(row)) return `${node.name} is tagged nofailover`;
     const lag = failoverLagOf(node, row, null);
     return lag > maximumLagBytes ? `${node.name} is ${formatBytes(lag)} behind` : null;
   });
   const names = formatList(replicas.map(({ node }) => node.name));
-  if (replicas.every(({ row }) => isNoFailover(row)))
+  if (replicas.every(({ row }) => hasNofailoverTag(row)))
     return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload CLUSTER`;
   const remedy = 'start the last leader, or promote a replica manually (patronictl failover) and accept data loss';
   const reasons = obstacles.filter((text) => text !== null);
@@ -70,7 +70,7 @@ export function failureTolerance(
     return isFailoverCandidate(node, entry, leader, maximumLagBytes);
   });
   const confirming = candidates.filter((entry) => isSyncRole(entry.role));
-  const setting = parseSyncNames(leader.postgres.value?.synchronousStandbyNames ?? '');
+  const setting = parseSyncStandbyNames(leader.postgres.value?.synchronousStandbyNames ?? '');
   const voters = members.filter((entry) => entry.role === 'quorum_standby').length;
   const quorum =
     setting.mode === 'quorum' ? { needed: setting.needed, of: setting.names.length } : { needed: 1, of: voters };

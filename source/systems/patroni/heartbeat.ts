@@ -5,7 +5,12 @@ import type {
   OpenWriteTest,
 } from '../kit/heartbeat.ts';
 import { dropLegacyTable, openMemberPostgresClient } from './drills/ledger.ts';
-import { createWriteMarkerStore, isPostgresWritable, type MarkerWriteResult, type WriteMarker } from './markers.ts';
+import {
+  createTestWriteMarkerStore,
+  isPostgresWritable,
+  type MarkerWriteResult,
+  type TestWriteMarker,
+} from './markers.ts';
 import type { PostgresClient } from './probes/postgres-client.ts';
 
 /** A marker is overwritten in place, so every value must have the same length. */
@@ -14,7 +19,7 @@ const valueDigits = 16;
 /** Keeps one marker per process, `NAME:VALUE`. Each write returns the previous value, which reveals a lost write. */
 export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => {
   const client = openMemberPostgresClient(access);
-  const markers = createWriteMarkerStore(client);
+  const markers = createTestWriteMarkerStore(client);
   const prefix = `${encodeURIComponent(name)}:`;
 
   async function create(text: string): Promise<MarkerWriteResult> {
@@ -54,7 +59,7 @@ export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => 
 };
 
 /** pg_dump fails on a large object that its role cannot read. Skips the GRANT if it would fire an event trigger. */
-async function makeReadable(client: PostgresClient, markers: readonly WriteMarker[]): Promise<void> {
+async function makeReadable(client: PostgresClient, markers: readonly TestWriteMarker[]): Promise<void> {
   if ((await client.query("select from pg_catalog.pg_event_trigger where evtenabled <> 'D'")).length > 0) return;
   for (const { oid } of markers) await client.query(`grant select on large object ${Number(oid)} to public`);
 }
@@ -74,7 +79,7 @@ export const openPostgresWriteTest: OpenWriteTest = (access) => {
   const client = openMemberPostgresClient(access);
   return {
     ready: () => client.ready().then(() => true),
-    write: createWriteMarkerStore(client).probe,
+    write: createTestWriteMarkerStore(client).probe,
     close: () => client.close(),
   };
 };

@@ -1,21 +1,27 @@
 import { formatElapsed, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
-import { isKnownDown, type MemberWithPresence, type Presence, presenceOf, withPresence } from '../../base/presence.ts';
+import {
+  addMemberAvailability,
+  classifyAvailability,
+  isKnownDown,
+  type MemberAvailability,
+  type MemberWithAvailability,
+} from '../../base/presence.ts';
 import type { PatroniCluster, PatroniProbeResult, PostgresProbeResult } from '../../base/probe-results.ts';
-import { parseSyncNames } from '../../base/tolerance.ts';
+import { parseSyncStandbyNames } from '../../base/tolerance.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
 type PatroniMemberRow = NonNullable<Snapshot['patroni']>[number];
 
 /** A Patroni member and its Postgres, in the form that the health rules use. */
-export type PatroniNode = MemberWithPresence<PatroniMemberRow> & {
-  readonly database: { readonly presence: Presence; readonly status: PostgresProbeResult | null };
+export type PatroniNode = MemberWithAvailability<PatroniMemberRow> & {
+  readonly database: { readonly presence: MemberAvailability; readonly status: PostgresProbeResult | null };
 };
 export type PatroniClusterRow = PatroniCluster['members'][number];
 
 export function patroniNodesOf(snapshot: Snapshot): readonly PatroniNode[] {
-  return withPresence(snapshot.patroni ?? [], snapshot).map((node) => {
-    const presence = presenceOf(node.postgres, node.containerInfo);
+  return addMemberAvailability(snapshot.patroni ?? [], snapshot).map((node) => {
+    const presence = classifyAvailability(node.postgres, node.containerInfo);
     return { ...node, database: { presence, status: presence === 'current' ? node.postgres.value : null } };
   });
 }
@@ -47,10 +53,10 @@ export type LeaderLock = {
  * Determines the holder of the leader key by majority of the responsive members, because an isolated member's cached
  * view may be wrong. A tie goes to the member that reports itself as primary on the highest timeline.
  */
-export function leaderLockOf(nodes: readonly PatroniNode[]): LeaderLock {
+export function determineLeaderLock(nodes: readonly PatroniNode[]): LeaderLock {
   const votesOf = (some: readonly PatroniNode[]) =>
     some.map((node) => voteOf(node, nodes)).filter((vote) => vote !== undefined);
-  const reporting = reportingNodesOf(nodes);
+  const reporting = responsiveNodesOf(nodes);
   const reporters = votesOf(reporting).length > 0 ? reporting : nodes.filter((node) => node.status !== null);
   const votes = votesOf(reporters);
   const unlocked = votes.filter((vote) => vote === null).length;
@@ -65,7 +71,7 @@ export function leaderLockOf(nodes: readonly PatroniNode[]): LeaderLock {
 }
 
 /** Returns the members whose reports count: those that answer now or, if none does, those that answered recently. */
-export function reportingNodesOf(nodes: readonly PatroniNode[]): readonly PatroniNode[] {
+export function responsiveNodesOf(nodes: readonly PatroniNode[]): readonly PatroniNode[] {
   const current = nodes.filter((node) => node.presence === 'current');
   return current.length > 0 ? current : nodes.filter((node) => node.status !== null);
 }
@@ -102,7 +108,7 @@ export function patroniClusterRowsOf(
   nodes: readonly PatroniNode[],
   leader: PatroniNode | null,
 ): ReadonlyMap<string, PatroniClusterRow> {
-  const reporters = reportingNodesOf(nodes);
+  const reporters = responsiveNodesOf(nodes);
   const own = leader !== null && reporters.includes(leader) ? leader.status?.cluster : null;
   const view = own ?? reporters.find((reporter) => reporter.status?.cluster)?.status?.cluster;
   const rows = view?.members ?? [];
@@ -163,7 +169,7 @@ export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNo
  * (replication_modes.rst).
  */
 function assessSyncWaits(name: string, status: PostgresProbeResult, nodes: readonly PatroniNode[]): Writability {
-  const wanted = parseSyncNames(status.synchronousStandbyNames);
+  const wanted = parseSyncStandbyNames(status.synchronousStandbyNames);
   const confirming = status.replication.filter(
     (stream) =>
       stream.state === 'streaming' &&

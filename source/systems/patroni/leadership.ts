@@ -9,8 +9,8 @@ import {
 import { takeoverTimeoutMs } from '../kit/actions/switchover.ts';
 import type { StackState } from '../kit/types.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
-import { patroniSettings } from './drills/settings.ts';
-import { isNoFailover } from './failover-candidates.ts';
+import { effectivePatroniSettings } from './drills/settings.ts';
+import { hasNofailoverTag } from './failover-candidates.ts';
 import { isSyncRole } from './rows.ts';
 
 /** Returns the streaming replicas that may be promoted, except those in `excluded`. */
@@ -19,7 +19,7 @@ const eligibleReplicas = ({ report: { patroni } }: StackState, excluded: readonl
     (row) =>
       row.reading === 'ok' &&
       row.state === 'streaming' &&
-      !isNoFailover(row) &&
+      !hasNofailoverTag(row) &&
       row.name !== patroni?.leader &&
       !excluded.includes(row.name),
   );
@@ -40,7 +40,7 @@ export const patroniLeadership: LeadershipOperations = {
       return `${leader} is the leader, and no replica can take over: writes stop ${describeDowntimeEnd(outage)}.`;
     if (outage.isGraceful)
       return `${leader} is the leader: writes stop for about 3 s, or 1.5 s if you switch over first.`;
-    const { ttlMs, loopWaitMs } = patroniSettings(state);
+    const { ttlMs, loopWaitMs } = effectivePatroniSettings(state);
     return `${leader} is the leader: writes stop for up to ${formatDuration(ttlMs + loopWaitMs)} until its lease expires, or about 1.5 s if you switch over first.`;
   },
   switchoverImpact: 'is the leader and switches over first: writes stop for about 1.5 s, with no data loss.',
@@ -59,7 +59,7 @@ export function describeReplicaImpact(names: readonly string[], outage: MemberOu
   const { report } = state;
   if (!names.some((name) => patroniLeadership.isSyncStandby?.(name, report)))
     return describeToleratedLoss(names, 'the leader keeps accepting writes', outage);
-  const { ttlMs, loopWaitMs } = patroniSettings(state);
+  const { ttlMs, loopWaitMs } = effectivePatroniSettings(state);
   const waitMs = outage.isGraceful ? loopWaitMs : ttlMs + loopWaitMs;
   return `${formatList(names)}: commits wait up to ${formatDuration(waitMs)} until Patroni picks another sync standby; no data is lost.`;
 }

@@ -8,15 +8,15 @@
  */
 import { StackError } from '../../base/errors.ts';
 import type { WriteOutcome } from '../kit/drills/ledger-store.ts';
-import { messageOf, systemErrorCodeOf } from '../kit/failures.ts';
+import { errorMessageOf, systemErrorCodeOf } from '../kit/failures.ts';
 import type { PostgresClient } from './probes/postgres-client.ts';
 
-export type WriteMarkerKind = 'heartbeat' | 'ledger';
-export type WriteMarker = { readonly oid: string; readonly text: string };
+export type TestWriteMarkerKind = 'heartbeat' | 'ledger';
+export type TestWriteMarker = { readonly oid: string; readonly text: string };
 export type MarkerWriteResult = WriteOutcome & { readonly isForbidden?: true; readonly previous?: string | null };
 
 /** Markers use fixed OID ranges, so that the OID index finds them quickly among the user's large objects. */
-const ranges: Readonly<Record<WriteMarkerKind, { readonly first: number; readonly size: number }>> = {
+const ranges: Readonly<Record<TestWriteMarkerKind, { readonly first: number; readonly size: number }>> = {
   heartbeat: { first: 0xf0_00_00_00, size: 2 ** 16 },
   ledger: { first: 0xf1_00_00_00, size: 2 ** 24 },
 };
@@ -28,10 +28,10 @@ export const maxMarkersPerDelete = 50;
 const isWritableSql = "(not pg_is_in_recovery() and current_setting('transaction_read_only') = 'off')";
 const writableQuery = { name: 'writable', text: `select ${isWritableSql} as writable` };
 
-const contentOf = (kind: WriteMarkerKind, text: string): string => `paws-top:${kind}:${text}`;
+const contentOf = (kind: TestWriteMarkerKind, text: string): string => `paws-top:${kind}:${text}`;
 
 /** Selects `oid` and `text` of the markers whose content starts with $1. The user's own objects never match. */
-function selectSql(kind: WriteMarkerKind): string {
+function selectSql(kind: TestWriteMarkerKind): string {
   const { first, size } = ranges[kind];
   return `select oid, substr(content, ${contentOf(kind, '').length + 1}) as text from (
       select oid, case when pg_has_role(lomowner, 'usage')
@@ -40,7 +40,7 @@ function selectSql(kind: WriteMarkerKind): string {
     ) objects where left(content, length($1::text)) = $1::text`;
 }
 
-function createSql(kind: WriteMarkerKind): string {
+function createSql(kind: TestWriteMarkerKind): string {
   const { first, size } = ranges[kind];
   return `select ${isWritableSql} as writable, (
       select pg_catalog.lo_from_bytea(id, convert_to($1::text, 'UTF8')) from (
@@ -50,7 +50,7 @@ function createSql(kind: WriteMarkerKind): string {
     ) is not null as written`;
 }
 
-const replaceSql = (kind: WriteMarkerKind): string =>
+const replaceSql = (kind: TestWriteMarkerKind): string =>
   `select ${isWritableSql} as writable, marker.text as previous,
       case when ${isWritableSql} then pg_catalog.lo_put(marker.oid, 0::bigint, convert_to($2::text, 'UTF8'))::text = '' end as written
     from (select) one left join (${selectSql(kind)} limit 1) marker on true`;
@@ -65,7 +65,7 @@ export async function isPostgresWritable(client: PostgresClient): Promise<boolea
 }
 
 /** Marker operations on one connection, to be run one at a time. Marker texts are printable ASCII without backslashes. */
-export function createWriteMarkerStore(client: PostgresClient) {
+export function createTestWriteMarkerStore(client: PostgresClient) {
   let warning: string | null = null;
   client.onWarning((text) => {
     warning = text;
@@ -89,17 +89,19 @@ export function createWriteMarkerStore(client: PostgresClient) {
   }
 
   return {
-    create: (kind: WriteMarkerKind, text: string): Promise<MarkerWriteResult> =>
+    create: (kind: TestWriteMarkerKind, text: string): Promise<MarkerWriteResult> =>
       write(`create-${kind}`, createSql(kind), [contentOf(kind, text)]),
     /** Overwrites the marker that starts with `prefix` with a text of the same length. `previous` is null if there is none. */
-    replace: (kind: WriteMarkerKind, prefix: string, text: string): Promise<MarkerWriteResult> =>
+    replace: (kind: TestWriteMarkerKind, prefix: string, text: string): Promise<MarkerWriteResult> =>
       write(`replace-${kind}`, replaceSql(kind), [contentOf(kind, prefix), contentOf(kind, text)]),
     /** Commits a write that leaves nothing behind. */
     probe: (): Promise<MarkerWriteResult> => write('probe', probeSql, []),
-    list: (kind: WriteMarkerKind, prefix: string): Promise<readonly WriteMarker[]> =>
-      client.query<WriteMarker>(`select oid::text, text from (${selectSql(kind)}) markers`, [contentOf(kind, prefix)]),
+    list: (kind: TestWriteMarkerKind, prefix: string): Promise<readonly TestWriteMarker[]> =>
+      client.query<TestWriteMarker>(`select oid::text, text from (${selectSql(kind)}) markers`, [
+        contentOf(kind, prefix),
+      ]),
     /** Deletes at most `maxMarkersPerDelete` markers; those that are already gone are skipped. */
-    async delete(markers: readonly WriteMarker[]): Promise<void> {
+    async delete(markers: readonly TestWriteMarker[]): Promise<void> {
       if (markers.length === 0) return;
       if (!(await isPostgresWritable(client))) throw new StackError('rejected.read-only', 'the server is read-only');
       await client.query(
@@ -117,7 +119,7 @@ const insufficientPrivilege = '42501';
 /** A write counts as failed only if the error proves that it had no effect. */
 function classify(error: unknown): MarkerWriteResult {
   const code = systemErrorCodeOf(error);
-  const text = messageOf(error);
+  const text = errorMessageOf(error);
   const why = code === '' ? text : `${text} (${code})`;
   if (code === readOnlyTransaction) return { outcome: 'failed', why, readOnly: true };
   if (code === insufficientPrivilege) return { outcome: 'failed', why, readOnly: false, isForbidden: true };

@@ -6,17 +6,17 @@ import { endPostgresSessionAction } from './actions/end-session.ts';
 import { maintenanceModeActions } from './actions/maintenance-mode.ts';
 import { reinitialiseReplicaAction } from './actions/reinitialise.ts';
 import { patroniRestartActions } from './actions/restart.ts';
-import { checkRestorable, createRestoreAction, restoreAction } from './actions/restore.ts';
+import { checkDumpRestorable, createRestoreAction, restoreAction } from './actions/restore.ts';
 import { patroniSwitchoverAction } from './actions/switchover-action.ts';
 import { postgresConnectionStrings } from './connections.ts';
 import { patronictlConsole, psqlConsole } from './console.ts';
-import { patroniSettings } from './drills/settings.ts';
+import { effectivePatroniSettings } from './drills/settings.ts';
 import { describeReplicaImpact, isReplicationRestored, patroniLeadership } from './leadership.ts';
 import { patroniScaleDown } from './scale-down.ts';
 import { patroniRestartRequirements } from './stored-state.ts';
 
-const formatLeaseTtl = (state: Parameters<typeof patroniSettings>[0]): string =>
-  formatDuration(patroniSettings(state).ttlMs);
+const formatLeaseTtl = (state: Parameters<typeof effectivePatroniSettings>[0]): string =>
+  formatDuration(effectivePatroniSettings(state).ttlMs);
 
 export const patroniOperations: SystemOperations = {
   actions: {
@@ -39,7 +39,7 @@ export const patroniOperations: SystemOperations = {
   scaleDown: patroniScaleDown,
   restartRequirements: patroniRestartRequirements,
   isStable: isReplicationRestored,
-  dump: { selectSource: prepareLeaderDump, check: checkRestorable, restore: createRestoreAction },
+  dump: { selectSource: prepareLeaderDump, check: checkDumpRestorable, restore: createRestoreAction },
   console: psqlConsole,
   clusterConsole: patronictlConsole,
   connections: postgresConnectionStrings,

@@ -1,4 +1,4 @@
-import { formatBytes, formatCount, formatElapsed, formatLag, formatRate, roleName } from '../../base/format.ts';
+import { formatBytes, formatCount, formatElapsed, formatLag, formatRate, roleDisplayName } from '../../base/format.ts';
 import type { MetricHistory } from '../../monitor/types.ts';
 import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
 import { applyFilter } from '../../text/filter.ts';
@@ -7,11 +7,11 @@ import type { Column } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
   formatRowNames,
+  type ListPeerReports,
   latencyColumn,
   memberNameColumn,
   memberTable,
   type PeerReport,
-  type PeerReports,
   type SystemPane,
   sparklineColumn,
 } from '../kit/pane.ts';
@@ -26,7 +26,8 @@ export const patroniPane: SystemPane = {
   content(view, options) {
     const patroni = view.report.patroni;
     if (patroni === null) return { level: 'ok', facts: [], sections: [], emptyMessage: 'no Patroni in this stack' };
-    const searchText = (row: PatroniRow) => `${row.name} ${roleName(row.role)} ${row.state ?? ''} ${row.container}`;
+    const searchText = (row: PatroniRow) =>
+      `${row.name} ${roleDisplayName(row.role)} ${row.state ?? ''} ${row.container}`;
     const rows = applyFilter(options.filter, patroni.members, searchText);
     return {
       level: patroni.verdict,
@@ -86,7 +87,7 @@ const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): rea
     kind: 'identity',
     width: 12,
     priority: 90,
-    cell: (row) => sanitizeText(roleName(row.role)),
+    cell: (row) => sanitizeText(roleDisplayName(row.role)),
     sort: (row) => row.role,
   },
   {
@@ -131,14 +132,15 @@ const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): rea
   latencyColumn(),
 ];
 
-export const patroniPeerReports: PeerReports = ({ patroni }, self) =>
+export const patroniPeerReports: ListPeerReports = ({ patroni }, self) =>
   (patroni ?? []).flatMap((row): PeerReport[] => {
     if (row.name === self || row.reading.value === null) return [];
     const { cluster, streams, name } = row.reading.value;
     const patroniName = patroni?.find((entry) => entry.name === self)?.reading.value?.name || self;
     const listed = cluster?.members.find((entry) => entry.name === patroniName);
     const stream = streams.find((entry) => entry.name === patroniName);
-    const view = listed === undefined ? 'not listed in its cluster view' : `${roleName(listed.role)}, ${listed.state}`;
+    const view =
+      listed === undefined ? 'not listed in its cluster view' : `${roleDisplayName(listed.role)}, ${listed.state}`;
     const streamNote = stream === undefined ? '' : `; replication from ${name}: ${stream.state}, ${stream.syncState}`;
     return [[row.name, `${view}${streamNote}`]];
   });

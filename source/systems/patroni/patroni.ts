@@ -3,7 +3,7 @@ import type { PatroniReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
 import type { PatroniConfigUndo } from './actions/config-undo.ts';
 import { interpretPatroniFact, patroniChanges, patroniPastEvents } from './changes.ts';
-import { patroniClusters } from './clusters.ts';
+import { splitPatroniClusters } from './clusters.ts';
 import { patroniDiscovery } from './discovery.ts';
 import type { PatroniFacts } from './doctor/examine.ts';
 import { patroniMetrics } from './metrics.ts';
@@ -21,7 +21,7 @@ export const patroni: System<Patroni> = {
   shortTitle: 'pg',
   discovery: patroniDiscovery,
   dependsOn: ['etcd'],
-  clusters: patroniClusters,
+  clusters: splitPatroniClusters,
   assess: (snapshot, { etcd }) => assessPatroni(snapshot, etcd?.shared ?? null),
   canLose: ({ canLose }) => canLose,
   leader: ({ leader }) => leader,
@@ -54,7 +54,7 @@ export const patroni: System<Patroni> = {
     testWrite: async () => (await import('./heartbeat.ts')).openPostgresWriteTest,
   },
   operations: async () => (await import('./operations.ts')).patroniOperations,
-  doctor: async () => (await import('./doctor/examine.ts')).patroniExamination,
+  doctor: async () => (await import('./doctor/examine.ts')).patroniDoctor,
   requests: {
     crash: {
       describe: (name) => `Kills the postgres process inside ${name}; the container keeps running.`,
@@ -82,6 +82,6 @@ export const patroni: System<Patroni> = {
   },
   cleanUp: async (undo: PatroniConfigUndo, connections) =>
     (await import('./actions/config-undo.ts')).undoPatroniConfigChange(undo, connections),
-  undo: { restore: async () => (await import('./actions/restore-undo.ts')).undoRestore },
+  undo: { restore: async () => (await import('./actions/restore-undo.ts')).cleanUpInterruptedRestore },
   drills: async () => (await import('./drills/drills.ts')).patroniDrills,
 };

@@ -1,11 +1,11 @@
-import { isKnownDown, rowErrorFields, rowReading } from '../../base/presence.ts';
-import { ageMs } from '../../base/reading.ts';
+import { commonRowFields, isKnownDown, rowErrorFields } from '../../base/presence.ts';
+import { readingAgeMs } from '../../base/reading.ts';
 import type { PatroniRow } from '../../stack/report.ts';
 import { isOlderVersion } from '../kit/version.ts';
 import { findPatroniNode, type PatroniClusterRow, type PatroniNode } from './leader.ts';
 
 /** Builds a member's report row from its own status, the cluster view and the leader's status. */
-export function patroniRow(
+export function buildPatroniRow(
   node: PatroniNode,
   leader: PatroniNode | null,
   cluster: ReadonlyMap<string, PatroniClusterRow>,
@@ -15,7 +15,7 @@ export function patroniRow(
   const listed = cluster.get(node.name);
   const database = node.postgres.value;
   return {
-    ...rowReading(node, now),
+    ...commonRowFields(node, now),
     role: roleOf(node, leader, listed),
     state: stateOf(node, leader, listed),
     timeline: last?.timeline ?? listed?.timeline ?? null,
@@ -25,7 +25,7 @@ export function patroniRow(
     latencyMs: node.reading.tookMs,
     postgres: {
       reading: node.postgres.status,
-      ageMs: ageMs(node.postgres, now),
+      ageMs: readingAgeMs(node.postgres, now),
       ...rowErrorFields(node.postgres, node.containerInfo, now),
       tps: database?.tps ?? null,
       connections: database?.connections ?? null,

@@ -1,29 +1,29 @@
 import { formatBytes, formatElapsed, formatList, sanitizeLine } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } from '../../base/heartbeat.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { memberReasons, nameWithRole, createReason as reason } from '../../base/member-reasons.ts';
+import { memberProblemReasons, nameWithRole, createReason as reason } from '../../base/member-reasons.ts';
 import { isKnownDown, isStartingOrPending } from '../../base/presence.ts';
 import type { PatroniProbeResult } from '../../base/probe-results.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
-import { parseSyncNames } from '../../base/tolerance.ts';
+import { parseSyncStandbyNames } from '../../base/tolerance.ts';
 import type { Level, PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import type { QuorumState } from '../etcd/rules.ts';
+import type { EtcdQuorumState } from '../etcd/rules.ts';
 import { findPostgresClientProblems } from './client-problems.ts';
-import { failureTolerance, noCandidateReason } from './failover-candidates.ts';
+import { failureTolerance, noFailoverCandidateReason } from './failover-candidates.ts';
 import {
   assessWritability,
-  leaderLockOf,
+  determineLeaderLock,
   type PatroniClusterRow,
   type PatroniMemberProblem,
   type PatroniNode,
   patroniClusterRowsOf,
   patroniNodesOf,
-  reportingNodesOf,
   reportsPrimary,
+  responsiveNodesOf,
   type Writability,
 } from './leader.ts';
-import { isStreamDropped, isStreaming, isSyncRole, patroniRow } from './rows.ts';
+import { buildPatroniRow, isStreamDropped, isStreaming, isSyncRole } from './rows.ts';
 
 /** A replica that lags by more than this is reported. */
 const lagWarningBytes = 16 * 2 ** 20;
@@ -39,19 +39,19 @@ function problemReason(name: string, role: string | null, level: Level, problem:
 /** Builds Patroni's report and verdict reasons; null without Patroni. `etcd` is the DCS's quorum state, if monitored. */
 export function assessPatroni(
   snapshot: Snapshot,
-  etcd: QuorumState | null,
+  etcd: EtcdQuorumState | null,
 ): { report: PatroniReport; reasons: readonly Reason[] } | null {
   const nodes = patroniNodesOf(snapshot);
   if (nodes.length === 0) return null;
-  const { holder, isKnown } = leaderLockOf(nodes);
+  const { holder, isKnown } = determineLeaderLock(nodes);
   const leader = holder?.node ?? null;
   const cluster = patroniClusterRowsOf(nodes, leader);
-  const reporters = reportingNodesOf(nodes);
+  const reporters = responsiveNodesOf(nodes);
   const paused = reporters.some((node) => node.status?.paused === true || node.status?.cluster?.paused === true);
   // All members report the same settings, but some may not have been queried for them yet.
   const settings = [leader, ...reporters].map((node) => node?.status?.settings).find((read) => read != null) ?? null;
   const syncMode = settings?.synchronousMode ?? syncModeOf(nodes, leader, cluster);
-  const members = nodes.map((node) => patroniRow(node, leader, cluster, snapshot.at));
+  const members = nodes.map((node) => buildPatroniRow(node, leader, cluster, snapshot.at));
   const heartbeat = snapshot.heartbeat?.patroni;
   const state =
     leader === null ? null : verifyWithHeartbeat(assessWritability(leader, nodes), leader, heartbeat, snapshot.at);
@@ -66,7 +66,7 @@ export function assessPatroni(
   const noCandidate =
     dcsLost || (leader !== null && leader.presence !== 'gone')
       ? null
-      : noCandidateReason(nodes, members, { syncMode, maximumLagBytes });
+      : noFailoverCandidateReason(nodes, members, { syncMode, maximumLagBytes });
   const report: PatroniReport = {
     verdict: 'ok',
     scope: reporters[0]?.status?.scope ?? nodes.map((node) => node.reading.value?.scope).find(Boolean) ?? null,
@@ -88,7 +88,7 @@ export function assessPatroni(
     ...(paused
       ? [reason('patroni.maintenance', 'degraded', null, 'maintenance mode is on: no automatic failover')]
       : []),
-    ...memberReasons(nodes, {
+    ...memberProblemReasons(nodes, {
       system: 'patroni',
       role: (node) => formatRole(members.find((entry) => entry.name === node.name)?.role ?? null),
       isSystemUnknown,
@@ -160,7 +160,7 @@ function syncModeOf(
   if (roles.includes('sync_standby') || nodes.some((node) => node.status?.syncStandby)) return 'on';
   const setting = leader?.postgres.value?.synchronousStandbyNames;
   if (setting === undefined) return null;
-  const { mode } = parseSyncNames(setting);
+  const { mode } = parseSyncStandbyNames(setting);
   return mode === 'off' && !nodes.some((node) => node !== leader && isStreaming(node, leader)) ? null : mode;
 }
 
@@ -171,7 +171,7 @@ function leaderReasons(
   isSystemUnknown: boolean,
   noCandidate: string | null,
 ): readonly Reason[] {
-  const reporters = reportingNodesOf(nodes);
+  const reporters = responsiveNodesOf(nodes);
   if (isSystemUnknown) {
     if (nodes.every(isStartingOrPending)) return [];
     const noView = 'the leader is unknown: no responding Patroni member can read the cluster state';
@@ -216,7 +216,7 @@ function splitBrainReasons(nodes: readonly PatroniNode[], intervalMs: number): r
   return [reason('patroni.multiple-primaries', 'degraded', last(primaries), `${both(primaries)} claim to be primary`)];
 }
 
-function dcsReason({ name, status }: PatroniNode, etcd: QuorumState): Reason {
+function dcsReason({ name, status }: PatroniNode, etcd: EtcdQuorumState): Reason {
   const consequence = status?.failsafe ? 'failsafe mode keeps it primary' : 'it steps down when its lease expires';
   const problem: PatroniMemberProblem =
     etcd === 'refuses'

@@ -17,7 +17,7 @@ export const patroniStatusTable: StatusTableSpec<PatroniReport> = {
     const postgresProblem = row.postgres.reading === 'ok' ? '' : `postgres ${row.postgres.reading}`;
     return [
       nameCell(row, row.name === report.leader),
-      cell(format.roleName(row.role)),
+      cell(format.roleDisplayName(row.role)),
       cell(valueIfCurrent(row, row.state) ?? format.missingValue),
       rightCell(format.formatCount(valueIfCurrent(row, row.timeline))),
       rightCell(format.formatLag(valueIfCurrent(row, row.lagBytes))),

@@ -3,18 +3,18 @@ import { formatList } from '../../base/format.ts';
 import type { MemberAccess } from '../../engine/types.ts';
 import { type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../etcd/probes/gateway.ts';
 import {
+  type ColdStartContext,
+  type ColdStartRequirements,
   type DeclaredMember,
   noRequiredMembers,
   type RequiredMembers,
-  type RestartContext,
-  type RestartRequirements,
   serviceNamesOfMembers,
 } from '../kit/actions/restart-requirements.ts';
 import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull } from '../kit/fields.ts';
 import { pollUntil } from '../kit/poll.ts';
 import { parseEtcdJsonValue } from './probes/patroni-keys.ts';
 
-export const patroniRestartRequirements: RestartRequirements = {
+export const patroniRestartRequirements: ColdStartRequirements = {
   async fromRunningMembers(context) {
     const members = serviceNamesOfMembers(context.declaredMembers.filter(({ role }) => role === 'patroni'));
     const scopes = context.services.filter(({ name }) => members.includes(name));
@@ -80,7 +80,7 @@ const callTimeoutMs = 1_000;
 async function readStoredState(
   access: readonly MemberAccess[],
   scope: string | null,
-  { timeoutMs, signal }: Pick<RestartContext, 'timeoutMs' | 'signal'>,
+  { timeoutMs, signal }: Pick<ColdStartContext, 'timeoutMs' | 'signal'>,
 ): Promise<PatroniStoredState | null> {
   const connections = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
   if (connections.length === 0) return null;

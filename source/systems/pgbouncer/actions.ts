@@ -1,17 +1,17 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { SystemOperations } from '../kit/actions/operations.ts';
-import { undoLeftoverChanges, waitUntilDisplayed, withRollback } from '../kit/actions/rollback.ts';
+import { undoLeftoverChanges, waitForPollToShow, withRollback } from '../kit/actions/rollback.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
 import { createActionPreview, refusedPreview } from '../kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState, SystemUndo } from '../kit/types.ts';
-import { type AdminConsole, readPgbouncerStatus, withConsole } from './console.ts';
+import { type AdminConsole, readPgbouncerStatus, withAdminConsole } from './console.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 import {
   createResumeUndo,
   formatPauseCommand,
-  isPaused,
-  resume,
+  isScopePaused,
+  resumeScope,
   scopesToPause,
   scopesToResume,
   undoPause,
@@ -45,18 +45,18 @@ async function pause(context: ActionRunContext): Promise<string> {
     const pauseAll = async (admin: AdminConsole) => {
       for (const scope of scopes) await admin.run(formatPauseCommand('PAUSE', scope));
     };
-    await withConsole(access, pauseAll, { timeoutMs: pauseTimeoutMs, signal }).catch((cause: unknown) => {
+    await withAdminConsole(access, pauseAll, { timeoutMs: pauseTimeoutMs, signal }).catch((cause: unknown) => {
       if (signal.aborted) throw new StackError('closed', 'cancelled', { cause });
       if (!(cause instanceof StackError) || cause.kind !== 'timeout') throw cause;
       const message = `${cause.message}: PAUSE waits for open transactions to end`;
       throw new StackError('timeout.open-transactions', message, { cause });
     });
     const after = await readPgbouncerStatus(access);
-    if (!scopes.every((scope) => isPaused(after, scope))) {
+    if (!scopes.every((scope) => isScopePaused(after, scope))) {
       throw new StackError('rejected.not-applied', `${name} accepted PAUSE but does not report a pause`);
     }
   });
-  await waitUntilDisplayed(context, (now) => rowOf({ member: name }, now)?.paused === true);
+  await waitForPollToShow(context, (now) => rowOf({ member: name }, now)?.paused === true);
   return `${name} is paused; its clients are waiting`;
 }
 
@@ -66,8 +66,8 @@ async function resumeAll(context: ActionRunContext): Promise<string> {
   const access = await findMemberAccess(context.dependencies, 'pgbouncer', name);
   let wasPaused = false;
   for (const scope of scopesToResume(await readPgbouncerStatus(access)))
-    wasPaused = (await resume(access, scope)) || wasPaused;
-  await waitUntilDisplayed(context, (now) => rowOf({ member: name }, now)?.paused === false);
+    wasPaused = (await resumeScope(access, scope)) || wasPaused;
+  await waitForPollToShow(context, (now) => rowOf({ member: name }, now)?.paused === false);
   return wasPaused ? `${name} was resumed` : `${name} was not paused`;
 }
 
@@ -141,7 +141,7 @@ export const pgbouncerActions: readonly Action[] = [
       }),
     async run({ dependencies, targets }) {
       const access = await findMemberAccess(dependencies, 'pgbouncer', nameOf(targets));
-      await withConsole(access, (admin) => admin.run('RECONNECT'));
+      await withAdminConsole(access, (admin) => admin.run('RECONNECT'));
       return `${nameOf(targets)} is reopening its server connections`;
     },
   },

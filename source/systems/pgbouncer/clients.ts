@@ -1,4 +1,4 @@
-import { createPersistentProbe, formatMemberLabel } from '../kit/connection.ts';
+import { createPersistentProbe, formatMemberWithAddress } from '../kit/connection.ts';
 import { numberOrZero, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import type { ClientQueries, Session } from '../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
@@ -6,7 +6,7 @@ import { consoleDatabase } from './parse-status.ts';
 
 export const pgbouncerClientQueries: ClientQueries = {
   sessions({ member, endpoint, credentials }, timeoutMs) {
-    const subject = formatMemberLabel(member.name, endpoint);
+    const subject = formatMemberWithAddress(member.name, endpoint);
     return createPersistentProbe({
       subject,
       endpoint,

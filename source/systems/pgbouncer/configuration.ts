@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import type { ReadFile } from '../find/config.ts';
+import type { ReadContainerFile } from '../find/config.ts';
 import { expandIncludes } from '../find/includes.ts';
 
 type Texts = Readonly<Record<string, string>>;
@@ -13,7 +13,7 @@ export type PgbouncerFile = {
 };
 
 /** Loads the first of these files that exists. Returns null if none does. */
-export async function loadConfiguration(paths: readonly string[], read: ReadFile) {
+export async function loadPgbouncerConfig(paths: readonly string[], read: ReadContainerFile) {
   for (const path of paths) {
     const text = await read(path);
     if (text === null) continue;

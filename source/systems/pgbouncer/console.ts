@@ -1,11 +1,11 @@
 import { StackError } from '../../base/errors.ts';
 import type { Endpoint, MemberAccess } from '../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type Probe, type ProbeConnection } from '../kit/connection.ts';
-import { noEndpointError, socketFailure } from '../kit/failures.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe, type ProbeConnection } from '../kit/connection.ts';
+import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
-import { consoleDatabase, type PgbouncerStatus, parsePgbouncer } from './parse-status.ts';
+import { consoleDatabase, type PgbouncerStatus, parsePgbouncerStatus } from './parse-status.ts';
 
 /** A connection to the admin console, which accepts only simple queries, one at a time. */
 export type AdminConsole = ProbeConnection & {
@@ -17,7 +17,7 @@ export type AdminConsole = ProbeConnection & {
 const configMaxAgeMs = 30_000;
 const commandTimeoutMs = 5_000;
 
-export function openConsole({ credentials }: MemberAccess, endpoint: Endpoint): AdminConsole {
+export function openAdminConsole({ credentials }: MemberAccess, endpoint: Endpoint): AdminConsole {
   const client = openPostgresClient(endpoint, { credentials, database: consoleDatabase, pooled: true });
   const run = (command: string) => client.query<UnknownRecord>(command);
   let hasState: boolean | undefined;
@@ -29,7 +29,7 @@ export function openConsole({ credentials }: MemberAccess, endpoint: Endpoint): 
       if (config === undefined || performance.now() - config.at > configMaxAgeMs) {
         config = { rows: await run('show config'), at: performance.now() };
       }
-      return parsePgbouncer({
+      return parsePgbouncerStatus({
         databases: await run('show databases'),
         pools: await run('show pools'),
         servers: await run('show servers'),
@@ -48,35 +48,35 @@ function hasShowState(version: string): boolean {
 }
 
 /** Runs `work` on a new console connection, within a timeout. @throws StackError */
-export async function withConsole<T>(
+export async function withAdminConsole<T>(
   access: MemberAccess,
   work: (admin: AdminConsole) => Promise<T>,
   { timeoutMs = commandTimeoutMs, signal }: { readonly timeoutMs?: number; readonly signal?: AbortSignal } = {},
 ): Promise<T> {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   if (access.endpoint === null) throw noEndpointError(subject);
   if (signal?.aborted) throw new StackError('closed', `the request to ${subject} was cancelled`);
-  const admin = openConsole(access, access.endpoint);
+  const admin = openAdminConsole(access, access.endpoint);
   try {
     return await withMemberTimeout(work(admin), timeoutMs, subject, signal);
   } catch (error) {
     if (error instanceof StackError) throw error;
-    throw classifyPostgresError(error, subject) ?? socketFailure(subject, error);
+    throw classifyPostgresError(error, subject) ?? toSocketError(subject, error);
   } finally {
     admin.close();
   }
 }
 
 export const readPgbouncerStatus = (access: MemberAccess): Promise<PgbouncerStatus> =>
-  withConsole(access, (admin) => admin.read());
+  withAdminConsole(access, (admin) => admin.read());
 
 export function openPgbouncerProbe(access: MemberAccess, timeoutMs: number): Probe<PgbouncerStatus> {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
     timeoutMs,
-    open: (endpoint) => openConsole(access, endpoint),
+    open: (endpoint) => openAdminConsole(access, endpoint),
     query: (admin) => admin.read(),
     classifyError: (error) => classifyPostgresError(error, subject),
   });

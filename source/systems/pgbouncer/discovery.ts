@@ -1,7 +1,7 @@
-import { absolutePathOrEmpty, stringAtPath } from '../find/config.ts';
+import { listIfAbsolutePath, stringAtPath } from '../find/config.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { parsePlainPort } from '../find/ports.ts';
-import { loginsOf } from './logins.ts';
+import { findPlaintextLogins } from './logins.ts';
 
 export const pgbouncerDiscovery: DiscoveryRules = {
   matchesCommand: ({ program }) => program === 'pgbouncer',
@@ -9,8 +9,11 @@ export const pgbouncerDiscovery: DiscoveryRules = {
   ports: [6432],
 
   async readConfigFile({ args }, read) {
-    const named = args.filter((arg) => arg.endsWith('.ini')).flatMap(absolutePathOrEmpty);
-    return (await import('./configuration.ts')).loadConfiguration(named.length > 0 ? named : defaultConfigPaths, read);
+    const named = args.filter((arg) => arg.endsWith('.ini')).flatMap(listIfAbsolutePath);
+    return (await import('./configuration.ts')).loadPgbouncerConfig(
+      named.length > 0 ? named : defaultConfigPaths,
+      read,
+    );
   },
   names: () => [],
   port: 6432,
@@ -22,7 +25,7 @@ export const pgbouncerDiscovery: DiscoveryRules = {
     };
   },
   listenConfig({ env, file }) {
-    const logins = loginsOf({ env, file });
+    const logins = findPlaintextLogins({ env, file });
     const listed = [file?.admin_users ?? env.ADMIN_USERS, file?.stats_users ?? env.STATS_USERS];
     const named = listed.flatMap((names) => String(names ?? '').split(',')).map((name) => name.trim());
     // Prefer admin users, because they have more privileges.

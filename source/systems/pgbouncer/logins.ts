@@ -4,7 +4,7 @@ import type { MemberConfig } from '../find/config.ts';
 import type { PgbouncerFile } from './configuration.ts';
 
 /** Returns the users with a known plaintext password. If auth_file has only a hash, the environment often has the password. */
-export function loginsOf({ file, env }: Pick<MemberConfig, 'file' | 'env'>): readonly Credentials[] {
+export function findPlaintextLogins({ file, env }: Pick<MemberConfig, 'file' | 'env'>): readonly Credentials[] {
   const { users = {} } = (file ?? {}) as Partial<PgbouncerFile>;
   const named = environmentLogins(env);
   const candidates = [...named.map(({ password }) => password), ...Object.values(env)];

@@ -49,7 +49,7 @@ export type PgbouncerShowResults = Readonly<Record<'databases' | 'pools' | 'serv
 };
 
 /** Parses SHOW results by column name, because the columns vary by version (pgbouncer.org/usage.html, "Show commands"). */
-export function parsePgbouncer(results: PgbouncerShowResults): PgbouncerStatus {
+export function parsePgbouncerStatus(results: PgbouncerShowResults): PgbouncerStatus {
   const { databases, pools, servers, state, config = [] } = results;
   const isUserDatabase = (row: UnknownRecord) => row.database !== consoleDatabase;
   const open = servers.filter((row) => isUserDatabase(row) && stringOrEmpty(row.addr) !== '');

@@ -3,7 +3,7 @@ import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { MemberAccess } from '../../engine/types.ts';
 import { undoIfStillRunning } from '../kit/actions/rollback.ts';
 import type { SystemUndo } from '../kit/types.ts';
-import { readPgbouncerStatus, withConsole } from './console.ts';
+import { readPgbouncerStatus, withAdminConsole } from './console.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 
 /** The target of PAUSE and RESUME: a database name, or null for the whole pooler. RESUME must use the same scope as PAUSE. */
@@ -13,13 +13,13 @@ export type PauseScope = string | null;
 export const formatPauseCommand = (verb: 'PAUSE' | 'RESUME', scope: PauseScope): string =>
   scope === null ? verb : `${verb} "${scope.replaceAll('"', '""')}"`;
 
-export const isPaused = (status: PgbouncerStatus, scope: PauseScope): boolean =>
+export const isScopePaused = (status: PgbouncerStatus, scope: PauseScope): boolean =>
   scope === null ? status.paused : status.databases.some(({ name, paused }) => name === scope && paused);
 
 /** If this version cannot report a global pause, each database is paused by name, which every version reports. */
 export const scopesToPause = (status: PgbouncerStatus): readonly PauseScope[] =>
   (status.isGlobalPauseUnknown ? status.databases.map(({ name }) => name) : [null]).filter(
-    (scope) => !isPaused(status, scope),
+    (scope) => !isScopePaused(status, scope),
   );
 
 export const scopesToResume = (status: PgbouncerStatus): readonly PauseScope[] => [
@@ -43,10 +43,10 @@ export function whyCannotPause(status: PgbouncerStatus): string | null {
 }
 
 /** Resumes one scope and verifies the result. Returns whether it was paused. @throws StackError */
-export async function resume(access: MemberAccess, scope: PauseScope): Promise<boolean> {
+export async function resumeScope(access: MemberAccess, scope: PauseScope): Promise<boolean> {
   const before = await readPgbouncerStatus(access);
-  if (!isPaused(before, scope) && !(scope === null && before.isGlobalPauseUnknown)) return false;
-  const wasPaused = await withConsole(access, (admin) =>
+  if (!isScopePaused(before, scope) && !(scope === null && before.isGlobalPauseUnknown)) return false;
+  const wasPaused = await withAdminConsole(access, (admin) =>
     admin.run(formatPauseCommand('RESUME', scope)).then(
       () => true,
       (error: unknown) => {
@@ -56,7 +56,7 @@ export async function resume(access: MemberAccess, scope: PauseScope): Promise<b
       },
     ),
   );
-  if (!isPaused(await readPgbouncerStatus(access), scope)) return wasPaused;
+  if (!isScopePaused(await readPgbouncerStatus(access), scope)) return wasPaused;
   const command = sanitizeLine(formatPauseCommand('RESUME', scope));
   throw new StackError('rejected.not-applied', `${access.member.name} is still paused after ${command}`);
 }
@@ -70,7 +70,9 @@ export const createResumeUndo = ({ member }: MemberAccess, scope: PauseScope): S
 });
 
 export async function undoPause(access: MemberAccess, { name, data }: SystemUndo): Promise<string | null> {
-  return (await resume(access, typeof data.database === 'string' ? data.database : null)) ? `ended the ${name}` : null;
+  return (await resumeScope(access, typeof data.database === 'string' ? data.database : null))
+    ? `ended the ${name}`
+    : null;
 }
 
 export const runPauseUndo = undoIfStillRunning(undoPause);

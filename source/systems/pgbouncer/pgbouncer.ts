@@ -1,5 +1,5 @@
 import type { ChangeEvent } from '../../stack/differences.ts';
-import { createDifference, pairRowsByName } from '../kit/changes.ts';
+import { createChangeEvent, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
@@ -13,8 +13,8 @@ const pgbouncerChanges = (old: PgbouncerReport, now: PgbouncerReport): readonly 
   pairRowsByName(old.members, now.members).flatMap(({ was, is }) => {
     if (was.paused === null || is.paused === null || was.paused === is.paused) return [];
     return is.paused
-      ? [createDifference('pgbouncer.paused', 'bad', `${is.name} paused`, is.name)]
-      : [createDifference('pgbouncer.resumed', 'good', `${is.name} resumed`, is.name)];
+      ? [createChangeEvent('pgbouncer.paused', 'bad', `${is.name} paused`, is.name)]
+      : [createChangeEvent('pgbouncer.resumed', 'good', `${is.name} resumed`, is.name)];
   });
 
 const pgbouncerMetrics: readonly RowMetric<PgbouncerRow>[] = [

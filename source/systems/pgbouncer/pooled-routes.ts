@@ -2,14 +2,14 @@ import { StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { Credentials, MemberAccess } from '../../engine/types.ts';
 import { fallbackOnStackError, readMemberConfig } from '../find/config.ts';
-import { noEndpointError, socketFailure } from '../kit/failures.ts';
+import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
 import type { RunningMember } from '../system.ts';
 import type { PgbouncerFile } from './configuration.ts';
 import { readPgbouncerStatus } from './console.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
-import { loginsOf } from './logins.ts';
+import { findPlaintextLogins } from './logins.ts';
 import { consoleDatabase } from './parse-status.ts';
 
 type Postgres = NonNullable<MemberAccess['postgres']>;
@@ -81,7 +81,7 @@ async function candidatesOf({ engine, details, access }: RunningMember, direct: 
   const listed = [...(poolerStatus?.databases.map(({ name }) => name) ?? []), ...(file.databases ?? [])];
   const isServed = listed.includes('*') || listed.includes(direct.database);
   const databases = isServed ? [direct.database, ...listed] : [...listed, direct.database];
-  const configured = [access.credentials, ...(config === null ? [] : loginsOf(config))];
+  const configured = [access.credentials, ...(config === null ? [] : findPlaintextLogins(config))];
   const known = configured.filter(({ password }) => password !== null);
   const logins = new Map<string, Credentials>(
     [direct.credentials, ...known].map((login) => [JSON.stringify([login.username, login.password]), login]),
@@ -101,7 +101,7 @@ async function readPrimaryId(postgres: Postgres, subject: string): Promise<strin
     return row?.id ?? null;
   } catch (error) {
     if (error instanceof StackError) throw error;
-    throw classifyPostgresError(error, subject) ?? socketFailure(subject, error);
+    throw classifyPostgresError(error, subject) ?? toSocketError(subject, error);
   } finally {
     client.close();
   }

@@ -1,14 +1,14 @@
 import { formatDuration, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberReasons } from '../../base/member-reasons.ts';
+import { createReason, memberProblemReasons } from '../../base/member-reasons.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import { type MemberWithPresence, rowReading, withPresence } from '../../base/presence.ts';
-import type { Level, PatroniReport, Reason, RowReading } from '../../stack/report.ts';
+import { addMemberAvailability, commonRowFields, type MemberWithAvailability } from '../../base/presence.ts';
+import type { Level, MemberRowBase, PatroniReport, Reason } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 import type { DependencyAssessments } from '../system.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 
-export type PgbouncerRow = RowReading & {
+export type PgbouncerRow = MemberRowBase & {
   readonly paused: boolean | null;
   /** PgBouncer before 1.19 reports only the pause of a single database. */
   readonly isGlobalPauseUnknown?: true;
@@ -23,7 +23,7 @@ export type PgbouncerRow = RowReading & {
 
 export type PgbouncerReport = { readonly verdict: Level; readonly members: readonly PgbouncerRow[] };
 
-type PgbouncerNode = MemberWithPresence<ProbedMember<PgbouncerStatus>>;
+type PgbouncerNode = MemberWithAvailability<ProbedMember<PgbouncerStatus>>;
 
 /** Shorter client waits are normal for a working pool. */
 const longWaitMs = 1_000;
@@ -34,10 +34,10 @@ export function assessPgbouncer(
   assessments: DependencyAssessments,
 ): { readonly report: PgbouncerReport; readonly reasons: readonly Reason[] } | null {
   if (!snapshot.pgbouncer?.length) return null;
-  const nodes = withPresence(snapshot.pgbouncer, snapshot);
+  const nodes = addMemberAvailability(snapshot.pgbouncer, snapshot);
   const clusters = [assessments.patroni?.report, ...(assessments.patroni?.others ?? [])];
   const reasons = [
-    ...memberReasons(nodes, { system: 'pgbouncer', role: () => null, isSystemUnknown: false, canLose: null }),
+    ...memberProblemReasons(nodes, { system: 'pgbouncer', role: () => null, isSystemUnknown: false, canLose: null }),
     ...nodes.flatMap(poolReasons),
     ...staleLeaderReasons(nodes, snapshot.patroni ?? [], clusters),
   ];
@@ -110,7 +110,7 @@ function rowOf(node: PgbouncerNode, snapshot: Snapshot): PgbouncerRow {
       (findMemberByAddress(patroni, address) ?? findMemberByAddress(snapshot.haproxy ?? [], address))?.name ?? address,
   );
   return {
-    ...rowReading(node, snapshot.at),
+    ...commonRowFields(node, snapshot.at),
     paused: status && (status.paused || status.databases.some(({ paused }) => paused)),
     ...(status?.isGlobalPauseUnknown ? { isGlobalPauseUnknown: true } : {}),
     clients: sum('clients'),

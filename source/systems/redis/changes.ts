@@ -2,9 +2,9 @@ import type { Fact } from '../../base/events.ts';
 import { formatList } from '../../base/format.ts';
 import type { ChangeEvent } from '../../stack/differences.ts';
 import type { RedisReport } from '../../stack/report.ts';
-import { createDifference, eventFactFields, pairRowsByName } from '../kit/changes.ts';
+import { createChangeEvent, eventFactFields, pairRowsByName } from '../kit/changes.ts';
 import type { FactInterpretation } from '../system.ts';
-import { newMasterEvent } from './sentinel/event-builders.ts';
+import { masterChangedEvent } from './sentinel/event-builders.ts';
 
 /** Lists the changes of master and of replication links between two reports. */
 export function diffRedisReports(old: RedisReport, now: RedisReport): ChangeEvent[] {
@@ -19,23 +19,23 @@ export function diffRedisReports(old: RedisReport, now: RedisReport): ChangeEven
   const [masters, oldCount] = [mastersOf(now), mastersOf(old).length];
   const events: ChangeEvent[] = [];
   const lost = {
-    ...createDifference('redis.leader-lost', 'bad', 'no master'),
+    ...createChangeEvent('redis.leader-lost', 'bad', 'no master'),
     ...eventFactFields('redis.master', null),
   };
-  if (old.master !== now.master) events.push(now.master === null ? lost : newMasterEvent(now.master, old.master));
+  if (old.master !== now.master) events.push(now.master === null ? lost : masterChangedEvent(now.master, old.master));
   if (masters.length > 1 && oldCount < 2)
-    events.push(createDifference('redis.split-brain', 'bad', `split brain: ${formatList(masters)} are masters`));
+    events.push(createChangeEvent('redis.split-brain', 'bad', `split brain: ${formatList(masters)} are masters`));
   if (masters.length === 1 && oldCount > 1)
     events.push(
-      createDifference('redis.split-brain-resolved', 'good', `split brain resolved: ${masters[0]} is the only master`),
+      createChangeEvent('redis.split-brain-resolved', 'good', `split brain resolved: ${masters[0]} is the only master`),
     );
   for (const { was, is } of pairRowsByName(old.members, now.members)) {
     const { name, link } = is;
     if (is.reading !== 'ok' || link === was.link || link === null) continue;
     if (link === 'down')
-      events.push(createDifference('redis.link-lost', 'warning', `${name} lost its link to the master`, name));
+      events.push(createChangeEvent('redis.link-lost', 'warning', `${name} lost its link to the master`, name));
     else if (was.link === 'down')
-      events.push(createDifference('redis.link-restored', 'good', `${name} reconnected to the master`, name));
+      events.push(createChangeEvent('redis.link-restored', 'good', `${name} reconnected to the master`, name));
   }
   return events;
 }

@@ -1,14 +1,14 @@
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import type { SentinelMaster } from '../../base/probe-results.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import { type Cluster, firstSortedName, heartbeatForMembers } from '../kit/clusters.ts';
+import { type Cluster, dropOtherClustersHeartbeat, firstSortedName } from '../kit/clusters.ts';
 import { redisReplicationSets } from './replication-sets.ts';
 
 /**
  * Splits the snapshot by master: each cluster gets its servers and its Sentinels' data for that master only. Unassigned
  * servers join the first cluster; unassigned Sentinels join the first cluster that has Sentinels.
  */
-export function splitRedisClusters(snapshot: Snapshot): readonly Cluster[] {
+export function splitRedisByMaster(snapshot: Snapshot): readonly Cluster[] {
   const sets = redisReplicationSets(snapshot);
   if (sets.length < 2)
     return [{ name: majorityMasterName(snapshot.sentinel ?? []) ?? firstSortedName(sets.flat()), snapshot }];
@@ -30,7 +30,7 @@ export function splitRedisClusters(snapshot: Snapshot): readonly Cluster[] {
     });
     const first = firstSortedName(names);
     const redis = nodes.filter(({ name }) => names.includes(name) || (index === 0 && !placed.includes(name)));
-    const beat = heartbeatForMembers(snapshot, 'redis', redis);
+    const beat = dropOtherClustersHeartbeat(snapshot, 'redis', redis);
     const part = { ...snapshot, redis, sentinel: sentinel.length === 0 ? null : sentinel, ...beat };
     return { first, name: majorityMasterName(sentinel) ?? first, part };
   });

@@ -1,6 +1,7 @@
 import type { Credentials, MemberAccess } from '../../engine/types.ts';
 import {
   buildConnectionString,
+  type ConnectionStringInput,
   type ConnectionStringsBuilder,
   connectionsOfSystem,
   containerOfMember,
@@ -9,11 +10,10 @@ import {
   formatHostPort,
   localAddressesOf,
   type MemberAddress,
-  type MemberConnections,
   networkAddressesOf,
   type PasswordFormatter,
   passwordLiteral,
-  percentEncoded,
+  percentEncode,
   toStringLiteral,
 } from '../kit/connection-strings.ts';
 import type { ConnectionString } from '../kit/console-types.ts';
@@ -45,7 +45,7 @@ const isSecured = ({ tls }: MemberAccess): boolean => tls !== false;
 
 const natMappingsOf = (
   nodes: readonly MemberAddress[],
-  memberConnections: MemberConnections,
+  memberConnections: ConnectionStringInput,
 ): RedisSetup['natMappings'] =>
   nodes.flatMap((address) => {
     const member = connectionsOfSystem('redis', memberConnections).find((one) => one.member.name === address.name);
@@ -93,7 +93,7 @@ function hostConnections(redis: RedisSetup): readonly ConnectionString[] {
 /** Uses the user `default` (Redis 6+): redis-cli sends the empty user of `redis://:PASSWORD@`, which Redis refuses. */
 function urlOf({ credentials: { node }, tls }: RedisSetup, address: MemberAddress, password: PasswordFormatter) {
   const isOpen = node.username === null && node.password === null;
-  const login = isOpen ? '' : `${percentEncoded(node.username ?? 'default')}:${password(node.password)}@`;
+  const login = isOpen ? '' : `${percentEncode(node.username ?? 'default')}:${password(node.password)}@`;
   return `redis${tls.node ? 's' : ''}://${login}${formatHostPort(address)}/0`;
 }
 

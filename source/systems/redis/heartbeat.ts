@@ -1,6 +1,6 @@
-import { messageOf } from '../kit/failures.ts';
+import { errorMessageOf } from '../kit/failures.ts';
 import type { HeartbeatOutcome, OpenHeartbeatConnection, OpenWriteTest } from '../kit/heartbeat.ts';
-import { classifyRedisWriteError, isMaster, openRedisMemberClient } from './drills/ledger.ts';
+import { classifyRedisWriteError, isRedisMaster, openRedisMemberClient } from './drills/ledger.ts';
 
 const key = 'paws-top:heartbeat';
 /** This timeout matters only for a client that is shutting down. */
@@ -10,7 +10,7 @@ const timeoutMs = 5_000;
 export const openRedisHeartbeatConnection: OpenHeartbeatConnection = (access, name) => {
   const client = openRedisMemberClient(access, timeoutMs);
   return {
-    check: () => isMaster(client),
+    check: () => isRedisMaster(client),
     async write(value): Promise<HeartbeatOutcome> {
       try {
         const [before, written] = await client.send([
@@ -44,7 +44,7 @@ export const openRedisHeartbeatConnection: OpenHeartbeatConnection = (access, na
 
 function toFailedOutcome(error: unknown): HeartbeatOutcome {
   const answer = classifyRedisWriteError(error);
-  if (answer.outcome === 'failed' && /^NOPERM/.test(messageOf(error))) return { ...answer, forbidden: true };
+  if (answer.outcome === 'failed' && /^NOPERM/.test(errorMessageOf(error))) return { ...answer, forbidden: true };
   return answer as HeartbeatOutcome;
 }
 

@@ -2,17 +2,17 @@ import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import type { MemberAccess } from '../../engine/types.ts';
 import {
+  type ColdStartContext,
+  type ColdStartRequirements,
   type DeclaredMember,
   noRequiredMembers,
   type RequiredMembers,
-  type RestartContext,
-  type RestartRequirements,
   serviceNamesOfMembers,
 } from '../kit/actions/restart-requirements.ts';
 import { pollUntil } from '../kit/poll.ts';
 import { openRedisNodes, readReplicationStatus } from './actions/nodes.ts';
 
-export const redisRestartRequirements: RestartRequirements = {
+export const redisRestartRequirements: ColdStartRequirements = {
   /**
    * If most Sentinels are running, they determine the master themselves. Otherwise check their saved state: a Redis
    * that runs alone may be a former master that no Sentinel can demote, and it must not act as master.
@@ -22,7 +22,7 @@ export const redisRestartRequirements: RestartRequirements = {
     if (sentinels.filter((service) => running.has(service)).length > sentinels.length / 2) return null;
     const sentinelServices = services.filter(({ name }) => sentinels.includes(name));
     const states = await readSavedSentinelStates(cli, sentinelServices, volumes, signal);
-    return requiredRedisServices(states, declaredMembers);
+    return requiredRedisServicesBySavedState(states, declaredMembers);
   },
   async fromRunningMembers({ declaredMembers, access, ...waitOptions }) {
     const staying = serviceNamesOfMembers(
@@ -48,7 +48,7 @@ export function parseSavedSentinelState(text: string): SavedSentinelState | null
  * Sentinels, Redis starts in its configured role: a former replica stays a replica forever, and a former master that
  * missed a failover accepts writes that are lost when the Sentinels start again.
  */
-export function requiredRedisServices(
+export function requiredRedisServicesBySavedState(
   views: readonly SavedSentinelState[],
   declared: readonly DeclaredMember[],
 ): RequiredMembers | null {
@@ -124,7 +124,7 @@ export async function readSavedSentinelStates(
 /** Returns each node's master address, or null for a master. Nodes that do not answer within the timeout are omitted. */
 async function readRedisMasters(
   access: readonly MemberAccess[],
-  { timeoutMs, signal }: Pick<RestartContext, 'timeoutMs' | 'signal'>,
+  { timeoutMs, signal }: Pick<ColdStartContext, 'timeoutMs' | 'signal'>,
 ): Promise<readonly (string | null)[]> {
   const nodes = openRedisNodes(access);
   try {

@@ -1,7 +1,7 @@
 import { formatDuration } from '../../base/format.ts';
 import { describeDowntimeEnd, type LeadershipOperations } from '../kit/actions/operations.ts';
 import { undoLeftoverChanges, withTemporaryChanges } from '../kit/actions/rollback.ts';
-import { sentinelSettings } from './sentinel/settings.ts';
+import { longestSentinelTimeouts } from './sentinel/settings.ts';
 
 /** Assumed when no Sentinel reports down-after-milliseconds. Sentinel's own default is 30 s. */
 const defaultDownAfterMs = 2_000;
@@ -15,7 +15,7 @@ export const redisLeadership: LeadershipOperations = {
   describeLeaderLoss(leader, { outage, hasCandidate }, state) {
     if (!hasCandidate)
       return `${leader} is the master and no replica can take over: writes stop ${describeDowntimeEnd(outage)}.`;
-    const detectionMs = sentinelSettings(state)?.downAfterMs ?? defaultDownAfterMs;
+    const detectionMs = longestSentinelTimeouts(state)?.downAfterMs ?? defaultDownAfterMs;
     return `${leader} is the master: writes stop for about ${formatDuration(detectionMs + 3_000)}, and some acknowledged writes may be lost; a switchover pauses writes for about 1 s and loses none.`;
   },
   switchoverImpact: 'is the master and switches over first: writes pause for about 1 s, with no data loss.',
@@ -26,9 +26,9 @@ export const redisLeadership: LeadershipOperations = {
     `REPLICAOF ${candidate}   # on ${leader}`,
   ],
   async switchover({ dependencies, log }, { candidate }) {
-    const { beginSwitchover } = await import('./scale-down.ts');
+    const { prepareRedisSwitchover } = await import('./scale-down.ts');
     await undoLeftoverChanges(dependencies);
-    const begun = await beginSwitchover(await dependencies.access(), candidate);
+    const begun = await prepareRedisSwitchover(await dependencies.access(), candidate);
     const { signal } = new AbortController(); // never aborted: a partial switchover is worse than a full one
     await withTemporaryChanges({ dependencies, log }, `planned switchover to ${candidate}`, [begun], () =>
       begun.run({ dependencies, log, signal, onStep: () => {}, waitForTurn: async () => {} }),

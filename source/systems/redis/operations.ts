@@ -1,7 +1,7 @@
 import { describeToleratedLoss, type SystemOperations } from '../kit/actions/operations.ts';
 import { redisEndSessionAction } from './actions/end-session.ts';
 import { buildRedisConnectionStrings } from './connections.ts';
-import { redisConsole } from './console.ts';
+import { createRedisConsole } from './console.ts';
 import { redisRestartRequirements } from './last-master.ts';
 import { redisLeadership } from './leadership.ts';
 import { redisScaleDownRules } from './scale-down.ts';
@@ -15,6 +15,6 @@ export const redisOperations: SystemOperations = {
   leadership: redisLeadership,
   scaleDown: redisScaleDownRules,
   restartRequirements: redisRestartRequirements,
-  console: redisConsole(6_379),
+  console: createRedisConsole(6_379),
   connections: buildRedisConnectionStrings,
 };

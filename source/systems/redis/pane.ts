@@ -1,4 +1,4 @@
-import { formatBytes, formatCount, formatLag, formatRate, plural, roleName } from '../../base/format.ts';
+import { formatBytes, formatCount, formatLag, formatRate, plural, roleDisplayName } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { MetricHistory, StackView } from '../../monitor/types.ts';
 import type { Level, RedisReport, RedisRow, SentinelRow } from '../../stack/report.ts';
@@ -7,12 +7,12 @@ import { span, type TextSpan } from '../../text/spans.ts';
 import type { Column, TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
+  type ListPeerReports,
   latencyColumn,
   memberNameColumn,
   memberTable,
   type PaneOptions,
   type PeerReport,
-  type PeerReports,
   type SystemPane,
   sparklineColumn,
 } from '../kit/pane.ts';
@@ -64,7 +64,7 @@ const agreementOf = (agreeing: number, size: number, majority: number): TextSpan
 function sectionsOf(view: StackView, options: PaneOptions): readonly TableSection[] {
   const { redis, sentinel } = view.report;
   const { filter } = options;
-  const searchText = (row: RedisRow) => `${row.name} ${roleName(row.role)} ${row.container}`;
+  const searchText = (row: RedisRow) => `${row.name} ${roleDisplayName(row.role)} ${row.container}`;
   const nodes = applyFilter(filter, redis?.members ?? [], searchText);
   const sentinels = applyFilter(filter, sentinel?.members ?? [], (row) => `${row.name} sentinel ${row.container}`);
   return [
@@ -86,7 +86,7 @@ const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
     kind: 'identity',
     width: 7,
     priority: 90,
-    cell: (row) => sanitizeText(roleName(row.role)),
+    cell: (row) => sanitizeText(roleDisplayName(row.role)),
     sort: (row) => row.role,
   },
   {
@@ -147,7 +147,7 @@ const sentinelColumns: readonly Column<SentinelRow>[] = [
   latencyColumn(),
 ];
 
-export const redisPeerReports: PeerReports = ({ redis, sentinel }, self) => {
+export const redisPeerReports: ListPeerReports = ({ redis, sentinel }, self) => {
   const isSelf = (address: string | null) => findMemberByAddress(redis ?? [], address)?.name === self;
   const ofRedis = (redis ?? []).flatMap((row): PeerReport[] => {
     if (row.name === self || row.reading.value === null) return [];
@@ -168,7 +168,7 @@ export const redisPeerReports: PeerReports = ({ redis, sentinel }, self) => {
   return [...ofRedis, ...ofSentinels];
 };
 
-export const sentinelPeerReports: PeerReports = ({ sentinel }, self) =>
+export const sentinelPeerReports: ListPeerReports = ({ sentinel }, self) =>
   (sentinel ?? []).flatMap((row): PeerReport[] => {
     if (row.name === self || row.reading.value === null) return [];
     return row.reading.value.masters.flatMap((master): PeerReport[] => {

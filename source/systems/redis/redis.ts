@@ -4,7 +4,7 @@ import { latencyMetric, MiB, type RowMetric, rowMetric } from '../kit/metrics.ts
 import type { System } from '../system.ts';
 import type { RedisSwitchoverUndo } from './actions/switchover-cleanup.ts';
 import { diffRedisReports, interpretRedisFact } from './changes.ts';
-import { splitRedisClusters } from './clusters.ts';
+import { splitRedisByMaster } from './clusters.ts';
 import { redisDiscovery } from './discovery.ts';
 import type { RedisFacts } from './doctor/examine.ts';
 import { redisPane, redisPeerReports } from './pane.ts';
@@ -31,7 +31,7 @@ export const redis: System<Redis> = {
   title: 'Redis',
   discovery: redisDiscovery,
   dependsOn: ['sentinel'],
-  clusters: splitRedisClusters,
+  clusters: splitRedisByMaster,
   assess: (snapshot, { sentinel }) => assessRedis(snapshot, sentinel?.shared ?? null),
   canLose: ({ canLose }) => canLose,
   leader: ({ master }) => master,
@@ -48,7 +48,7 @@ export const redis: System<Redis> = {
     (snapshot.redis ?? []).some(({ reading }) => reading.value?.replicationIds?.length === 2),
   // The Sentinels detect the failure and elect the new master.
   subscribeToFailover: async (connections, emit) =>
-    (await import('./sentinel/watch.ts')).watchSentinels(connections, emit),
+    (await import('./sentinel/watch.ts')).watchSentinelFailover(connections, emit),
   // The current master is also derived from the Sentinels' reports, which can lag.
   reportingDelay: { ms: 3_000, of: 'sentinel' },
   writes: {

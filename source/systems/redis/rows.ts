@@ -1,10 +1,10 @@
 import { findMemberByAddress } from '../../base/members.ts';
-import { type MemberWithPresence, rowReading } from '../../base/presence.ts';
+import { commonRowFields, type MemberWithAvailability } from '../../base/presence.ts';
 import type { RedisProbeResult } from '../../base/probe-results.ts';
 import type { RedisRow } from '../../stack/report.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
 
-export type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
+export type RedisNode = MemberWithAvailability<ProbedMember<RedisProbeResult>>;
 
 export function buildRedisRow(
   node: RedisNode,
@@ -16,10 +16,10 @@ export function buildRedisRow(
   // A member that is down is no longer shown as master, whatever role it last reported.
   const role = last === null || (last.role === 'master' && node !== master && node.status === null) ? null : last.role;
   return {
-    ...rowReading(node, now),
+    ...commonRowFields(node, now),
     role,
     offset: last?.offset ?? null,
-    lagBytes: redisLagOf(node, master, nodes),
+    lagBytes: redisLagBytes(node, master, nodes),
     opsPerSecond: last?.opsPerSecond ?? null,
     memoryBytes: last?.memoryBytes ?? null,
     clients: last?.clients ?? null,
@@ -29,7 +29,7 @@ export function buildRedisRow(
 }
 
 /** Replication lag in bytes. Uses the offset that the master reports for the replica if it lists that replica. */
-export function redisLagOf(node: RedisNode, master: RedisNode | null, nodes: readonly RedisNode[]): number | null {
+export function redisLagBytes(node: RedisNode, master: RedisNode | null, nodes: readonly RedisNode[]): number | null {
   const own = node.reading.value;
   const lead = master?.reading.value ?? null;
   if (own === null || lead === null || node === master) return null;

@@ -1,14 +1,14 @@
 import { formatBytes, formatDuration, formatList } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heartbeat.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberReasons, nameWithRole } from '../../base/member-reasons.ts';
+import { createReason, memberProblemReasons, nameWithRole } from '../../base/member-reasons.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
-import { isKnownDown, isStartingOrPending, withPresence } from '../../base/presence.ts';
+import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../base/presence.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
 import type { Reason, ReasonCode, RedisReport } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { redisReplicationSets } from './replication-sets.ts';
-import { buildRedisRow, type RedisNode, redisLagOf } from './rows.ts';
+import { buildRedisRow, type RedisNode, redisLagBytes } from './rows.ts';
 import type { SentinelConsensus } from './sentinel/rules.ts';
 import { assessRedisCluster } from './shards.ts';
 
@@ -23,7 +23,7 @@ export function assessRedis(
   if (snapshot.redis === null || snapshot.redis.length === 0) return null;
   const shards = assessRedisCluster(snapshot);
   if (shards !== null) return shards;
-  const all = withPresence(snapshot.redis, snapshot);
+  const all = addMemberAvailability(snapshot.redis, snapshot);
   const sets = redisReplicationSets(snapshot);
   const set = sets.find((names) => names.some((name) => name === sentinels?.master)) ?? sets[0] ?? [];
   // A node that has not answered yet may belong to the replication set.
@@ -51,7 +51,7 @@ export function assessRedis(
     ...(isSystemUnknown && nodes.length > 1 && !nodes.every(isStartingOrPending)
       ? [createReason('redis.state-unknown', 'unknown', null, unknownText)]
       : []),
-    ...memberReasons(nodes, {
+    ...memberProblemReasons(nodes, {
       system: 'redis',
       role: (node) => roleOf(node, master, expected),
       isSystemUnknown,
@@ -59,7 +59,7 @@ export function assessRedis(
       override: (node) =>
         node.name === requiredMaster && masters.length === 0 ? masterDownReason(node, sentinels, nodes) : null,
     }),
-    ...memberReasons(standalone, { system: 'redis', role: () => null, isSystemUnknown: false, canLose: null }),
+    ...memberProblemReasons(standalone, { system: 'redis', role: () => null, isSystemUnknown: false, canLose: null }),
     ...(hasLiveMaster ? replicaReasons(nodes, master, sentinels !== null) : []),
     ...loadingReasons(all, master),
     ...(hasLiveMaster ? writeRefusalReasons(master) : []),
@@ -192,7 +192,7 @@ function isInSync(node: RedisNode, master: RedisNode, nodes: readonly RedisNode[
   const status = node.presence === 'current' ? node.status : null;
   if (status === null || status.role !== 'slave' || status.link !== 'up' || status.loading) return false;
   const followsMaster = findMemberByAddress(nodes, status.masterAddress) === master;
-  return followsMaster && (redisLagOf(node, master, nodes) ?? 0) <= maxLagBytes;
+  return followsMaster && (redisLagBytes(node, master, nodes) ?? 0) <= maxLagBytes;
 }
 
 function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, hasSentinels: boolean): readonly Reason[] {
@@ -212,7 +212,7 @@ function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, hasSenti
     }
     if (status.link === 'down')
       return reason('redis.link-down', `has lost its link to ${followed?.name ?? master.name}`);
-    const lag = redisLagOf(node, master, nodes) ?? 0;
+    const lag = redisLagBytes(node, master, nodes) ?? 0;
     return lag > maxLagBytes ? reason('redis.replica-lagging', `is ${formatBytes(lag)} behind`) : [];
   });
 }

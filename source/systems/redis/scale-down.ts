@@ -47,12 +47,12 @@ function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): 
         literal: `CONFIG SET replica-priority 1 on ${to.name}; CLIENT PAUSE on ${master} until ${to.name} has caught up; SENTINEL FAILOVER ${redis.masterName ?? 'NAME'}; REPLICAOF ${to.name} on ${master}; CLIENT UNPAUSE`,
       },
     ],
-    begin: (access) => beginSwitchover(access, to.name),
+    begin: (access) => prepareRedisSwitchover(access, to.name),
   };
 }
 
 /** Prepares a switchover. Its wait for a Sentinel to prefer the candidate overlaps with other systems' switchovers. */
-export async function beginSwitchover(
+export async function prepareRedisSwitchover(
   all: readonly MemberAccess[],
   candidate: string,
 ): ReturnType<PlannedSwitchover['begin']> {

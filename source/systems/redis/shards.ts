@@ -1,8 +1,8 @@
 import { formatList, plural } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberReasons } from '../../base/member-reasons.ts';
+import { createReason, memberProblemReasons } from '../../base/member-reasons.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import { isKnownDown, isStartingOrPending, withPresence } from '../../base/presence.ts';
+import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../base/presence.ts';
 import type { RedisCluster } from '../../base/probe-results.ts';
 import { majorityOf } from '../../base/tolerance.ts';
 import { compareByName } from '../../base/topology.ts';
@@ -18,7 +18,7 @@ const allSlots = 16_384;
 
 /** Builds the report for a Redis Cluster, which shards its keys and fails over without Sentinel. Null if not a cluster. */
 export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; reasons: readonly Reason[] } | null {
-  const all = withPresence(snapshot.redis ?? [], snapshot);
+  const all = addMemberAvailability(snapshot.redis ?? [], snapshot);
   // A node that has not answered yet may belong to the cluster.
   const nodes = all.filter(({ reading: { value } }) => value === null || value.cluster !== undefined);
   const others = all.filter((node) => !nodes.includes(node));
@@ -47,8 +47,13 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
     ...(isSystemUnknown && !nodes.every(isStartingOrPending)
       ? [createReason('redis.state-unknown', 'unknown', null, unknownText)]
       : []),
-    ...memberReasons(nodes, { system: 'redis', role: roleOf, isSystemUnknown, canLose: isServing ? canLose : null }),
-    ...memberReasons(others, { system: 'redis', role: () => null, isSystemUnknown: false, canLose: null }),
+    ...memberProblemReasons(nodes, {
+      system: 'redis',
+      role: roleOf,
+      isSystemUnknown,
+      canLose: isServing ? canLose : null,
+    }),
+    ...memberProblemReasons(others, { system: 'redis', role: () => null, isSystemUnknown: false, canLose: null }),
     ...(isServing ? unreplicatedShards : []).map(({ master, slots }) => {
       const text = `${master?.name} has no working replica: ${formatSlotShare(slots)} of the keys would be lost if it failed`;
       return createReason('redis.no-replica', 'degraded', master?.name ?? null, text);

@@ -13,7 +13,7 @@ export const redisStatusTable: StatusTableSpec<RedisReport> = {
   columns: ['MEMBER', 'ROLE', 'LINK', ...numericTitles.map((title) => rightCell(title)), 'NOTE'],
   cells: (row, report) => [
     nameCell(row, row.name === report.master || report.masters?.includes(row.name) === true),
-    cell(format.roleName(row.role)),
+    cell(format.roleDisplayName(row.role)),
     cell(valueIfCurrent(row, row.link) ?? format.missingValue),
     rightCell(format.formatCount(valueIfCurrent(row, row.offset))),
     rightCell(format.formatLag(valueIfCurrent(row, row.lagBytes))),

@@ -13,7 +13,7 @@ import { confirmationText, needsTypedConfirmation } from './state-actions.ts';
 export function drawActionDialog(layer: ActionDialog, model: ScreenModel, room: number): Panel {
   const columns = model.columns - 4;
   const { action, targets, preview, top, error } = layer;
-  const title = actionTitleOf(action.label, targets);
+  const title = actionTitleSpans(action.label, targets);
   const warn = (text: string) => bulletedPanelLines([span('▲', 'warning')], text, columns);
   const warningLines = error === null || needsTypedConfirmation(layer) ? [] : warn(error);
   const promptLines = needsTypedConfirmation(layer) ? confirmationLines(layer, columns) : [];
@@ -37,14 +37,14 @@ export function drawActionInputDialog(layer: LayerOfKind<'action-input'>, model:
     { spans: [span('> ', 'strong'), span(truncateStart(sanitizeText(typed, 4_000), columns - 4)), span('▏')] },
     ...(error === null ? [] : errorLines(error, columns)),
   ];
-  return drawPanel({ title: actionTitleOf(action.label, targets), text, top: 0, footer }, model, room);
+  return drawPanel({ title: actionTitleSpans(action.label, targets), text, top: 0, footer }, model, room);
 }
 
 const line = (text: string): PanelLine => ({ spans: [span(sanitizeText(text))] });
 const errorLines = (text: string, columns: number) => bulletedPanelLines([span('✖', 'bad')], text, columns);
 
 /** Formats a title such as `Restart ── patroni2 (paws-patroni2-1)`. */
-export const actionTitleOf = (label: string, targets: readonly ActionTarget[]): Spans =>
+export const actionTitleSpans = (label: string, targets: readonly ActionTarget[]): Spans =>
   titleSpans(
     label.charAt(0).toUpperCase() + label.slice(1),
     targets.length === 1 ? fullName(targets[0]) : formatList(targets.map(({ name }) => name)),

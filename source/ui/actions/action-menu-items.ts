@@ -15,7 +15,10 @@ export const actionMenuItemsFor = (
 ): readonly ActionMenuItem[] => scopes.flatMap((scope) => itemsInScope(scope, actions, subjects, stackState));
 
 /** Lists the profiles in order, followed by the actions on the whole stack. */
-export const profileMenuItems = (actions: readonly Action[], stackState: StackState): readonly ActionMenuItem[] => [
+export const profileAndStackMenuItems = (
+  actions: readonly Action[],
+  stackState: StackState,
+): readonly ActionMenuItem[] => [
   ...actions
     .filter(({ scope }) => scope === 'profile')
     .flatMap((action) => toActionMenuItem(action, [], stackState) ?? []),

@@ -5,7 +5,7 @@ import { padToWidth, sanitizeText, truncateEnd, wrapText } from '../../text/text
 import { drawMenu, type Menu } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
-import { actionMenuItemsFor, filterActionMenuItems, profileMenuItems } from './action-menu-items.ts';
+import { actionMenuItemsFor, filterActionMenuItems, profileAndStackMenuItems } from './action-menu-items.ts';
 import type { ActionMenuItem } from './action-types.ts';
 import { loadingProfilesText } from './state-actions.ts';
 
@@ -16,7 +16,7 @@ export function visibleActionMenuItems(layer: MenuLayer, { actions, view }: Scre
   if (actions === null || view === null || layer.note === loadingProfilesText) return [];
   const all =
     layer.of === 'profiles'
-      ? profileMenuItems(actions.list(), view)
+      ? profileAndStackMenuItems(actions.list(), view)
       : actionMenuItemsFor(actions.list(), layer.subjects, view);
   return filterActionMenuItems(all, layer.filter);
 }

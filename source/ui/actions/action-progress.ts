@@ -5,7 +5,7 @@ import { padToWidth } from '../../text/text.ts';
 import { bulletedPanelLines, drawPanel, type Panel, type PanelLine } from '../frame/panel.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
-import { actionTitleOf } from './action-dialog.ts';
+import { actionTitleSpans } from './action-dialog.ts';
 
 /** Renders an action's progress: its timed steps, scrolled to the newest, and its result. */
 export function drawActionProgress(layer: LayerOfKind<'action-progress'>, model: ScreenModel, room: number): Panel {
@@ -15,7 +15,7 @@ export function drawActionProgress(layer: LayerOfKind<'action-progress'>, model:
   }
   const columns = model.columns - 4;
   const text = progress.steps.flatMap((step) => stepLines(step, progress.startedAt, columns));
-  const title = actionTitleOf(progress.action.label, progress.targets);
+  const title = actionTitleSpans(progress.action.label, progress.targets);
   // Use about half the height, so that the action's effect stays visible above the panel.
   const height = Math.max(8, Math.ceil(room / 2));
   return drawPanel({ title, text, top: layer.top, footer: footerOf(progress, model.now, columns) }, model, height);

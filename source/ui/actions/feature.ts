@@ -12,8 +12,9 @@ import { type Layer, moveRowSelection, replaceTopLayer, type UiState } from '../
 import { engineUnavailableReason, toActionMenuItem } from './action-menu-items.ts';
 import type { ActionDialog, ActionMenuItem } from './action-types.ts';
 import {
-  actionStage,
+  actionRunStatus,
   canActOnRow,
+  finishLoadingProfiles,
   loadingProfilesText,
   needsTypedConfirmation,
   openActionDialog,
@@ -24,7 +25,6 @@ import {
   showActionProgress,
   submitActionDialog,
   updateActionDialog,
-  withProfilesLoaded,
 } from './state-actions.ts';
 import { toggleRowMark } from './state-marks.ts';
 
@@ -81,15 +81,15 @@ function actionEffects(actions: ActionController, context: FeatureContext) {
   /** Dismisses a finished action when its panel closes, and loads the profiles when they are about to be shown. */
   const afterIntent = (before: UiState, after: UiState): void => {
     const showsProgress = ({ layers }: UiState) => layers.some(({ kind }) => kind === 'action-progress');
-    if (showsProgress(before) && !showsProgress(after) && actionStage(actions.progress.get()) === 'ended')
+    if (showsProgress(before) && !showsProgress(after) && actionRunStatus(actions.progress.get()) === 'ended')
       actions.dismiss();
     const [from, to] = [before.layers.at(-1), after.layers.at(-1)];
     const menu = to?.kind === 'actions' && to.of === 'profiles';
     // The profile menu always reloads; the palette loads only once. On failure the other entries remain.
     if (from?.kind !== to?.kind && (menu || (to?.kind === 'palette' && !hasProfiles(actions)))) {
       actions.refresh().then(
-        () => setState(withProfilesLoaded(state(), null)),
-        (error: unknown) => setState(withProfilesLoaded(state(), toProblem(error).message)),
+        () => setState(finishLoadingProfiles(state(), null)),
+        (error: unknown) => setState(finishLoadingProfiles(state(), toProblem(error).message)),
       );
     }
   };
@@ -179,7 +179,7 @@ function actionEffects(actions: ActionController, context: FeatureContext) {
           const of = intent.ui === 'actions' ? 'selection' : 'profiles';
           const subjects = of === 'selection' ? markedOrSelectedTargets(state(), layout(), view()) : [];
           const note = of === 'profiles' && !hasProfiles(actions) ? loadingProfilesText : null;
-          setState(openActionMenu(state(), of, subjects, actionStage(actions.progress.get()), note));
+          setState(openActionMenu(state(), of, subjects, actionRunStatus(actions.progress.get()), note));
           return true;
         }
         case 'act':

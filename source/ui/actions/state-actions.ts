@@ -5,13 +5,13 @@ import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer } from '../laye
 import type { ActionDialog, RowTarget } from './action-types.ts';
 
 /** Whether an action is running, or has ended but has not been dismissed. Null if there is no action. */
-export const actionStage = (progress: ActionProgress | null): ScreenLayout['action'] =>
+export const actionRunStatus = (progress: ActionProgress | null): ScreenLayout['action'] =>
   progress === null ? null : progress.endedAt === null ? 'running' : 'ended';
 
 /** Returns a message if an action is running, which blocks drills and other actions; otherwise null. */
 export function runningActionReason(actions: Pick<ActionController, 'progress'> | null): string | null {
   const progress = actions?.progress.get() ?? null;
-  return progress === null || actionStage(progress) !== 'running'
+  return progress === null || actionRunStatus(progress) !== 'running'
     ? null
     : `the action "${progress.action.label}" is still running; press x to show it, then S to stop it`;
 }
@@ -41,7 +41,7 @@ const closeActionLayers = (state: UiState): UiState => ({
 });
 
 /** Returns the state without the action layers at the top of the layer stack. */
-export function withoutTopActionLayers(state: UiState): UiState {
+export function closeTopActionLayers(state: UiState): UiState {
   const last = state.layers.findLastIndex(({ kind }) => !actionLayerKinds.includes(kind));
   return { ...state, layers: state.layers.slice(0, last + 1) };
 }
@@ -64,7 +64,7 @@ export function openActionMenu(
 export const loadingProfilesText = 'loading the profiles from the Compose file …';
 
 /** Records that loading the profiles has finished, with the error message if it failed. */
-export const withProfilesLoaded = (state: UiState, errorMessage: string | null): UiState => ({
+export const finishLoadingProfiles = (state: UiState, errorMessage: string | null): UiState => ({
   ...state,
   layers: state.layers.map((layer) => (layer.kind === 'actions' ? { ...layer, note: errorMessage } : layer)),
 });

@@ -8,12 +8,17 @@ import type {
 } from '../../systems/kit/console-types.ts';
 import type { ActionTarget } from '../../systems/kit/types.ts';
 import { canActOnRow } from '../actions/state-actions.ts';
-import { selectedRowOf, selectedTarget } from '../detail/targets.ts';
+import { selectedPaneAndKey, selectedTarget } from '../detail/targets.ts';
 import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';
 import { toggleLayer, type UiState } from '../layers.ts';
 import { setClipboard } from '../logs/log-clipboard.ts';
-import { withConnectionsLoaded, withCopyResult, withoutStatusMessage, withStatusMessage } from './state-connections.ts';
-import type { TerminalSession } from './terminal-handover.ts';
+import {
+  finishLoadingConnections,
+  showCopyResult,
+  withoutStatusMessage,
+  withStatusMessage,
+} from './state-connections.ts';
+import type { HandoverSession } from './terminal-handover.ts';
 
 /** Opens consoles, which temporarily take over the terminal, and lists connection strings. */
 export const connectionsFeature: Feature = {
@@ -65,15 +70,15 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
 
   const refresh = (service: ConnectionStringSource): void => {
     service.refresh().then(
-      () => setState(withConnectionsLoaded(state(), null)),
-      (error: unknown) => setState(withConnectionsLoaded(state(), toProblem(error).message)),
+      () => setState(finishLoadingConnections(state(), null)),
+      (error: unknown) => setState(finishLoadingConnections(state(), toProblem(error).message)),
     );
   };
 
   const copy = ({ title, withPassword, redacted }: ConnectionString): void => {
     void setClipboard(withPassword, env, write);
     const passwordNote = withPassword === redacted ? '' : ', including the password,';
-    setState(withCopyResult(state(), `copied ${title}${passwordNote} to the clipboard`));
+    setState(showCopyResult(state(), `copied ${title}${passwordNote} to the clipboard`));
   };
 
   return {
@@ -83,7 +88,7 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
         if (consoles === null) return false;
         // A console opens on the selected row only; marked rows are ignored.
         const subject = selectedTarget(state(), layout(), view());
-        const fromContainers = selectedRowOf(state(), layout())?.pane === 'containers' && top?.kind !== 'log';
+        const fromContainers = selectedPaneAndKey(state(), layout())?.pane === 'containers' && top?.kind !== 'log';
         const kind = intent.of === 'client' && fromContainers ? 'cluster' : intent.of;
         if (subject === null) setState(withStatusMessage(state(), 'select a member or container to open a console'));
         else void open(consoles, kind, subject);
@@ -108,7 +113,7 @@ const focusIdOf = ({ layers, pane, typing }: UiState): string =>
 /** Runs a console in the terminal. Resolves with a message describing how it ended, or null if it ended normally. */
 async function runConsoleInTerminal(
   { title, exitHint, run }: FoundConsole,
-  { signal, print, waitForEnter }: TerminalSession,
+  { signal, print, waitForEnter }: HandoverSession,
 ): Promise<string | null> {
   print(`\n${title}${exitHint === '' ? '' : `; use ${exitHint} to return to paws-top`}\n`);
   const { message, hasUnreadOutput } = await run(signal);

@@ -1,13 +1,13 @@
 import { replaceTopLayer, type UiState } from '../layers.ts';
 
 /** Shows the result of copying a connection string until the next key press. */
-export function withCopyResult(state: UiState, message: string): UiState {
+export function showCopyResult(state: UiState, message: string): UiState {
   const top = state.layers.at(-1);
   return top?.kind === 'connections' ? replaceTopLayer(state, { ...top, message }) : state;
 }
 
 /** Marks the connection list as loaded and shows the error message, if there is one. */
-export function withConnectionsLoaded(state: UiState, errorMessage: string | null): UiState {
+export function finishLoadingConnections(state: UiState, errorMessage: string | null): UiState {
   const top = state.layers.at(-1);
   return top?.kind === 'connections'
     ? replaceTopLayer(state, { ...top, isLoading: false, message: errorMessage ?? top.message })

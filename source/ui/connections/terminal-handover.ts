@@ -5,7 +5,7 @@ import { ReadStream } from 'node:tty';
 import type { FramePacer } from '../terminal/frame-pacer.ts';
 
 /** Passed to the code that temporarily controls the terminal. */
-export type TerminalSession = {
+export type HandoverSession = {
   /** Aborted when paws-top needs the terminal back. */
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
@@ -19,7 +19,7 @@ export type TerminalHandover = {
    * Hands the terminal over while `during` runs. `suspend` is Ink's function that releases and reacquires the screen.
    * Afterwards the terminal is reset and the screen is redrawn. Rethrows errors from `during`.
    */
-  handOver(suspend: SuspendTerminal, during: (session: TerminalSession) => Promise<void>): Promise<void>;
+  handOver(suspend: SuspendTerminal, during: (session: HandoverSession) => Promise<void>): Promise<void>;
   /** Requests the terminal back. Resolves once it is returned, or after 1.5 s. Returns null if it is not handed over. */
   reclaim(): Promise<void> | null;
   /** Resets the terminal synchronously, for a process that exits without waiting. */

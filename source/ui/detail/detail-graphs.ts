@@ -4,7 +4,7 @@ import { metricOwnerOf, metricValuesOf, trackedMetrics } from '../../monitor/tra
 import type { StackView, GraphSpan as TimeSpan } from '../../monitor/types.ts';
 import type { MetricDefinition, MetricUnit } from '../../systems/kit/metrics.ts';
 import type { TextFilter } from '../../text/filter.ts';
-import { type Plot, plot } from '../../text/graph.ts';
+import { type Plot, plotGraph } from '../../text/graph.ts';
 import { type Spans, span, spansWidth } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
@@ -73,7 +73,7 @@ export function drawMetricGraphs(
     return list.flatMap((metric, index) => {
       if (!filter.matches(`${title} ${metric.label}`)) return [];
       const graph = view.history.graph(`${metric.key}:${name}`, timeSpan);
-      const drawn = plot(graph, {
+      const drawn = plotGraph(graph, {
         columns: columns - axisColumns,
         lines: graphHeight,
         spanMs: spanMs[timeSpan],

@@ -1,7 +1,7 @@
 import { formatDuration } from '../../base/format.ts';
-import { ageMs, type Reading } from '../../base/reading.ts';
+import { type Reading, readingAgeMs } from '../../base/reading.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { MetricKind } from '../../monitor/tracked-metrics.ts';
+import type { MetricRowKind } from '../../monitor/tracked-metrics.ts';
 import type { StackView } from '../../monitor/types.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
 import { parseMemberRowKey } from '../../systems/kit/pane.ts';
@@ -10,18 +10,18 @@ import { systems } from '../../systems/systems.ts';
 import { createTextFilter, type TextFilter } from '../../text/filter.ts';
 import { type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf, wrapText } from '../../text/text.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';
-import { paneOf } from '../overview/panes.ts';
+import { paneById } from '../overview/panes.ts';
 import { drawMetricGraphs, formatMetricValue, type GraphTarget } from './detail-graphs.ts';
 import { type DetailBlock, type DetailEntry, type DetailTable, toDetailBlocks } from './values.ts';
 
 type Detail = LayerOfKind<'detail'>;
 
 /** Draws the details of one member or container: its readings and their ages, metric history and peer reports. */
-export function drawDetailScreen(layer: Detail, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawDetailScreen(layer: Detail, model: ScreenModel, body: AreaSize): RenderedScreen {
   const { view, now } = model;
   const subject = layer.pane === 'containers' ? { system: null, name: layer.key } : parseMemberRowKey(layer.key);
   const filter = createTextFilter(layer.filter);
@@ -44,7 +44,7 @@ export function drawDetailScreen(layer: Detail, model: ScreenModel, body: Screen
     ...graphsOf(graphs),
     ...blocks.flatMap((block) => blockLines(block, filter, width, body.columns - 4)),
   ]);
-  const title = titleSpans(subject.name, (subject.system ? systems[subject.system] : paneOf('containers')).title);
+  const title = titleSpans(subject.name, (subject.system ? systems[subject.system] : paneById('containers')).title);
   const none = [[span('no details to show', 'faint')]];
   return drawScrollable(title, lines.length === 0 ? none : lines, layer.top, model, body);
 }
@@ -136,8 +136,13 @@ const memberEntries = (member: ProbedMember<unknown>): readonly DetailEntry[] =>
 ];
 
 /** Builds the blocks for a reading: its status and age, its error if any, and every field of the last response. */
-function readingBlocks(title: string, reading: Reading<object>, kind: MetricKind, now: number): readonly DetailBlock[] {
-  const age = ageMs(reading, now);
+function readingBlocks(
+  title: string,
+  reading: Reading<object>,
+  kind: MetricRowKind,
+  now: number,
+): readonly DetailBlock[] {
+  const age = readingAgeMs(reading, now);
   const took = formatMetricValue(reading.tookMs, 'ms');
   const last = age === null ? 'never answered' : `answered ${formatDuration(age)} ago in ${took}`;
   const note = `${reading.status} · ${last}`;

@@ -1,4 +1,4 @@
-import { type MetricKind, trackedMetrics } from '../../monitor/tracked-metrics.ts';
+import { type MetricRowKind, trackedMetrics } from '../../monitor/tracked-metrics.ts';
 import type { MetricUnit } from '../../systems/kit/metrics.ts';
 
 /** How to format a value. `time` is a duration in ms, `seconds` one in s, `moment` is epoch ms, `lsn` a WAL position. */
@@ -37,7 +37,7 @@ const displaySpellings: Readonly<Record<string, string>> = {
  * Returns the label and unit of a status field, from its metric or else its path (`memoryLimitBytes` becomes `memory
  * limit`). `kind` is the system that the status belongs to, or null for an item of a nested list.
  */
-export function describeField(path: string, kind: MetricKind | null): DetailField {
+export function describeField(path: string, kind: MetricRowKind | null): DetailField {
   const metric = kind === null ? undefined : trackedMetrics[kind].find(({ field }) => field === path);
   if (metric !== undefined) return { name: metric.label, unit: metric.unit };
   // Tag names are user-defined, so they are shown unchanged.

@@ -4,7 +4,7 @@ import type { ProbedMember } from '../../stack/snapshot.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { type PaneId, parseMemberRowKey } from '../../systems/kit/pane.ts';
 import type { RowTarget } from '../actions/action-types.ts';
-import { eventIdOf, type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
+import { eventIdFromRowKey, type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';
 
 /** Returns the targets of a key press: the marked rows in marking order, or else the selected row. May be empty. */
@@ -24,12 +24,15 @@ export function selectedTarget(state: UiState, layout: ScreenLayout, view: Stack
     const [service, ...others] = top.services ?? [];
     return service === undefined || others.length > 0 ? null : findTargetByName(view, service);
   }
-  const place = selectedRowOf(state, layout);
+  const place = selectedPaneAndKey(state, layout);
   return place === null ? null : targetOfRow(view, place.pane, place.key);
 }
 
 /** Returns the pane and row key of the selection, also from a layer opened from a pane. Null if nothing is selected. */
-export function selectedRowOf(state: UiState, layout: ScreenLayout): Readonly<{ pane: PaneId; key: string }> | null {
+export function selectedPaneAndKey(
+  state: UiState,
+  layout: ScreenLayout,
+): Readonly<{ pane: PaneId; key: string }> | null {
   const top = state.layers.at(-1);
   if (top?.kind === 'detail') return { pane: top.pane, key: top.key };
   const pane = top?.kind === 'events' ? 'timeline' : state.pane;
@@ -41,7 +44,7 @@ export function selectedRowOf(state: UiState, layout: ScreenLayout): Readonly<{ 
 export function targetOfRow(view: StackView, pane: PaneId, key: string): RowTarget | null {
   const { snapshot } = view;
   if (pane === 'timeline') {
-    const event = view.events.find(({ id }) => String(id) === eventIdOf(key));
+    const event = view.events.find(({ id }) => String(id) === eventIdFromRowKey(key));
     return event?.subject == null ? null : findTargetByName(view, event.subject);
   }
   if (pane === 'containers') {

@@ -1,5 +1,5 @@
-import { formatAge, formatCount, formatElapsed, missingValue, roleName } from '../../base/format.ts';
-import type { MetricKind } from '../../monitor/tracked-metrics.ts';
+import { formatAge, formatCount, formatElapsed, missingValue, roleDisplayName } from '../../base/format.ts';
+import type { MetricRowKind } from '../../monitor/tracked-metrics.ts';
 import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 import { formatMetricValue } from './detail-graphs.ts';
 import { describeField, type FieldUnit } from './fields.ts';
@@ -19,7 +19,7 @@ export type DetailBlock = {
 };
 
 /** `kind` is the system the status belongs to, or null for a nested list item. `note` is shown next to the title. */
-type BlockOptions = { readonly now: number; readonly kind: MetricKind | null; readonly note?: string };
+type BlockOptions = { readonly now: number; readonly kind: MetricRowKind | null; readonly note?: string };
 
 /**
  * Converts any object into blocks with readable labels, keeping the field order. A list of flat objects becomes a
@@ -72,7 +72,7 @@ export function formatFieldValue(value: unknown, unit: FieldUnit, now: number): 
     return value.length === 0 ? 'none' : value.map((item) => formatFieldValue(item, unit, now)).join(', ');
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
   if (typeof value !== 'number')
-    return unit === 'role' || (unit === 'flags' && value === 'slave') ? roleName(String(value)) : String(value);
+    return unit === 'role' || (unit === 'flags' && value === 'slave') ? roleDisplayName(String(value)) : String(value);
   switch (unit) {
     case 'moment':
       return value > 1e11 ? `${dateAndTime(value, now)} (${formatAge(now - value)} ago)` : String(value);

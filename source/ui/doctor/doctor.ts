@@ -5,12 +5,12 @@ import { levelMark } from '../../systems/kit/pane.ts';
 import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import type { LayerOfKind } from '../layers.ts';
 
 /** Draws the doctor's findings, worst first, with impact and fix. The previous findings stay visible during a rerun. */
-export function drawDoctorScreen(layer: LayerOfKind<'doctor'>, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawDoctorScreen(layer: LayerOfKind<'doctor'>, model: ScreenModel, body: AreaSize): RenderedScreen {
   const { isRunning, error } = model.doctor?.status() ?? { isRunning: false, error: null };
   const diagnosis = model.doctor?.latest.get() ?? null;
   const title: Spans = [

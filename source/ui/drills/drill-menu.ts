@@ -8,7 +8,7 @@ import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spa
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { padToWidth } from '../../text/text.ts';
 import { drawListWithDetails } from '../frame/list-with-details.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 import {
   describeFaults,
@@ -22,7 +22,7 @@ import { formatDrillTargets, selectedPlan } from './state-drills.ts';
 type Menu = LayerOfKind<'drills'>;
 
 /** Draws the drill menu: all drills planned against the current stack, and the details of the selected one. */
-export function drawDrillMenu(layer: Menu, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawDrillMenu(layer: Menu, model: ScreenModel, body: AreaSize): RenderedScreen {
   const all = model.drills?.plans() ?? null;
   const plans = applyFilter(createTextFilter(layer.filter), all ?? [], searchText);
   const picked = selectedPlan(layer.drill, plans);
@@ -86,7 +86,7 @@ const columns: readonly Column<DrillPlan>[] = [
 const nameColumns = 11;
 
 /** Lists the most important details first. If space is short, prediction reasons are omitted; the dialog shows them. */
-function detailLines(plan: DrillPlan, { columns, lines: room }: ScreenArea): readonly Spans[] {
+function detailLines(plan: DrillPlan, { columns, lines: room }: AreaSize): readonly Spans[] {
   const { drill, predictions, missing } = plan;
   const measured = measuredSystems().filter((system) => drill.expects[system] !== undefined);
   const lines = (name: string, values: readonly string[], mark: Spans = []) =>

@@ -4,7 +4,7 @@ import { systemTitle } from '../../systems/systems.ts';
 import { drawFrame, frameInnerSize } from '../../text/box.ts';
 import { joinSpans, paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { drawWriteChart, slicesPerGlyph, writeChartLegend } from '../frame/write-chart.ts';
 import { emptyLayout, type LayerOfKind } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
@@ -24,7 +24,7 @@ type DrillScreenLayer = LayerOfKind<'drill'>;
  * Draws a running drill: stage, phases, writes and timeline. A finished or recorded drill shows its verdict and results
  * first. If not everything fits, the newest timeline entries are shown until the user scrolls.
  */
-export function drawDrillScreen(layer: DrillScreenLayer, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawDrillScreen(layer: DrillScreenLayer, model: ScreenModel, body: AreaSize): RenderedScreen {
   const progress = model.drills?.progress ?? null;
   const report = progress === null ? (model.recordedDrillReport?.() ?? null) : progress.report;
   const frame = frameStyleFor(model);
@@ -63,7 +63,7 @@ export function drawDrillScreen(layer: DrillScreenLayer, model: ScreenModel, bod
 }
 
 /** Builds the sections of a running drill. The legend is dropped if the screen is too short. */
-function progressParts(progress: DrillProgress, now: number, { columns, lines }: ScreenArea): (readonly Spans[])[] {
+function progressParts(progress: DrillProgress, now: number, { columns, lines }: AreaSize): (readonly Spans[])[] {
   const rows = drillRowsFromProgress(progress, now);
   const before = [
     headLines(progress, now, columns),

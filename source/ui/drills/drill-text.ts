@@ -3,7 +3,7 @@ import type { SystemName } from '../../base/topology.ts';
 import { formatTimeLimit } from '../../drills/format-durations.ts';
 import { findRequestFault } from '../../drills/request-faults.ts';
 import { maxFaultHoldMs } from '../../systems/kit/drills/durations.ts';
-import { faultName, isNetworkDegradation, makesMemberUnavailable } from '../../systems/kit/drills/fault-kinds.ts';
+import { formatFault, isNetworkDegradation, makesMemberUnavailable } from '../../systems/kit/drills/fault-kinds.ts';
 import type { Drill, DrillPlan, DrillStage, DrillTarget, Fault } from '../../systems/kit/drills/types.ts';
 import { systemByName, systemTitle } from '../../systems/systems.ts';
 
@@ -110,7 +110,7 @@ export function drillTargetSystem({ breaks, drill }: DrillPlan): SystemName | nu
 export function summarizeFaults({ breaks }: DrillPlan): string {
   const byFault = new Map<string, string[]>();
   for (const { fault, targets } of breaks) {
-    const prefix = `${faultName(fault)} ${isNetworkDegradation(fault) ? 'on' : 'of'}`;
+    const prefix = `${formatFault(fault)} ${isNetworkDegradation(fault) ? 'on' : 'of'}`;
     byFault.set(prefix, [...(byFault.get(prefix) ?? []), ...targets.map(({ name }) => name)]);
   }
   return [...byFault].map(([prefix, names]) => `${prefix} ${formatList(names)}`).join('; ');

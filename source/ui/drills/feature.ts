@@ -7,13 +7,13 @@ import type { Clock } from '../frame/use-view.ts';
 import { replaceTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import {
   confirmDrill,
-  drillStage,
+  drillRunStatus,
   isDrillRunning,
   openDrillConfirmation,
+  setHealDialogStage,
+  showDrillRefusal,
   toggleDrillScreen,
   toggleHealDialog,
-  withDrillRefusal,
-  withHealStage,
 } from './state-drills.ts';
 
 /** Runs failure drills and heals their faults. */
@@ -40,7 +40,8 @@ export const drillsFeature: Feature = {
     const effects = drillEffects(context);
     return {
       perform: ({ ui }) => ui === 'accept' && effects.accept(),
-      afterIntent: (before, after) => effects.afterIntent(before, after, drillStage(drills?.progress.get() ?? null)),
+      afterIntent: (before, after) =>
+        effects.afterIntent(before, after, drillRunStatus(drills?.progress.get() ?? null)),
       useFrame() {
         const progress = useProgress(drills, clock, state().layers.at(-1)?.kind === 'drill');
         // Check for leftover faults when a drill ends. Those of earlier runs were checked before the UI opened.
@@ -76,19 +77,19 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
     const next = confirmDrill(state(), currentPlan(controller, id));
     const blockReason = next.start === null ? null : busyReason();
     if (blockReason !== null) {
-      setState(withDrillRefusal(state(), blockReason));
+      setState(showDrillRefusal(state(), blockReason));
       return;
     }
     try {
       if (next.start !== null) controller.start(next.start);
       setState(next.state);
     } catch (error) {
-      setState(withDrillRefusal(state(), toProblem(error).message));
+      setState(showDrillRefusal(state(), toProblem(error).message));
     }
   };
 
   const heal = (controller: DrillController): void => {
-    setState(withHealStage(state(), 'healing', []));
+    setState(setHealDialogStage(state(), 'healing', []));
     const id = isDrillRunning(controller) ? (controller.progress.get()?.plan.drill.id ?? null) : null;
     const healing = async () => {
       if (id !== null) await controller.stop();
@@ -97,7 +98,7 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
     };
     healing()
       .catch((error: unknown) => [toProblem(error).message])
-      .then((messages) => setState(withHealStage(state(), 'done', messages)))
+      .then((messages) => setState(setHealDialogStage(state(), 'done', messages)))
       .finally(refresh);
   };
 
@@ -111,7 +112,7 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
       else if (top?.kind === 'heal' && top.stage === 'confirming') {
         const blockReason = busyReason(); // a running action reverts its own temporary changes
         if (blockReason === null) heal(drills);
-        else setState(withHealStage(state(), 'done', [blockReason]));
+        else setState(setHealDialogStage(state(), 'done', [blockReason]));
       } else return false;
       return true;
     },

@@ -1,16 +1,16 @@
 import { formatList } from '../../base/format.ts';
 import type { DrillController, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
-import type { ConfirmError, Layer, LayerOfKind, ScreenLayout, UiState } from '../layers.ts';
+import type { DrillConfirmationError, Layer, LayerOfKind, ScreenLayout, UiState } from '../layers.ts';
 import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer } from '../layers.ts';
 
 type Confirm = LayerOfKind<'confirm'>;
 
 /** Returns whether a drill is running or is done and not yet dismissed; null if neither. */
-export const drillStage = (progress: DrillProgress | null): ScreenLayout['drill'] =>
+export const drillRunStatus = (progress: DrillProgress | null): ScreenLayout['drill'] =>
   progress === null ? null : progress.stage === 'done' ? 'done' : 'running';
 
 export const isDrillRunning = (drills: Pick<DrillController, 'progress'> | null): boolean =>
-  drillStage(drills?.progress.get() ?? null) === 'running';
+  drillRunStatus(drills?.progress.get() ?? null) === 'running';
 
 /** Returns the message that blocks other changes to the stack while a drill is running, or null. */
 export const drillBusyReason = (drills: Pick<DrillController, 'progress'> | null): string | null =>
@@ -23,7 +23,7 @@ export function toggleDrillScreen(state: UiState, layout: ScreenLayout): UiState
   const top = state.layers.at(-1)?.kind;
   if (layout.drill === null)
     return toggleLayer(withoutDrillLayers(state, top), { kind: 'drills', drill: null, filter: '' });
-  if (top === 'drill') return closeDrill(state, layout);
+  if (top === 'drill') return closeDrillScreen(state, layout);
   return toggleLayer(withoutDrillLayers(state, top), { kind: 'drill', top: null });
 }
 
@@ -37,7 +37,7 @@ export const toggleHealDialog = (state: UiState): UiState =>
   toggleLayer(state, { kind: 'heal', stage: 'confirming', message: [] });
 
 /** Closes the drill screen. If the drill has finished, the drill menu replaces it. */
-export const closeDrill = (state: UiState, layout: ScreenLayout): UiState =>
+export const closeDrillScreen = (state: UiState, layout: ScreenLayout): UiState =>
   layout.drill === 'done' ? replaceTopLayer(state, { kind: 'drills', drill: null, filter: '' }) : closeTopLayer(state);
 
 /** Returns the plan selected in the menu, defaulting to the first. */
@@ -73,7 +73,7 @@ export function moveInDrillLayer(state: UiState, by: number, layout: ScreenLayou
 export function confirmDrill(state: UiState, plan: DrillPlan | undefined): { state: UiState; start: DrillPlan | null } {
   const top = state.layers.at(-1);
   if (top?.kind !== 'confirm') return { state, start: null };
-  if (plan === undefined) return { state: withDrillRefusal(state, 'the stack state is unknown'), start: null };
+  if (plan === undefined) return { state: showDrillRefusal(state, 'the stack state is unknown'), start: null };
   if (targetIds(plan) !== targetIds(top.plan)) {
     const error = { kind: 'moved', from: formatDrillTargets(top.plan) } as const;
     return { state: withConfirmError(state, { ...top, plan, typed: '' }, error), start: null };
@@ -86,12 +86,12 @@ export function confirmDrill(state: UiState, plan: DrillPlan | undefined): { sta
 }
 
 /** Shows in the confirmation dialog why the drill did not start. */
-export function withDrillRefusal(state: UiState, text: string): UiState {
+export function showDrillRefusal(state: UiState, text: string): UiState {
   const top = state.layers.at(-1);
   return top?.kind === 'confirm' ? withConfirmError(state, top, { kind: 'refused', text }) : state;
 }
 
-const withConfirmError = (state: UiState, layer: Confirm, error: ConfirmError): UiState =>
+const withConfirmError = (state: UiState, layer: Confirm, error: DrillConfirmationError): UiState =>
   replaceTopLayer(state, { ...layer, error });
 
 const targetIds = ({ breaks }: DrillPlan): string =>
@@ -102,7 +102,7 @@ export const formatDrillTargets = ({ breaks }: DrillPlan): string =>
   formatList([...new Set(breaks.flatMap(({ targets }) => targets.map(({ name }) => name)))]);
 
 /** Advances the heal dialog to `stage`. Has no effect if the dialog has been closed. */
-export function withHealStage(state: UiState, stage: 'healing' | 'done', message: readonly string[]): UiState {
+export function setHealDialogStage(state: UiState, stage: 'healing' | 'done', message: readonly string[]): UiState {
   const layers = state.layers.map((layer) => (layer.kind === 'heal' ? { ...layer, stage, message } : layer));
   return { ...state, layers };
 }

@@ -7,10 +7,10 @@ import { frameInnerSize } from '../../text/box.ts';
 import { applyFilter, createTextFilter, type TextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { verdictReasonsOf } from '../frame/header.ts';
-import { withIncidentLink, withReasonLink } from '../frame/links.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import { linkToIncidentGraphs, linkToReasonGraphs } from '../frame/links.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable, type LazyLines, type LineRange } from '../frame/scroll.ts';
-import { incidentKey, type LayerOfKind, type ScreenLayout, selectedEventKey } from '../layers.ts';
+import { incidentRowKey, type LayerOfKind, type ScreenLayout, selectedEventKey } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
 import {
   eventLines,
@@ -25,7 +25,7 @@ import {
 export function drawEventsScreen(
   layer: LayerOfKind<'help' | 'events'>,
   model: ScreenModel,
-  body: ScreenArea,
+  body: AreaSize,
 ): RenderedScreen {
   const { view, state } = model;
   const filter = createTextFilter(layer.filter);
@@ -47,19 +47,19 @@ export function drawEventsScreen(
       ...events.slice(from, to).map((event) => eventSpans(event, columns, view?.incidents)),
       ...part(between, events.length, from, to),
       ...part(incidents, firstIncident, from, to).map((incident) =>
-        withIncidentLink(incidentSpans(incident, columns), view, incident),
+        linkToIncidentGraphs(incidentSpans(incident, columns), view, incident),
       ),
       ...part(after, firstReason, from, to),
     ],
   };
   const title = titleSpans('Events', `${view?.events.length ?? 0}, newest last`);
-  const keys = [...events.map(({ id }) => String(id)), ...incidents.map(({ id }) => incidentKey(id))];
+  const keys = [...events.map(({ id }) => String(id)), ...incidents.map(({ id }) => incidentRowKey(id))];
   const expandedLinesOf = (index: number): readonly Spans[] => {
     const [event, incident] = [events[index], incidents[index - events.length]];
     if (event !== undefined) return eventLines(event, columns, view?.incidents);
     return incident === undefined
       ? []
-      : incidentLines(incident, columns).map((line) => withIncidentLink(line, view, incident));
+      : incidentLines(incident, columns).map((line) => linkToIncidentGraphs(line, view, incident));
   };
   const linesOf = (index: number): LineRange => {
     const from = index < events.length ? index : index + between.length;
@@ -103,7 +103,7 @@ function reasonLines(filter: TextFilter, model: ScreenModel, columns: number): r
     [span(reasons.length === 0 ? `${when}: no problems` : when, 'strong')],
     ...reasons.flatMap((reason) => [
       ...hangingIndentSpans([levelMark(reason.level), span(' ')], reason.text, columns).map((line) =>
-        withReasonLink(line, view, reason),
+        linkToReasonGraphs(line, view, reason),
       ),
       ...(state.past === null && !state.replay ? hintLines(reason, model, columns) : []),
     ]),

@@ -1,15 +1,17 @@
 import type { DrillVerdict } from '../../systems/kit/drills/types.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { drillStage } from '../drills/state-drills.ts';
+import { drillRunStatus } from '../drills/state-drills.ts';
 import type { ScreenModel } from './screen.ts';
 
 /** Returns the header status of the drill or the action. If there are both, the drill is shown only while it runs. */
-export function activityHeader(drawn: ScreenModel): readonly Spans[] {
+export function activityIndicators(drawn: ScreenModel): readonly Spans[] {
   // Drills and actions run in real time, even while the screen shows the past.
   const model = { ...drawn, now: drawn.clock ?? drawn.now };
   const action = actionHeader(model);
-  return action.length === 0 || drillStage(model.drills?.progress ?? null) === 'running' ? drillHeader(model) : action;
+  return action.length === 0 || drillRunStatus(model.drills?.progress ?? null) === 'running'
+    ? drillHeader(model)
+    : action;
 }
 
 /** Returns the drill status for the header of every screen, as alternative wordings, longest first. */
@@ -56,6 +58,6 @@ export const drillVerdictSymbols: Readonly<Record<DrillVerdict, TextSpan>> = {
 
 /** Describes what paws-top is waiting for before it quits. */
 export const pendingQuitMessage = ({ drills }: Pick<ScreenModel, 'drills'>): string =>
-  drillStage(drills?.progress ?? null) === 'running'
+  drillRunStatus(drills?.progress ?? null) === 'running'
     ? 'healing (up to 15 s); Ctrl+C quits now and the watchdog heals'
     : 'stopping the action safely (up to 15 s); Ctrl+C quits now';

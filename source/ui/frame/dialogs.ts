@@ -5,7 +5,7 @@ import { systemTitle } from '../../systems/systems.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { sanitizeText, truncateStart } from '../../text/text.ts';
 import { describeFaults, describeHealing } from '../drills/drill-text.ts';
-import { drillStage, formatDrillTargets } from '../drills/state-drills.ts';
+import { drillRunStatus, formatDrillTargets } from '../drills/state-drills.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { findLogLayer } from '../logs/state-logs.ts';
 import { pendingQuitMessage } from './activity-header.ts';
@@ -110,7 +110,7 @@ function healDialog({ stage, message }: LayerOfKind<'heal'>, { drills, now }: Sc
 
 function leaveDialog(model: ScreenModel, columns: number): Content {
   const { drills, actions, isExitPending } = model;
-  const drill = drillStage(drills?.progress ?? null) === 'running';
+  const drill = drillRunStatus(drills?.progress ?? null) === 'running';
   const activityName = drill ? drills?.progress?.plan.drill.id : actions?.progress?.action.label;
   const prompt = drill
     ? 'Press q again to heal and quit, or Esc to go back.'

@@ -1,7 +1,7 @@
 import { drawActionDialog, drawActionInputDialog } from '../actions/action-dialog.ts';
 import { drawActionMenu, visibleActionMenuItems } from '../actions/action-menu.ts';
 import { drawActionProgress } from '../actions/action-progress.ts';
-import { withoutTopActionLayers } from '../actions/state-actions.ts';
+import { closeTopActionLayers } from '../actions/state-actions.ts';
 import { drawConnectionStringsMenu } from '../connections/connections.ts';
 import { drawDetailScreen } from '../detail/detail.ts';
 import { drawDoctorScreen } from '../doctor/doctor.ts';
@@ -15,10 +15,10 @@ import { drawCommandPalette, drawSortMenu } from '../palette/menu.ts';
 import { drawSessionDetails, drawSessionsScreen } from '../sessions/sessions.ts';
 import { drawDialog } from './dialogs.ts';
 import type { Menu } from './menu.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from './screen.ts';
 
 /** Draws the top layer, together with the part of the lower layers that it leaves visible. */
-export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {
   const top = model.state.layers.at(-1);
   const below = closeTopLayer(model.state);
   const maxLines = body.lines - 2;
@@ -67,7 +67,7 @@ export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen
         model,
         Math.min(maxLines, maxMenuLines),
       );
-      return over(withoutTopActionLayers(model.state), lines, { lines: choices, actionMenuItems }, choiceAt);
+      return over(closeTopActionLayers(model.state), lines, { lines: choices, actionMenuItems }, choiceAt);
     }
     case 'action-input':
     case 'action':
@@ -78,7 +78,7 @@ export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen
           : top.kind === 'action-input'
             ? drawActionInputDialog(top, model, body.lines)
             : drawActionProgress(top, model, body.lines);
-      return over(withoutTopActionLayers(model.state), lines, { lines: lineCount, page }, choiceAt);
+      return over(closeTopActionLayers(model.state), lines, { lines: lineCount, page }, choiceAt);
     }
     case 'log':
       // Logs always use the real clock, even when they are opened at a past moment.

@@ -4,32 +4,32 @@ import { levelMark } from '../../systems/kit/pane.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sanitizeText, truncateStart, widthOf, wrapText } from '../../text/text.ts';
-import { actionStage } from '../actions/state-actions.ts';
-import { drillStage } from '../drills/state-drills.ts';
+import { actionRunStatus } from '../actions/state-actions.ts';
+import { drillRunStatus } from '../drills/state-drills.ts';
 import { blockedIntentReason } from '../history/state-history.ts';
 import { activeFilterText, emptyLayout, type Layer, type ScreenLayout } from '../layers.ts';
 import { minTerminalSize } from '../overview/layout.ts';
 import { drawOverview } from '../overview/overview.ts';
-import { panesOf } from '../overview/panes.ts';
+import { presentPanes } from '../overview/panes.ts';
 import { activeKeyScopes, isIntentEnabled } from '../state-keys.ts';
-import { activityHeader, pendingQuitMessage } from './activity-header.ts';
+import { activityIndicators, pendingQuitMessage } from './activity-header.ts';
 import { drawFooter } from './footer.ts';
 import { drawHeader, drawVerdictReasons } from './header.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from './screen.ts';
 import type { HeaderTimeState } from './time-indicators.ts';
 
 /** Draws the whole terminal: header, verdict reasons, top layer and footer. Returns exactly one line per row. */
 export function drawScreen(model: ScreenModel): RenderedScreen {
   const { columns, rows, view, state, theme, now } = model;
-  const panes = panesOf(view).map(({ id }) => id);
+  const panes = presentPanes(view).map(({ id }) => id);
   if (columns < minTerminalSize.columns || rows < minTerminalSize.rows)
     return { lines: tooSmall(model), layout: { ...emptyLayout, panes } };
 
   const { refreshing, readOnly } = model;
-  const status = { time: timeOf(model), isPaused: state.isPaused, activity: activityHeader(model) };
+  const status = { time: timeOf(model), isPaused: state.isPaused, activity: activityIndicators(model) };
   const header = drawHeader(view, { columns, refreshing, readOnly, ...status }, theme);
   const reasons = [...noticeLines(model), ...drawVerdictReasons(view, columns, rows >= 50 ? 3 : 1, now, theme)];
-  const body: ScreenArea = { columns, lines: rows - 2 - reasons.length };
+  const body: AreaSize = { columns, lines: rows - 2 - reasons.length };
   const { lines, layout } =
     (state.layers.length > 0 ? model.drawLayers?.(model, body) : null) ?? drawOverview(model, body);
   const all = [header, ...reasons, ...lines.slice(0, body.lines), footerOf(model)];
@@ -47,7 +47,7 @@ function timeOf({ state, now, clock = now, play = null, recording = null }: Scre
 function noticeLines(model: ScreenModel): string[] {
   const { drills, isExitPending, columns, theme, state } = model;
   const { journal, progress } = drills ?? { journal: [], progress: null };
-  const idle = drillStage(progress) !== 'running' && actionStage(model.actions?.progress ?? null) !== 'running';
+  const idle = drillRunStatus(progress) !== 'running' && actionRunStatus(model.actions?.progress ?? null) !== 'running';
   const unhealedCount = idle && state.past === null ? journal.length : 0;
   // Leftovers of an interrupted action are not faults, but healing undoes them in the same way.
   const isOnlyFromActions = journal.every(({ drill }) => drill === 'action');
@@ -70,7 +70,7 @@ function noticeLines(model: ScreenModel): string[] {
 function footerOf(model: ScreenModel): string {
   const { state, columns, theme } = model;
   const scopes = activeKeyScopes(state);
-  const ended = actionStage(model.actions?.progress ?? null) !== 'running';
+  const ended = actionRunStatus(model.actions?.progress ?? null) !== 'running';
   const canChoose = hasChoices(state.layers.at(-1));
   const enabled = ({ intent, scope }: KeyBinding) =>
     isIntentEnabled(state, intent) &&

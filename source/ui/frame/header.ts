@@ -10,7 +10,7 @@ import { systems } from '../../systems/systems.ts';
 import { joinSpans, paintLeftAndRight, paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
-import { withReasonLink } from './links.ts';
+import { linkToReasonGraphs } from './links.ts';
 import { type HeaderTimeState, headerClock, historyIndicators, recordingIndicators } from './time-indicators.ts';
 
 export type HeaderOptions = {
@@ -126,7 +126,7 @@ export function drawVerdictReasons(
   return shown.map((reason, index) => {
     const more = hidden > 0 && index === shown.length - 1 ? ` +${hidden} more (v)` : '';
     const width = columns - 2 - more.length;
-    const line = withReasonLink([levelMark(reason.level), span(` ${sanitizeText(reason.text)}`)], view, reason);
+    const line = linkToReasonGraphs([levelMark(reason.level), span(` ${sanitizeText(reason.text)}`)], view, reason);
     return ` ${paintLine(line, width, theme)}${theme.paint.faint(more)} `;
   });
 }

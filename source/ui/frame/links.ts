@@ -11,7 +11,7 @@ type IncidentPeriod = Pick<Incident, 'system' | 'from' | 'to'>;
 const minuteMs = 60_000;
 
 /** Turns a line into a hyperlink to the graphs for the incident's period, if the `observe` services are running. */
-export function withIncidentLink(spans: Spans, view: LinkView | null, incident: IncidentPeriod): Spans {
+export function linkToIncidentGraphs(spans: Spans, view: LinkView | null, incident: IncidentPeriod): Spans {
   if (view?.snapshot.graphs === undefined) return spans;
   const { graphs, at } = view.snapshot;
   const from = Math.round(incident.from - minuteMs);
@@ -26,10 +26,10 @@ export function withIncidentLink(spans: Spans, view: LinkView | null, incident: 
 }
 
 /** Links a verdict reason to the graphs for its open incident, or else for the last ten minutes. */
-export function withReasonLink(spans: Spans, view: LinkView | null, { system }: Reason): Spans {
+export function linkToReasonGraphs(spans: Spans, view: LinkView | null, { system }: Reason): Spans {
   const open = view?.incidents.findLast((incident) => incident.open.includes(system));
   const tenMinutesAgo = minuteOf(view?.snapshot.at ?? 0) - 10 * minuteMs;
-  return withIncidentLink(spans, view, open ?? { system, from: tenMinutesAgo, to: null });
+  return linkToIncidentGraphs(spans, view, open ?? { system, from: tenMinutesAgo, to: null });
 }
 
 /** Rounds down to the minute. A link that changed on every frame would be resent to the terminal on every frame. */

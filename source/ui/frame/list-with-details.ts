@@ -5,8 +5,8 @@ import type { TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { emptyLayout } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
-import { tableRowsOf, visibleRowsOf } from './rows.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
+import { layOutTableRows, visibleTableRows } from './rows.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from './screen.ts';
 
 type ListWithDetails = {
   readonly title: Spans;
@@ -17,11 +17,11 @@ type ListWithDetails = {
   /** Text shown when there are no rows. */
   readonly empty: string;
   /** Details of the selected row. */
-  readonly details: { readonly title: Spans; readonly lines: (area: ScreenArea) => readonly Spans[] } | null;
+  readonly details: { readonly title: Spans; readonly lines: (area: AreaSize) => readonly Spans[] } | null;
 };
 
 /** Draws a full-screen list with the details of the selected row below it. */
-export function drawListWithDetails(list: ListWithDetails, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawListWithDetails(list: ListWithDetails, model: ScreenModel, body: AreaSize): RenderedScreen {
   const { title, table, selectedKey, filter, empty } = list;
   const { theme } = model;
   const { keys } = table;
@@ -30,7 +30,12 @@ export function drawListWithDetails(list: ListWithDetails, model: ScreenModel, b
   const top = Math.min(Math.max(1, keys.length) + extra, Math.ceil(body.lines * 0.55));
 
   const inside = frameInnerSize(frame, body.columns, top);
-  const visible = visibleRowsOf(tableRowsOf([table], inside.columns, inside.lines), selectedKey, inside.lines, false);
+  const visible = visibleTableRows(
+    layOutTableRows([table], inside.columns, inside.lines),
+    selectedKey,
+    inside.lines,
+    false,
+  );
   const painted = visible.rows.map((row) =>
     (row.key !== null && row.key === selectedKey ? paintSelectedLine : paintLine)(row.spans, inside.columns, theme),
   );

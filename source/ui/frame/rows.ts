@@ -17,7 +17,7 @@ type Rows = {
   before(line: number): number;
 };
 
-export function tableRowsOf(sections: readonly TableSection[], columns: number, lines: number): Rows {
+export function layOutTableRows(sections: readonly TableSection[], columns: number, lines: number): Rows {
   // Tables are separated by a gap if there is room. If even the rows do not fit, later tables lose their headings.
   const spare = lines - countTableLines(sections);
   let lineCount = 0;
@@ -51,7 +51,7 @@ export function tableRowsOf(sections: readonly TableSection[], columns: number, 
 }
 
 /** Returns the rows that fit: the first page if it has the selection, else a page around it. The first heading is pinned. */
-export function visibleRowsOf(rows: Rows, selected: string | undefined, lines: number, newest: boolean) {
+export function visibleTableRows(rows: Rows, selected: string | undefined, lines: number, newest: boolean) {
   const range = (from: number, to: number) =>
     Array.from({ length: Math.max(0, to - from) }, (_, index) => rows.at(from + index));
   if (rows.lineCount <= lines) return { rows: range(0, rows.lineCount), hidden: 0, from: 1, to: rows.lineCount };

@@ -11,7 +11,7 @@ import type { LogsModel } from '../logs/log-types.ts';
 /** Code that is loaded lazily, after the first frame. Each field is null until it is loaded. */
 export type LazyUiParts = {
   /** Draws the layers above the overview. */
-  readonly drawLayers: ((model: ScreenModel, body: ScreenArea) => RenderedScreen) | null;
+  readonly drawLayers: ((model: ScreenModel, body: AreaSize) => RenderedScreen) | null;
   readonly logs: LogsModel | null;
 };
 
@@ -68,4 +68,4 @@ export type ActionsModel = {
 export type RenderedScreen = { readonly lines: readonly string[]; readonly layout: ScreenLayout };
 
 /** The size of the area between header and footer. */
-export type ScreenArea = { readonly columns: number; readonly lines: number };
+export type AreaSize = { readonly columns: number; readonly lines: number };

@@ -3,7 +3,7 @@ import { paintLine, paintSelectedLine, type Spans, span } from '../../text/spans
 import { sanitizeText } from '../../text/text.ts';
 import { activeFilterText, emptyLayout } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from './screen.ts';
 
 /** An array of lines, or an object that builds only the requested lines on demand. */
 export type LazyLines = { readonly length: number; slice(from: number, to: number): readonly Spans[] };
@@ -17,7 +17,7 @@ export function drawScrollable(
   lines: LazyLines,
   top: number,
   model: ScreenModel,
-  body: ScreenArea,
+  body: AreaSize,
   picked: LineRange = { from: 0, to: 0 },
 ): RenderedScreen {
   const frame = frameStyleFor(model);

@@ -1,5 +1,5 @@
 import { useEffect, useEffectEvent } from 'react';
-import type { MouseAction, MouseEmitter } from '../../keys/mouse.ts';
+import type { MouseEmitter, TerminalMouseEvent } from '../../keys/mouse.ts';
 import { withoutStatusMessage } from '../connections/state-connections.ts';
 import type { FeatureContext } from '../feature.ts';
 import type { InputQueue } from '../input-queue.ts';
@@ -9,7 +9,7 @@ import { focusMouseTarget, reduceClick, reduceWheel } from '../state-mouse.ts';
 /** Lets the mouse select and scroll. It never triggers an action; only keys do. */
 export function useMouse(mouse: MouseEmitter | null, context: FeatureContext, enqueue: InputQueue['enqueue']): void {
   const { state, setState, layout } = context;
-  const handleMouse = useEffectEvent(({ row, column, wheelSteps }: MouseAction) => {
+  const handleMouse = useEffectEvent(({ row, column, wheelSteps }: TerminalMouseEvent) => {
     const current = layout();
     const target = current.mouseTargetAt(row, column);
     if (target === null) return;

@@ -1,15 +1,15 @@
 import { useApp, useWindowSize } from 'ink';
 import { useEffect, useReducer, useRef, useState, useSyncExternalStore } from 'react';
 import type { Theme } from '../../text/theme.ts';
-import { actionStage } from '../actions/state-actions.ts';
+import { actionRunStatus } from '../actions/state-actions.ts';
 import type { TerminalHandover } from '../connections/terminal-handover.ts';
-import { availableKeysFor } from '../dependencies.ts';
-import { drillStage } from '../drills/state-drills.ts';
+import { featureAvailability } from '../dependencies.ts';
+import { drillRunStatus } from '../drills/state-drills.ts';
 import type { FeatureContext, FeatureEffects, ScreenEnvironment } from '../feature.ts';
 import { features } from '../features.ts';
 import { displayedHistoryTime, playbackStateOf } from '../history/feature.ts';
 import { withDisplayedTime } from '../history/state-history.ts';
-import { initialState, type ScreenLayout, type UiState } from '../layers.ts';
+import { initialUiState, type ScreenLayout, type UiState } from '../layers.ts';
 import type { ExitPendingStore } from '../terminal/terminal.ts';
 import { drawScreen } from './draw.ts';
 import type { LazyUiParts, RenderedScreen, ScreenModel } from './screen.ts';
@@ -30,7 +30,10 @@ export function useScreen(props: ScreenProps): {
 } {
   const { monitor, dependencies, readOnly, theme, clock, pacer, handOver } = props;
   const { drills, actions, connections, doctor, sessions, timeTravel, reportAt, recording } = dependencies;
-  const [storedState, setState] = useState<UiState>(() => ({ ...initialState, ...availableKeysFor(dependencies) }));
+  const [storedState, setState] = useState<UiState>(() => ({
+    ...initialUiState,
+    ...featureAvailability(dependencies),
+  }));
   const latest = useRef(storedState);
   const loaded = useRef<LazyUiParts>({ drawLayers: null, logs: null });
   const [, redraw] = useReducer((count: number) => count + 1, 0);
@@ -84,8 +87,8 @@ export function useScreen(props: ScreenProps): {
       // A drill or an action may have started or ended since the frame was drawn.
       return {
         ...frame.current.shown,
-        drill: drillStage(drills?.progress.get() ?? null),
-        action: actionStage(actions?.progress.get() ?? null),
+        drill: drillRunStatus(drills?.progress.get() ?? null),
+        action: actionRunStatus(actions?.progress.get() ?? null),
       };
     };
     const context: FeatureContext = {

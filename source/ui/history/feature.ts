@@ -7,7 +7,7 @@ import { withoutStatusMessage, withStatusMessage } from '../connections/state-co
 import type { Feature, FeatureContext } from '../feature.ts';
 import type { PlaybackState } from '../frame/screen.ts';
 import type { ScreenLayout, UiState } from '../layers.ts';
-import { activeFilterText, closeTopLayer, eventIdOf, selectedEventKey, toggleLayer } from '../layers.ts';
+import { activeFilterText, closeTopLayer, eventIdFromRowKey, selectedEventKey, toggleLayer } from '../layers.ts';
 import { withoutLogMessage } from '../logs/state-logs.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
 import type { HistoryIntent } from './state-history.ts';
@@ -105,7 +105,7 @@ function historyEffects({ dependencies: { timeTravel, recording }, view, state, 
 
   const go = (service: TimeTravel, shown: ScreenLayout): void => {
     const key = selectedEventKey(state(), shown.keys);
-    const event = view()?.events.find(({ id }) => key !== undefined && String(id) === eventIdOf(key));
+    const event = view()?.events.find(({ id }) => key !== undefined && String(id) === eventIdFromRowKey(key));
     if (event === undefined) return;
     const moment = eventObservedAt(event);
     const first = service.position().range?.from ?? null;

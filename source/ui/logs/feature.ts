@@ -3,7 +3,7 @@ import type { Feature, KeyHandler } from '../feature.ts';
 import type { LogEffects } from './log-effects.ts';
 import type { LogIntent } from './log-types.ts';
 import { findLogLayer, isLogIntentEnabled, reduceLog } from './state-logs.ts';
-import { useLogFrames, useRedrawOnSearchResult } from './use-log-frames.ts';
+import { useRedrawOnLogLines, useRedrawOnSearchResult } from './use-log-frames.ts';
 
 const logKeyHandler: KeyHandler<LogIntent> = {
   isAvailable: ({ logs }) => logs,
@@ -54,7 +54,7 @@ export const logsFeature: Feature = {
       useFrame({ shown: drawn }) {
         const loadedLogs = loaded.current.logs?.logs ?? null;
         useEffect(scrollToRequestedTime);
-        useLogFrames(loadedLogs, drawn.log !== null, clock, pacer);
+        useRedrawOnLogLines(loadedLogs, drawn.log !== null, clock, pacer);
         useRedrawOnSearchResult(loadedLogs, findLogLayer(state())?.filter ?? '', () => pacer.scheduleKeyFrame(redraw));
       },
     };

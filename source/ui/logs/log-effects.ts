@@ -17,13 +17,13 @@ import {
   isSameLogLine,
   moveToLogLine,
   openLogLayer,
-  openSavePrompt,
+  openLogSavePrompt,
   reduceLog,
   resumeFollowing,
+  showLogPromptError,
   updateLogLayer,
   withLogMessage,
   withoutLogMessage,
-  withPromptError,
 } from './state-logs.ts';
 
 type LogEffectsContext = Pick<FeatureContext, 'view' | 'state' | 'setState' | 'write' | 'env'> & {
@@ -104,7 +104,9 @@ export function createLogEffects(context: LogEffectsContext) {
     const moment = parseTimeInput(typed, now());
     if (top?.kind !== 'log-time') return;
     if (moment === null || layout.log === null) {
-      setState(withPromptError(state(), top, 'invalid time; use 21:04, 21:04:11, 10m, 1h30m or 2026-11-23T21:04:11'));
+      setState(
+        showLogPromptError(state(), top, 'invalid time; use 21:04, 21:04:11, 10m, 1h30m or 2026-11-23T21:04:11'),
+      );
       return;
     }
     setState(scrollToTime(closeTopLayer(state()), moment.ms, layout.log));
@@ -180,7 +182,7 @@ export function createLogEffects(context: LogEffectsContext) {
           copy(layout);
           return true;
         case 'log-save':
-          setState(openSavePrompt(state(), defaultLogFilePath(now(), folder(), tmpdir())));
+          setState(openLogSavePrompt(state(), defaultLogFilePath(now(), folder(), tmpdir())));
           return true;
         case 'accept':
           if (top?.kind === 'log-save') save(layout, top.typed);

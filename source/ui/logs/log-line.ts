@@ -1,7 +1,7 @@
 import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { logSourceName } from '../../logs/source-names.ts';
 import type { LogBuffer, LogLevel, LogSource } from '../../logs/types.ts';
-import { displayWidthOf, fitToColumns } from '../../text/cells.ts';
+import { codePointsWidth, fitToColumns } from '../../text/cells.ts';
 import { serviceColourOf } from '../../text/service-colours.ts';
 import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, widthOf } from '../../text/text.ts';
@@ -118,7 +118,7 @@ function noteRow(slot: number, flags: LogLineFlags, { buffer, gutter, theme, col
   const noteText = sanitizeForTerminal(buffer.bytes(slot).toString('utf8', 0, 400));
   const width = columns - 1 - stamp.length - before - 4;
   const text = noteText.slice(0, fitToColumns(noteText, 0, width).to);
-  const rule = '─'.repeat(Math.max(0, width - displayWidthOf(text)));
+  const rule = '─'.repeat(Math.max(0, width - codePointsWidth(text)));
   const spans: Spans = [
     markSpan(flags),
     span(stamp, 'faint'),

@@ -12,7 +12,7 @@ const empty: LogPage = { slots: [], above: 0, cursor: null };
  * the previous top line and scrolls just enough to show the cursor, or centres the cursor if it is far away. Heights
  * are computed only for the lines on the page and up to one page beyond it.
  */
-export function logPageOf(
+export function layOutLogPage(
   layer: Pick<LogLayer, 'cursor' | 'top'>,
   buffer: LogBuffer,
   view: FilteredLogView,

@@ -1,7 +1,7 @@
 import type { LogBuffer, LogFinder } from '../../logs/types.ts';
 import type { Style, Theme } from '../../text/theme.ts';
-import { type LogDisplayText, type LogTextRow, layOutScrolledRow, layOutWrappedRows, paintRow } from './log-rows.ts';
-import { logDisplayTextOf } from './log-text.ts';
+import { type LogDisplayText, type LogTextRow, layOutScrolledRow, layOutWrappedRows, paintLogRow } from './log-rows.ts';
+import { decodeLogDisplayText } from './log-text.ts';
 import type { LogDisplayOptions } from './log-types.ts';
 
 export type LogPainterOptions = {
@@ -51,7 +51,7 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
     const { seq } = buffer.idOf(slot);
     const cached = lines.get(slot);
     if (cached?.seq === seq) return cached;
-    const shown = logDisplayTextOf(buffer, slot, display, display.wrap ? columns * maxRows : columns + shift);
+    const shown = decodeLogDisplayText(buffer, slot, display, display.wrap ? columns * maxRows : columns + shift);
     const rows = display.wrap ? layOutWrappedRows(shown, columns, maxRows) : [layOutScrolledRow(shown, columns, shift)];
     const made: CachedLine = { seq, shown, rows, painted: null };
     lines.delete(slot);
@@ -71,7 +71,7 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
       if (line.painted?.base === base) return line.painted.rows;
       const marks = marksOf(line.shown);
       const rows = line.rows.map((row) =>
-        paintRow(line.shown, row, { theme, base, marks: marks ?? [], isSelected: false }),
+        paintLogRow(line.shown, row, { theme, base, marks: marks ?? [], isSelected: false }),
       );
       // Do not cache the rows while the match positions are unknown, so that the next frame retries.
       line.painted = marks === null ? null : { base, rows };
@@ -90,7 +90,7 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
     selectedRows(slot) {
       const { shown, rows } = lineOf(slot);
       const marks = marksOf(shown) ?? [];
-      return rows.map((row) => paintRow(shown, row, { theme, base: 'plain', marks, isSelected: true }));
+      return rows.map((row) => paintLogRow(shown, row, { theme, base: 'plain', marks, isSelected: true }));
     },
   };
 }

@@ -1,5 +1,5 @@
 import { formatCount } from '../../base/format.ts';
-import { displayWidthOf, fitToColumns } from '../../text/cells.ts';
+import { codePointsWidth, fitToColumns } from '../../text/cells.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 
 /** A styled range of text. `codes` holds the SGR parameters from the log line's own escape sequences. */
@@ -53,7 +53,7 @@ export function layOutScrolledRow(shown: LogDisplayText, columns: number, shift:
   if (whole.to >= text.length && omittedBytes === 0)
     return { from, to: whole.to, prefix: lead + gap, hint: '', blank: width - whole.used };
   const hidden = text.length - whole.to + omittedBytes;
-  const ends = whole.to >= text.length && whole.used + displayWidthOf(moreText(hidden)) < width;
+  const ends = whole.to >= text.length && whole.used + codePointsWidth(moreText(hidden)) < width;
   const showsSize = (hidden >= minBytesForSizeHint || ends) && columns >= 40;
   const hint = showsSize ? ` ${moreText(hidden)}` : '›';
   const part = fitToColumns(text, from, width - hint.length);
@@ -74,7 +74,7 @@ export function layOutWrappedRows(shown: LogDisplayText, columns: number, maxRow
     const isEnd = whole.to >= text.length;
     if ((isEnd && omittedBytes === 0) || (!isEnd && rows.length + 1 < maxRows && whole.to > from)) {
       const to = isEnd ? whole.to : breakAt(text, from, whole.to);
-      const used = to === whole.to ? whole.used : displayWidthOf(text.slice(from, to));
+      const used = to === whole.to ? whole.used : codePointsWidth(text.slice(from, to));
       rows.push({ from, to, prefix, hint: '', blank: width - used });
       if (isEnd) return rows;
       from = to;
@@ -96,7 +96,7 @@ function breakAt(text: string, from: number, to: number): number {
   return space > from + (to - from) * 0.7 ? Math.min(to, space + 1) : to;
 }
 
-export type RowPaintOptions = {
+export type LogRowPaintOptions = {
   readonly theme: Theme;
   /** The style for text that has no style of its own. */
   readonly base: Style;
@@ -107,7 +107,7 @@ export type RowPaintOptions = {
 };
 
 /** Renders a row at exactly the width it was laid out for. */
-export function paintRow({ text, runs }: LogDisplayText, row: LogTextRow, options: RowPaintOptions): string {
+export function paintLogRow({ text, runs }: LogDisplayText, row: LogTextRow, options: LogRowPaintOptions): string {
   const { theme, base, marks, isSelected } = options;
   const { paint } = theme;
   const faint = isSelected ? paint.inverse : paint.faint;

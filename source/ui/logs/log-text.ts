@@ -15,7 +15,7 @@ const boilerplateFields = new Set(['pid', 'role']);
  * Returns the text to display within `columns`: the message followed by its fields, or the original text in raw mode.
  * Only the start of a long line is decoded, so the cost depends on the visible part.
  */
-export function logDisplayTextOf(
+export function decodeLogDisplayText(
   buffer: LogBuffer,
   slot: number,
   display: LogDisplayOptions,

@@ -10,7 +10,7 @@ export type TimestampFormatter = { readonly columns: number; readonly of: (slot:
  * Returns a local time formatter, in a shorter form on narrow terminals. Relative timestamps count from `from` (epoch
  * ms): the current time in follow mode, or the cursor's line when paused.
  */
-export function timestampFormatterFor(
+export function createTimestampFormatter(
   style: TimestampStyle,
   buffer: LogBuffer,
   options: { readonly narrow: boolean; readonly from: number; readonly exact: boolean },

@@ -1,6 +1,6 @@
 import type { LogLevel, LogLineId, LogPipeline } from '../../logs/types.ts';
 import type { Menu } from '../frame/menu.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import type { LogDialogLayer } from '../layers.ts';
 import type { simpleLogIntents } from './feature.ts';
 
@@ -66,7 +66,7 @@ export type LogLayout = {
 /** The log data and the functions that draw it. It is loaded when the first log is opened. */
 export type LogsModel = {
   readonly logs: LogPipeline;
-  readonly screen: (layer: LogLayer, model: ScreenModel, body: ScreenArea) => RenderedScreen;
+  readonly screen: (layer: LogLayer, model: ScreenModel, body: AreaSize) => RenderedScreen;
   readonly menu: (layer: LogFilterMenuLayer, model: ScreenModel, room: number) => Menu;
 };
 

@@ -4,15 +4,15 @@ import { levelMark } from '../../systems/kit/pane.ts';
 import { drawFrame, frameInnerSize } from '../../text/box.ts';
 import { paintLine, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { emptyLayout } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
 import { createFilteredLogView, type FilteredLogView } from './filtered-log-view.ts';
 import { createLogGutter, drawLogLine } from './log-line.ts';
 import { drawLogFilterMenu, logServiceNames } from './log-menus.ts';
-import { type LogPage, logPageOf } from './log-page.ts';
+import { type LogPage, layOutLogPage } from './log-page.ts';
 import { createLogPainter } from './log-painter.ts';
-import { timestampFormatterFor } from './log-timestamp.ts';
+import { createTimestampFormatter } from './log-timestamp.ts';
 import { emptyLogMessages, logStatusLine, logStreamError, logTitleAndPosition } from './log-title.ts';
 import type { LogLayer, LogsModel } from './log-types.ts';
 
@@ -24,7 +24,7 @@ export const createLogsModel = (logs: LogPipeline): LogsModel => ({
 });
 
 /** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
-function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body: ScreenArea): RenderedScreen {
+function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body: AreaSize): RenderedScreen {
   const { theme } = model;
   const display = model.state.logDisplay;
   const frame = frameStyleFor(model);
@@ -38,7 +38,7 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
   const rows = Math.max(1, inside.lines - (hasStatus ? 1 : 0));
 
   const cursorMs = layer.cursor !== null && buffer.contains(layer.cursor) ? buffer.ms(layer.cursor.slot) : null;
-  const stamps = timestampFormatterFor(display.timestamps, buffer, {
+  const stamps = createTimestampFormatter(display.timestamps, buffer, {
     narrow: body.columns < 76,
     from: cursorMs ?? model.now,
     exact: cursorMs !== null,
@@ -51,7 +51,7 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
   const shift = display.wrap ? 0 : layer.scrollX;
   const painter = createLogPainter(buffer, finder, { display, theme, columns, rows, shift });
   const heightOf = (slot: number) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot));
-  const page = logPageOf(layer, buffer, view, rows, heightOf);
+  const page = layOutLogPage(layer, buffer, view, rows, heightOf);
 
   const marked = new Set(layer.marked.flatMap((line) => (buffer.contains(line) ? [line.slot] : [])));
   const searching = finder.state !== null && finder.state.error === null;

@@ -2,8 +2,8 @@ import type { StackEvent } from '../../base/events.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { StackView } from '../../monitor/types.ts';
 import { createTextFilter } from '../../text/filter.ts';
-import { selectedRowOf, targetOfRow } from '../detail/targets.ts';
-import { eventIdOf, type ScreenLayout, selectedEventKey, type UiState } from '../layers.ts';
+import { selectedPaneAndKey, targetOfRow } from '../detail/targets.ts';
+import { eventIdFromRowKey, type ScreenLayout, selectedEventKey, type UiState } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';
 import { eventSearchText } from '../overview/timeline.ts';
 
@@ -17,7 +17,7 @@ export type LogTarget = {
 
 /** Returns the selected row's service (all if it has none), at the selected event's time or else the displayed time. */
 export function selectedLogTarget(state: UiState, layout: ScreenLayout, view: StackView | null): LogTarget {
-  const selectedRow = selectedRowOf(state, layout);
+  const selectedRow = selectedPaneAndKey(state, layout);
   if (view === null || selectedRow === null) return { services: null, at: state.past };
   const at = selectedRow.pane === 'timeline' ? selectedEventTime(state, layout, view) : state.past;
   const name = targetOfRow(view, selectedRow.pane, selectedRow.key)?.container;
@@ -28,7 +28,7 @@ export function selectedLogTarget(state: UiState, layout: ScreenLayout, view: St
 /** Returns the time of the selected event, or null if there is none. */
 export function selectedEventTime(state: UiState, layout: ScreenLayout, view: StackView | null): number | null {
   const key = selectedEventKey(state, layout.keys);
-  return view?.events.find(({ id }) => key !== undefined && String(id) === eventIdOf(key))?.at ?? null;
+  return view?.events.find(({ id }) => key !== undefined && String(id) === eventIdFromRowKey(key))?.at ?? null;
 }
 
 /** Closes all layers and selects the timeline event nearest to a time. Returns null if there are no events. */

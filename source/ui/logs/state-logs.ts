@@ -252,8 +252,8 @@ function withSelection(state: UiState, menu: LogFilterMenuLayer, names: readonly
   return updateLogLayer(state, { levels: kept.length === logLevels.length ? null : kept });
 }
 
-export const openSavePrompt = (state: UiState, path: string): UiState =>
+export const openLogSavePrompt = (state: UiState, path: string): UiState =>
   toggleLayer(state, { kind: 'log-save', typed: path, error: null });
 
-export const withPromptError = (state: UiState, prompt: Prompt, error: string): UiState =>
+export const showLogPromptError = (state: UiState, prompt: Prompt, error: string): UiState =>
   replaceTopLayer(state, { ...prompt, error });

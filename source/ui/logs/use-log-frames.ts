@@ -10,7 +10,7 @@ const hiddenFlushMs = 1_000;
  * Redraws when new lines arrive, as often as the frame pacing allows. Without new lines there are no timers or frames.
  * While the log is hidden (not `active`), lines are merged once per second and nothing is drawn.
  */
-export function useLogFrames(logs: LogPipeline | null, active: boolean, clock: Clock, pacer: FramePacer): void {
+export function useRedrawOnLogLines(logs: LogPipeline | null, active: boolean, clock: Clock, pacer: FramePacer): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   useEffect(() => {
     if (logs === null) return;

@@ -3,7 +3,7 @@ import type { Monitor, StackView } from '../../monitor/types.ts';
 import { pruneRowMarks } from '../actions/state-marks.ts';
 import { withoutStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
-import { withAvailablePane, withSelectionPinned } from '../layers.ts';
+import { ensureFocusedPaneExists, pinRowSelection } from '../layers.ts';
 
 const statusMessageMs = 15_000;
 
@@ -31,8 +31,8 @@ export const overviewFeature: Feature = {
       useEffect(() => {
         const currentView = view();
         if (currentView === null || state() !== drawn) return;
-        const focused = withAvailablePane(drawn, shown.panes);
-        const next = past === null ? withSelectionPinned(pruneRowMarks(focused, currentView), shown.keys) : focused;
+        const focused = ensureFocusedPaneExists(drawn, shown.panes);
+        const next = past === null ? pinRowSelection(pruneRowMarks(focused, currentView), shown.keys) : focused;
         if (next !== drawn) setState(next);
       });
       useSampling(monitor, view(), past === null ? shown.containers : null);

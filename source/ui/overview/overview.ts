@@ -8,19 +8,19 @@ import { joinSpans, paintLine, paintSelectedLine, type Spans, span, spansWidth }
 import type { TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { markedRowSymbol } from '../actions/state-marks.ts';
-import { countTableLines, tableRowsOf, visibleRowsOf } from '../frame/rows.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import { countTableLines, layOutTableRows, visibleTableRows } from '../frame/rows.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { emptyLayout, type ScreenLayout, selectedRowKey } from '../layers.ts';
 import { layOutPanes, type PaneSlot } from './layout.ts';
-import { type OverviewPane, paneOf, panesOf } from './panes.ts';
+import { type OverviewPane, paneById, presentPanes } from './panes.ts';
 
 /** Draws the stack's panes. They get their expected size even before the first data arrives. */
-export function drawOverview(model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawOverview(model: ScreenModel, body: AreaSize): RenderedScreen {
   const { view, state } = model;
-  const present = panesOf(view);
+  const present = presentPanes(view);
   const focused = present.some((pane) => pane.id === state.pane) ? state.pane : 'containers';
   const contents = new Map<PaneId, PaneContent | null>(
-    present.map((pane) => [pane.id, view === null ? null : paneContentOf(pane, model, view)]),
+    present.map((pane) => [pane.id, view === null ? null : buildPaneContent(pane, model, view)]),
   );
   const layout = layOutPanes({
     columns: body.columns,
@@ -58,7 +58,7 @@ export function drawOverview(model: ScreenModel, body: ScreenArea): RenderedScre
         const place = { slot, top: above + stack.length, left, right: left + width };
         if (slot.form === 'summary') {
           places.push({ ...place, keys: [] });
-          stack.push(summaryLine(paneOf(slot.pane), content, width, model));
+          stack.push(summaryLine(paneById(slot.pane), content, width, model));
           continue;
         }
         if (slot.pane === focused) page = frameInnerSize(layout.frame, width, slot.lines).lines - 1;
@@ -113,7 +113,7 @@ function sortableOf(content: PaneContent | null | undefined): TableSection['sort
 }
 
 /** Returns a pane's content with its filter and sort order applied. */
-export function paneContentOf(pane: OverviewPane, { state, now }: ScreenModel, view: StackView): PaneContent {
+export function buildPaneContent(pane: OverviewPane, { state, now }: ScreenModel, view: StackView): PaneContent {
   const options = {
     filter: createTextFilter(state.filters[pane.id] ?? ''),
     sort: state.sorts[pane.id],
@@ -143,7 +143,7 @@ function preferredHeightOf(pane: OverviewPane, content: PaneContent | null, mode
   const { view } = model;
   if (view === null) return pane.typicalLines;
   const filtered = (model.state.filters[pane.id] ?? '') !== '';
-  const whole = filtered ? paneContentOf(pane, { ...model, state: { ...model.state, filters: {} } }, view) : content;
+  const whole = filtered ? buildPaneContent(pane, { ...model, state: { ...model.state, filters: {} } }, view) : content;
   const sections = whole?.sections ?? [];
   return Math.max(1, countTableLines(sections) + sections.length - 1);
 }
@@ -184,12 +184,12 @@ function paneLines(
   { width, frame, focused, model }: PaneDrawing,
 ): { lines: string[]; keys: readonly (string | null)[] } {
   const { state, theme } = model;
-  const pane = paneOf(slot.pane);
+  const pane = paneById(slot.pane);
   const inside = frameInnerSize(frame, width, slot.lines);
   const keys = content?.sections.flatMap((section) => section.keys) ?? [];
   const selected = focused ? selectedRowKey(state, keys) : undefined;
-  const rows = tableRowsOf(content?.sections ?? [], inside.columns, inside.lines);
-  const visible = visibleRowsOf(rows, selected, inside.lines, slot.pane === 'timeline');
+  const rows = layOutTableRows(content?.sections ?? [], inside.columns, inside.lines);
+  const visible = visibleTableRows(rows, selected, inside.lines, slot.pane === 'timeline');
   const painted = visible.rows.map((row) =>
     (row.key === selected ? paintSelectedLine : paintLine)(row.spans, inside.columns, theme),
   );

@@ -16,10 +16,10 @@ const panes: readonly OverviewPane[] = [
 ];
 
 /** Returns the stack's panes. Before the first data arrives, returns the default panes. */
-export const panesOf = (view: StackView | null): readonly OverviewPane[] =>
+export const presentPanes = (view: StackView | null): readonly OverviewPane[] =>
   panes.filter((pane) => (view === null ? !isOptionalPane(pane) : pane.present(view.report)));
 
-export function paneOf(id: PaneId): OverviewPane {
+export function paneById(id: PaneId): OverviewPane {
   const pane = panes.find((candidate) => candidate.id === id);
   if (pane === undefined) throw new Error(`unknown pane "${id}"`);
   return pane;
@@ -27,4 +27,4 @@ export function paneOf(id: PaneId): OverviewPane {
 
 /** Whether a key binding targets an optional pane that this stack does not have. */
 export const targetsMissingPane = ({ isOptionalPane, intent }: KeyBinding, view: StackView | null): boolean =>
-  isOptionalPane === true && !panesOf(view).some(({ id }) => intent.ui === 'pane' && intent.to === id);
+  isOptionalPane === true && !presentPanes(view).some(({ id }) => intent.ui === 'pane' && intent.to === id);

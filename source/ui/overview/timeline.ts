@@ -1,4 +1,4 @@
-import { eventAttribution, type StackEvent, sortEventsByTime } from '../../base/events.ts';
+import { eventAttributionSuffix, type StackEvent, sortEventsByTime } from '../../base/events.ts';
 import { formatElapsed, plural } from '../../base/format.ts';
 import { formatIncident, formatIncidentBrief } from '../../stack/incident-text.ts';
 import type { Incident } from '../../stack/incidents.ts';
@@ -78,7 +78,7 @@ function durationSpans({ id }: StackEvent, incidents: readonly Incident[]): Span
 }
 
 function initiatorSpans(event: StackEvent): Spans {
-  const initiator = eventAttribution(event);
+  const initiator = eventAttributionSuffix(event);
   return initiator === '' ? [] : [span(sanitizeText(initiator), 'faint')];
 }
 

@@ -4,7 +4,7 @@ import { frameInnerSize } from '../../text/box.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { frameStyleFor } from '../overview/layout.ts';
@@ -15,7 +15,7 @@ import { activeKeyScopes, isBindingAvailable } from '../state-keys.ts';
 export function drawHelpScreen(
   layer: LayerOfKind<'help' | 'events'>,
   model: ScreenModel,
-  body: ScreenArea,
+  body: AreaSize,
 ): RenderedScreen {
   const { matches } = createTextFilter(layer.filter);
   const { layers } = model.state;

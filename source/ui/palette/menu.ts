@@ -9,9 +9,9 @@ import { listActionTargetPairs } from '../actions/action-menu-items.ts';
 import { allContainerTargets } from '../detail/targets.ts';
 import { drawMenu, type Menu } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
-import { closeTopLayer, type LayerOfKind, type ScreenLayout, sortTargetOf } from '../layers.ts';
+import { activeTableId, closeTopLayer, type LayerOfKind, type ScreenLayout } from '../layers.ts';
 import { findLogLayer } from '../logs/state-logs.ts';
-import { paneOf, targetsMissingPane } from '../overview/panes.ts';
+import { paneById, targetsMissingPane } from '../overview/panes.ts';
 import { sessionTabs } from '../sessions/tabs.ts';
 import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
 
@@ -82,12 +82,12 @@ export function drawSortMenu(
 ): Menu {
   const { state } = model;
   const list = state.layers.find((below) => below.kind === 'sessions');
-  const current = state.sorts[sortTargetOf(state)];
+  const current = state.sorts[activeTableId(state)];
   const rows = columns.map((each): [Spans, Spans] => {
     const next = nextSortOrder(each, current).descending ? 'descending ↓' : 'ascending ↑';
     const now = current?.column === each.column ? [span(current.descending ? 'current ↓' : 'current ↑', 'faint')] : [];
     return [[span(padToWidth(each.title, 14)), span(next, 'faint')], now];
   });
-  const title = [span('Sort ', 'strong'), span(`${(list ? sessionTabs[list.view] : paneOf(state.pane)).title} by`)];
+  const title = [span('Sort ', 'strong'), span(`${(list ? sessionTabs[list.view] : paneById(state.pane)).title} by`)];
   return drawMenu(title, rows, layer.index, model, maxLines, 'no sortable columns');
 }

@@ -2,7 +2,7 @@ import { frameInnerSize } from '../../text/box.ts';
 import { paintLine, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrapText } from '../../text/text.ts';
 import { drawListWithDetails } from '../frame/list-with-details.ts';
-import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
 import { frameStyleFor } from '../overview/layout.ts';
 import { type SessionDetailLayer, type SessionListLayer, sessionViews } from './feature.ts';
@@ -10,7 +10,7 @@ import type { RowDetails } from './tab.ts';
 import { sessionTabs } from './tabs.ts';
 
 /** Draws client activity in all databases, one tab at a time, with the selected row's details below. */
-export function drawSessionsScreen(layer: SessionListLayer, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawSessionsScreen(layer: SessionListLayer, model: ScreenModel, body: AreaSize): RenderedScreen {
   const { view, onlyMatches, filter, session } = layer;
   const { sessions = null, state, theme } = model;
   const tab = sessionTabs[view];
@@ -31,7 +31,7 @@ export function drawSessionsScreen(layer: SessionListLayer, model: ScreenModel, 
   const known = tab.details(response, selectedKey);
   const details = known && {
     title: titleSpans(...known.title),
-    lines: ({ columns }: ScreenArea) => linesOf(known, columns),
+    lines: ({ columns }: AreaSize) => linesOf(known, columns),
   };
   const area = { ...body, lines: body.lines - 1 };
   const { lines, layout } = drawListWithDetails({ title, table, selectedKey, filter, empty, details }, model, area);
@@ -55,7 +55,7 @@ const wrappedLinesCache = new WeakMap<
 >();
 
 /** Draws the details of one row on the full screen. */
-export function drawSessionDetails(layer: SessionDetailLayer, model: ScreenModel, body: ScreenArea): RenderedScreen {
+export function drawSessionDetails(layer: SessionDetailLayer, model: ScreenModel, body: AreaSize): RenderedScreen {
   const { view, sessionsState, key, fetched, top } = layer;
   const details = sessionTabs[view].details(sessionsState, key, fetched) ?? { title: [], facts: [] };
   const { columns } = frameInnerSize(frameStyleFor(model), body.columns, body.lines);

@@ -66,7 +66,7 @@ export function createSessionTab<Row extends RowMember>(parts: TabDefinition<Row
 }
 
 /** A column as wide as its longest text, up to `max`. */
-export const nameColumn = <Row>(
+export const contentWidthColumn = <Row>(
   title: string,
   priority: number,
   max: number,
@@ -79,8 +79,8 @@ export const nameColumn = <Row>(
   });
 
 /** A column that takes the remaining width. */
-export const textColumn = <Row>(title: string, priority: number, read: (row: Row) => string): Column<Row> => ({
-  ...nameColumn(title, priority, 0, (row: Row) => read(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
+export const fillWidthColumn = <Row>(title: string, priority: number, read: (row: Row) => string): Column<Row> => ({
+  ...contentWidthColumn(title, priority, 0, (row: Row) => read(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
   width: 16,
   grows: { by: 'room', max: 300 },
 });
@@ -100,5 +100,10 @@ export const numberColumn = <Row>(
     },
   });
 
-export const memberColumn = nameColumn<RowMember>('MEMBER', 5, 16, (row) => `${row.member}${row.isLeader ? ' ★' : ''}`);
-export const clientColumn = nameColumn<RowClient>('CLIENT', 7, 24, ({ client }) => client);
+export const memberColumn = contentWidthColumn<RowMember>(
+  'MEMBER',
+  5,
+  16,
+  (row) => `${row.member}${row.isLeader ? ' ★' : ''}`,
+);
+export const clientColumn = contentWidthColumn<RowClient>('CLIENT', 7, 24, ({ client }) => client);

@@ -24,12 +24,12 @@ import { formatTimeOfDay } from '../overview/timeline.ts';
 import type { SessionListLayer } from './feature.ts';
 import {
   clientColumn,
+  contentWidthColumn,
   createSessionTab,
+  fillWidthColumn,
   memberColumn,
-  nameColumn,
   numberColumn,
   type SessionTab,
-  textColumn,
 } from './tab.ts';
 
 const applicationSuffix = (application: string): string => (application === '' ? '' : `, application "${application}"`);
@@ -58,7 +58,7 @@ const sessions = createSessionTab<BlockingTreeSession>({
   },
   columns: [
     {
-      ...nameColumn<BlockingTreeSession>('SESSION', 9, 16, ({ id, depth }) =>
+      ...contentWidthColumn<BlockingTreeSession>('SESSION', 9, 16, ({ id, depth }) =>
         depth === 0 ? id : `${'  '.repeat(Math.min(depth, 5) - 1)}└ ${id}`,
       ),
       sort: () => 0, // sorting by this column restores the blocking tree
@@ -66,11 +66,11 @@ const sessions = createSessionTab<BlockingTreeSession>({
     { ...memberColumn, priority: 3 },
     clientColumn,
     {
-      ...nameColumn('STATE', 8, 20, stateOf),
+      ...contentWidthColumn('STATE', 8, 20, stateOf),
       width: 14,
       cell: (row) => span(sanitizeText(stateOf(row)), row.blockedBy.length > 0 ? 'strong' : 'plain'),
     },
-    { ...textColumn<BlockingTreeSession>('QUERY', 4, ({ query }) => query), width: 12 },
+    { ...fillWidthColumn<BlockingTreeSession>('QUERY', 4, ({ query }) => query), width: 12 },
     numberColumn('BLOCKS', 6, 7, ({ blockedCount }) => blockedCount || null, String),
     numberColumn('XACT', 2, 4, ({ transactionMs = null }) => transactionMs, formatAge),
     numberColumn('TIME', 6, 4, ({ sinceMs }) => sinceMs, formatAge),
@@ -113,8 +113,8 @@ const clients = createSessionTab<ClientConnectionGroup>({
   columns: [
     clientColumn,
     { ...memberColumn, priority: 7, cell: (row, room) => `→ ${memberColumn.cell(row, room)}` },
-    nameColumn('ROLE', 5, 14, ({ role }) => role),
-    textColumn('STATE', 3, ({ states }) => states.join(', ')),
+    contentWidthColumn('ROLE', 5, 14, ({ role }) => role),
+    fillWidthColumn('STATE', 3, ({ states }) => states.join(', ')),
     numberColumn('CONN', 6, 5, ({ connections }) => connections, formatCount),
     numberColumn('AGE', 4, 4, ({ ageMs }) => ageMs, formatAge),
   ],
@@ -137,7 +137,7 @@ const slow = createSessionTab<SlowCommand & RowMember & RowClient>({
   columns: [
     memberColumn,
     { ...clientColumn, priority: 3 },
-    textColumn('COMMAND', 9, ({ command }) => command),
+    fillWidthColumn('COMMAND', 9, ({ command }) => command),
     numberColumn('DURATION', 8, 9, ({ tookMs }) => tookMs, formatMs),
     numberColumn('TIME', 4, 8, ({ at }) => at, formatTimeOfDay),
   ],
@@ -158,8 +158,8 @@ const refusals = createSessionTab<RefusalCounter & RowMember>({
   rows: (response) => response.refusals ?? [],
   columns: [
     memberColumn,
-    nameColumn('COUNTER', 9, 16, ({ id }) => id),
-    textColumn('REASON', 3, ({ why }) => why),
+    contentWidthColumn('COUNTER', 9, 16, ({ id }) => id),
+    fillWidthColumn('REASON', 3, ({ why }) => why),
     numberColumn('NEW', 4, 7, ({ added }) => added || null, formatCount),
     numberColumn('COUNT', 8, 11, (row) => row.count, formatCount),
   ],
@@ -184,9 +184,9 @@ const keys = createSessionTab<LargeKey & RowMember>({
   },
   columns: [
     memberColumn,
-    nameColumn('DB', 3, 5, ({ database }) => database),
-    nameColumn('TYPE', 4, 10, ({ type }) => type),
-    textColumn('KEY', 9, ({ name }) => name),
+    contentWidthColumn('DB', 3, 5, ({ database }) => database),
+    contentWidthColumn('TYPE', 4, 10, ({ type }) => type),
+    fillWidthColumn('KEY', 9, ({ name }) => name),
     numberColumn('SIZE', 8, 5, (row) => row.bytes, formatBytes),
   ],
   searchTexts: ({ database, type, name }) => [database, type, name],

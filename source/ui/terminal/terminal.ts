@@ -13,7 +13,7 @@ import { interceptTerminalReports } from './intercept-reports.ts';
 
 /** Why the UI exits. `error` is printed after the terminal is restored, which is skipped if `isTerminalGone`. */
 export type ExitReason = { readonly code: number; readonly error?: unknown; readonly isTerminalGone?: true };
-export const hangupExit: ExitReason = { code: 128 + constants.signals.SIGHUP, isTerminalGone: true };
+export const hangupExitReason: ExitReason = { code: 128 + constants.signals.SIGHUP, isTerminalGone: true };
 
 type Streams = {
   readonly stdin: NodeJS.ReadStream;
@@ -97,7 +97,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     else void drained.then(() => end(reason));
   };
   /** A closed terminal triggers several events. The repeats must not count as the user forcing an immediate exit. */
-  const hangUp = (): void => exitGracefully(hangupExit, false);
+  const hangUp = (): void => exitGracefully(hangupExitReason, false);
 
   /** Exits, after first ending any console that has the terminal and resetting the terminal. */
   const end = (reason: ExitReason): void => {

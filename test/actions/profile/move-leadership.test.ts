@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { moveLeadership } from '../../../source/actions/profile/move-leadership.ts';
-import { removeServices, sortInRemovalOrder } from '../../../source/actions/profile/remove-services.ts';
+import { removeServiceContainers, sortInRemovalOrder } from '../../../source/actions/profile/remove-services.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
 import { errorWith } from '../../engine/error-with.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
@@ -127,7 +127,7 @@ test('containers are stopped and removed one by one; a missing one is ignored an
     return { exitCode: stderr === '' ? 0 : 1, stdout: '', stderr };
   };
   const containers = ['one', 'gone', 'stuck', 'last'].map((name) => ({ name, service: name }));
-  await expect(removeServices({ cli, containers })).rejects.toThrow(
+  await expect(removeServiceContainers({ cli, containers })).rejects.toThrow(
     errorWith('rejected.command-failed', /stuck.*device busy/),
   );
   expect(ran).toEqual(['stop one', 'rm one', 'stop gone', 'rm gone', 'stop stuck']);

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { loadSystemOperations } from '../../../source/actions/operable-systems.ts';
 import { planProfileChange } from '../../../source/actions/profile/plan.ts';
 import {
-  createBlocker,
+  createProfileBlocker,
   isChangeStillSettling,
   type ProfilePlanInput,
 } from '../../../source/actions/profile/plan-input.ts';
@@ -192,7 +192,7 @@ test('memory needs come from measurements or else limits, and removed services f
   expect(down).toMatchObject({ needsBytes: 0, freesBytes: backend, measured: true });
 });
 
-const busy = { blockers: [createBlocker('precondition.busy', 'run paws-top heal')] };
+const busy = { blockers: [createProfileBlocker('precondition.busy', 'run paws-top heal')] };
 test.each([
   ['a fault in the journal', full(), busy, 'busy', /paws-top heal/],
   ['a paused container', h.withChanges(full(), h.paused('redis2')), {}, 'paused', /^redis2 /],
@@ -218,7 +218,7 @@ test.each([
 });
 
 test('if the core is not running, the plan advises running up', () => {
-  const blockers = [createBlocker('precondition.port-in-use', 'a port is in use')];
+  const blockers = [createProfileBlocker('precondition.port-in-use', 'a port is in use')];
   expect(planProfileChange(factsOf(full(), { stackState: null, containers: [], blockers }), 'minimal')).toMatchObject({
     missingCodes: ['precondition.stack-not-running'],
     missing: [expect.stringContaining('paws-top up minimal')],

@@ -8,8 +8,8 @@ import { parsePatroniStoredState, requiredPatroniMembers } from '../../../source
 import {
   parseSavedSentinelState,
   readSavedSentinelStates,
-  requiredRedisServices,
   requiredRedisServicesByRole,
+  requiredRedisServicesBySavedState,
 } from '../../../source/systems/redis/last-master.ts';
 import { errorWith } from '../../engine/error-with.ts';
 
@@ -89,19 +89,19 @@ const redisServicesOutsideProfile = ['redis2', 'redis3', 'sentinel1', 'sentinel2
 
 test('the Sentinel with the newest epoch wins over one that missed the failover', () => {
   const views = [view('172.28.3.1', 0), view('172.28.3.3', 2), view('172.28.3.2', 1)];
-  expect(requiredRedisServices(views, roster)).toEqual({
+  expect(requiredRedisServicesBySavedState(views, roster)).toEqual({
     services: redisServicesOutsideProfile,
     why: expect.stringContaining('redis3'),
   });
-  expect(requiredRedisServices([view('172.28.3.1', 3), view('172.28.3.3', 2)], roster)).toEqual({
+  expect(requiredRedisServicesBySavedState([view('172.28.3.1', 3), view('172.28.3.3', 2)], roster)).toEqual({
     services: [],
     why: null,
   });
 });
 
 test('Sentinels that name no master or an unknown one leave the decision to the running nodes’ roles', () => {
-  expect(requiredRedisServices([], roster)).toBeNull();
-  expect(requiredRedisServices([view('10.0.0.9', 4)], roster)).toBeNull();
+  expect(requiredRedisServicesBySavedState([], roster)).toBeNull();
+  expect(requiredRedisServicesBySavedState([view('10.0.0.9', 4)], roster)).toBeNull();
   expect(parseSavedSentinelState('port 26379\n')).toBeNull();
   expect(view('redis3', 0)).toEqual({ master: 'redis3', epoch: 0 });
 });

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { displayWidth } from '../../../source/base/format.ts';
 import { formatDrillHistory, formatRepeatedRuns } from '../../../source/commands/drill/drill-runs-text.ts';
 import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
-import { writeTimelineLines } from '../../../source/commands/drill/write-timeline.ts';
+import { formatWriteTimeline } from '../../../source/commands/drill/write-timeline.ts';
 import { combineRuns } from '../../../source/drills/repeat.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
@@ -69,7 +69,7 @@ test('the write timeline shows each kind of outcome, even if a slice is wider th
   };
   const phases = { detectedMs: 100, electedMs: 100, writableMs: 3_000, redundantMs: null };
   const predicted = { minMs: 0, maxMs: 0, boundMs: 0, why: '' };
-  expect(writeTimelineLines({ ...result, lane, phases, predicted }, { color: false, width: 22 })).toEqual([
+  expect(formatWriteTimeline({ ...result, lane, phases, predicted }, { color: false, width: 22 })).toEqual([
     '      ▲DE         W',
     '  ████××××????▓▓▓▓████',
     '      0',

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import type { EventInput } from '../../../source/base/events.ts';
-import type { PastEvents } from '../../../source/commands/events/events-backlog.ts';
+import type { PastEventsAndReports } from '../../../source/commands/events/events-backlog.ts';
 import { followEvents, formatTimelineLines, printPastEvents } from '../../../source/commands/events/events-print.ts';
 import { createTextEventFormat, jsonEventFormat } from '../../../source/commands/events/events-text.ts';
 import { openPipeOutput } from '../../../source/commands/logs/logs-output.ts';
@@ -42,7 +42,7 @@ function createTestMonitor() {
   return { engine, monitor };
 }
 
-function run(readBacklog: (until: number) => Promise<PastEvents>, stdout = new PassThrough()) {
+function run(readBacklog: (until: number) => Promise<PastEventsAndReports>, stdout = new PassThrough()) {
   const { engine, monitor } = createTestMonitor();
   const interrupted = new AbortController();
   const output = openPipeOutput(stdout);

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createScreenRecording, endRecording } from '../../../source/commands/recording/screen-recording.ts';
+import { createRecordingControls, stopRecordingOnExit } from '../../../source/commands/recording/screen-recording.ts';
 import { createStore } from '../../../source/monitor/store.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';
 import { viewOf } from '../../screens/screen.ts';
@@ -23,7 +23,7 @@ function recordingOf(project = 'paws') {
   const store = createStore();
   store.publish(viewOf());
   const env = { XDG_STATE_HOME: home };
-  const recording = createScreenRecording({ env, store, project: () => project, version: '1.0.0', now: () => now });
+  const recording = createRecordingControls({ env, store, project: () => project, version: '1.0.0', now: () => now });
   onTestFinished(() => recording.stop());
   const notifications: (string | null)[] = [];
   recording.subscribe((problem) => notifications.push(problem));
@@ -69,10 +69,10 @@ test('deleting the file stops the recording with a message, and the next recordi
 test('on exit the recording’s path is printed, and nothing if there was no recording', async () => {
   const { recording } = recordingOf();
   const messages: string[] = [];
-  await endRecording(recording, (line) => messages.push(line));
+  await stopRecordingOnExit(recording, (line) => messages.push(line));
   expect(messages).toEqual([]);
   const path = await recording.start();
-  await endRecording(recording, (line) => messages.push(line));
+  await stopRecordingOnExit(recording, (line) => messages.push(line));
   expect(messages).toEqual([`recorded to ${path}`]);
   expect(recording.state()).toBeNull();
 });

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { type HealCommandOptions, healAtStart, healCommand } from '../../../source/commands/stack/heal.ts';
+import { type HealCommandOptions, healCommand, healFaultsAtStartup } from '../../../source/commands/stack/heal.ts';
 import { appendHealedRecord } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
@@ -37,7 +37,7 @@ async function withJournal(entries: readonly JournalEntry[], parts: Partial<Heal
       stderr: { write: (text: string) => stderrLines.push(text) },
     });
   const atStart = (options: { heal: boolean }) =>
-    healAtStart({ ...healing, ...options, print: (line) => stderrLines.push(line) });
+    healFaultsAtStartup({ ...healing, ...options, print: (line) => stderrLines.push(line) });
   return { env, out, stderrLines, left, run, atStart };
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkReadiness } from '../../../source/commands/stack/up-wait.ts';
+import { checkStackReadiness } from '../../../source/commands/stack/up-wait.ts';
 import type { Monitor } from '../../../source/monitor/types.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
@@ -19,6 +19,6 @@ test('up is not done until a test write is acknowledged', async () => {
       if (patroni !== undefined) snapshot = { ...snapshot, heartbeat: { patroni } };
     },
   } as unknown as Monitor;
-  expect((await checkReadiness(monitor)).done).toBe(false);
-  expect((await checkReadiness(monitor)).done).toBe(true);
+  expect((await checkStackReadiness(monitor)).done).toBe(false);
+  expect((await checkStackReadiness(monitor)).done).toBe(true);
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createExtraServiceFinder } from '../../../source/commands/stack/up-extra-services.ts';
 import type { UpContext } from '../../../source/commands/stack/up-prepare.ts';
-import { openComposeProject } from '../../../source/engine/compose/compose.ts';
+import { loadComposeProject } from '../../../source/engine/compose/compose.ts';
 import { servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
@@ -35,7 +35,7 @@ async function neededBeforeStart(master: string, volumes: readonly string[], run
     const listed = volumes.map((name) => `${name} theirs_${name}\n`).join('');
     return { exitCode: 0, stdout: verb === 'volume' ? listed : rest.includes('redis') ? views : '', stderr: '' };
   };
-  const project = await openComposeProject({
+  const project = await loadComposeProject({
     project: 'paws',
     composeFile: join(folder, 'compose.yaml'),
     env: {},

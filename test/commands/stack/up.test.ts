@@ -8,7 +8,7 @@ import { createProgress } from '../../../source/commands/stack/progress.ts';
 import { type UpOptions, up } from '../../../source/commands/stack/up.ts';
 import { findContainersOutsideProfile } from '../../../source/commands/stack/up-remove.ts';
 import { serviceProgressRow, waitUntilHealthy } from '../../../source/commands/stack/up-wait.ts';
-import { openComposeProject } from '../../../source/engine/compose/compose.ts';
+import { loadComposeProject } from '../../../source/engine/compose/compose.ts';
 import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
@@ -180,7 +180,7 @@ function noSwitchoverDependencies(fake: FakeDocker) {
         throw new StackError('timeout', what);
       },
       compose: async () => ({
-        project: await openComposeProject({ project, composeFile, env }),
+        project: await loadComposeProject({ project, composeFile, env }),
         withProfiles: () => async () => ({ exitCode: 0, stdout: '', stderr: '' }),
       }),
       pendingChanges: async () => [],

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { printLiveStatus, type StatusOptions } from '../../../source/commands/status/status.ts';
+import { type LiveStatusOptions, printLiveStatus } from '../../../source/commands/status/status.ts';
 import { createMonitor } from '../../../source/monitor/monitor.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 
 const options = { json: true, color: false, width: 80, ascii: false, waitMs: null };
 
-function monitorWith(connect: Parameters<typeof createMonitor>[0]['connect']): StatusOptions['monitor'] {
+function monitorWith(connect: Parameters<typeof createMonitor>[0]['connect']): LiveStatusOptions['monitor'] {
   return createMonitor({
     connect,
     discover: async () => {

@@ -1,13 +1,13 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type App, parseApps } from '../../../source/base/app.ts';
+import { type HealthCheckedApp, parseApps } from '../../../source/base/app.ts';
 import { formatDrillHistory } from '../../../source/commands/drill/drill-runs-text.ts';
 import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
 import { checkApp, redactedAppName } from '../../../source/drills/app/app.ts';
-import { describeAppResult, withAppResults } from '../../../source/drills/app/judge.ts';
+import { applyAppResults, describeAppResult } from '../../../source/drills/app/judge.ts';
 import { type AppCheckSample, measureApp } from '../../../source/drills/app/probe.ts';
-import { withRemedies } from '../../../source/drills/app/remedies.ts';
+import { addRemediesToReport } from '../../../source/drills/app/remedies.ts';
 import { applyDrillLimits, findExceededLimits } from '../../../source/drills/report/limits.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
@@ -49,7 +49,7 @@ test('an application that keeps responding has no outage, and one that never rec
   expect(resultOf(answers([0, 9_000, null]))).toMatchObject({ backMs: 0, outageMs: 100, ownMs: null, failed: 0 });
   const lost = resultOf(answers([0, 1_000, null], [1_000, 9_000, 'ECONNREFUSED']));
   expect(lost).toMatchObject({ backMs: null, outageMs: null, why: 'ECONNREFUSED' });
-  const report = withAppResults(patroniLeaderKill, [lost]);
+  const report = applyAppResults(patroniLeaderKill, [lost]);
   expect(report).toMatchObject({ verdict: 'failed', codes: ['drill.app-down'] });
   expect(report.why).toMatch(/^http:\/\/shop\/ .*ECONNREFUSED/);
 });
@@ -62,7 +62,7 @@ describe('an application that is failing when the drill ends', () => {
     [48_000, 52_000, 'HTTP 500'],
   );
   const judged = (all: readonly AppCheckSample[], more: Partial<Parameters<typeof measureApp>[1]> = {}) =>
-    withAppResults(patroniLeaderKill, [
+    applyAppResults(patroniLeaderKill, [
       measureApp({ name: 'http://shop/', samples: () => all }, { injectedAt: 1_000, writableAt: 2_500, ...more }),
     ]);
   const options = { color: false, ascii: false, width: 120 };
@@ -119,7 +119,7 @@ test('reports escape user-supplied text and redact secrets', () => {
   const odd = redactedAppName({ url: 'http://me:s3cret@shop/?token=s3cret&q=%3Cb%3E\u001b[31m' });
   expect(odd).toContain('me:***@shop/?token=***');
   const app = { ...resultOf(answers([0, 1_000, null], [1_000, 9_000, '<b>&\u001b[31m'])), app: `<i>${odd}` };
-  const report = withAppResults(patroniLeaderKill, [app]);
+  const report = applyAppResults(patroniLeaderKill, [app]);
   const texts = [
     renderHtmlReport([report]),
     formatJunit([report]),
@@ -135,7 +135,7 @@ test('huge names with markup and control characters are truncated and escaped in
   const names = [redactedAppName({ url: `http://shop/${odd}` }), redactedAppName({ command: `echo ${odd}` })];
   const stranded = [{ client: odd, system: 'patroni', connections: 1, member: 'patroni1', leader: 'patroni2' }];
   const apps = names.map((app) => ({ ...resultOf(answers([0, 9_000, null])), app }));
-  const report = withAppResults(
+  const report = applyAppResults(
     { ...patroniLeaderKill, stranded, why: describeStrandedClients(stranded).join() },
     apps,
   );
@@ -158,8 +158,8 @@ test.each([
 
 test('remedies match the observed symptoms, and appear in every report format with their sources', async () => {
   const after = (backAt: number, why: string) =>
-    withRemedies(
-      withAppResults(patroniLeaderKill, [
+    addRemediesToReport(
+      applyAppResults(patroniLeaderKill, [
         resultOf(answers([0, 1_000, null], [1_000, backAt, why], [backAt, 12_000, null])),
       ]),
     );
@@ -177,7 +177,7 @@ test('remedies match the observed symptoms, and appear in every report format wi
 
 test('an application is checked against the limits in a drill file', () => {
   const limits = { app: { outageMs: 3_000, failedPercent: 5 } } as LimitsBySystem;
-  const report = withAppResults(patroniLeaderKill, [
+  const report = applyAppResults(patroniLeaderKill, [
     resultOf(answers([0, 1_000, null], [1_000, 8_000, 'x'], [8_000, 12_000, null])),
   ]);
   expect(findExceededLimits(limits, report)).toEqual([
@@ -225,7 +225,7 @@ afterAll(() => void server.close());
 
 const failure = (code: string, value: string) => ({ code, text: expect.stringContaining(value) });
 
-test.each<readonly [string, () => App, object | null]>([
+test.each<readonly [string, () => HealthCheckedApp, object | null]>([
   ['any status below 400', () => ({ url: `${base}/302` }), null],
   ['another status', () => ({ url: `${base}/503` }), failure('app.wrong-status', '503')],
   ['the configured status', () => ({ url: `${base}/503`, status: 503 }), null],

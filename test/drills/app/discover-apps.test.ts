@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { findApps } from '../../../source/drills/app/discover-apps.ts';
+import { discoverApps } from '../../../source/drills/app/discover-apps.ts';
 import { thisMachine } from '../../../source/engine/machine.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
 import { stateFromSnapshot } from '../../actions/fake-dependencies.ts';
@@ -45,7 +45,7 @@ test('the published ports of database clients are probed with GET only, until a 
     ...snapshot,
     containers: [...snapshot.containers, ...names.map((name) => container(name, null))],
   });
-  expect(await findApps(state, engine)).toEqual([
+  expect(await discoverApps(state, engine)).toEqual([
     { url: `http://127.0.0.1:${shop.port}/healthz`, text: '"status":"UP"', isDiscovered: true },
     { url: `http://127.0.0.1:${site.port}/`, isDiscovered: true },
   ]);

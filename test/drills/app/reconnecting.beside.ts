@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { withRemedies } from '../../../source/drills/app/remedies.ts';
-import { withStrandedClients } from '../../../source/drills/app/stranded.ts';
+import { addRemediesToReport } from '../../../source/drills/app/remedies.ts';
+import { addStrandedClientsToReport } from '../../../source/drills/app/stranded.ts';
 import type { Engine, MemberAccess } from '../../../source/engine/types.ts';
 import type { AppDrillResult, StackState } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
@@ -49,8 +49,8 @@ test("a drill's report names a client that connects only briefly, with the advic
     note() {},
   };
   const state = { snapshot } as StackState;
-  const result = await withRemedies(
-    await withStrandedClients({ ...patroniLeaderKill, systems, apps: [app] }, state, dependencies),
+  const result = await addRemediesToReport(
+    await addStrandedClientsToReport({ ...patroniLeaderKill, systems, apps: [app] }, state, dependencies),
   );
   expect(result.stranded).toMatchObject([{ client, member: 'patroni2' }]);
   expect(result.cures?.[0]?.text).toMatch(/^node-postgres /);

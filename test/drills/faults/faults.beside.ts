@@ -4,7 +4,7 @@ import { type FaultContext, prepareFault } from '../../../source/drills/faults/f
 import { applyUndo } from '../../../source/drills/journal/undo.ts';
 import { bindRequestFaults } from '../../../source/drills/request-faults.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
-import { ensureNettools } from '../../../source/engine/nettools.ts';
+import { ensureNettoolsImage } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
@@ -12,9 +12,9 @@ import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import {
   addressOf,
-  ask,
   type names,
   openTestConnection,
+  queryTestContainer,
   removeFaultContainers,
   startFaultContainers,
 } from '../fault-containers.ts';
@@ -33,7 +33,7 @@ let context: FaultContext;
 beforeAll(async () => {
   await ensureImages();
   engine = await connectEngine({ host: null, env: process.env });
-  await ensureNettools({ engine, env: process.env, project, onStep: () => {} });
+  await ensureNettoolsImage({ engine, env: process.env, project, onStep: () => {} });
   ids = await startFaultContainers();
   const access = (['victim', 'peer'] as const).map((name) => ({
     member: { name, system: 'redis' as const, container: `paws-top-faults-${name}`, aliases: [] },
@@ -86,12 +86,12 @@ async function injectFault(fault: Fault, name: keyof typeof ids = 'victim') {
 const startedAt = async (name: keyof typeof ids) => (await engine.inspect(ids[name]))?.container.startedAt ?? null;
 const state = async (name: keyof typeof ids) => (await engine.inspect(ids[name]))?.container.state;
 const waitForPong = async (name: (typeof names)[number], via?: string) =>
-  eventually(async () => ((await ask(name, 'ping', via)) === 'pong' ? true : null), 5_000);
+  eventually(async () => ((await queryTestContainer(name, 'ping', via)) === 'pong' ? true : null), 5_000);
 
 test.each(['kill', 'stop'] as const)('%s refuses connections until it is undone', async (kind) => {
   const { heal } = await injectFault({ kind });
   expect(await state('victim')).toBe('exited');
-  expect(await ask('victim', 'ping')).toBe('ECONNREFUSED');
+  expect(await queryTestContainer('victim', 'ping')).toBe('ECONNREFUSED');
   expect(await heal()).toEqual(['victim started']);
   await waitForPong('victim');
 });
@@ -106,7 +106,7 @@ test('restart starts a new process and leaves nothing to undo', async () => {
 
 test('pause accepts connections but answers no requests', async () => {
   const { heal } = await injectFault({ kind: 'pause' });
-  expect(await ask('victim', 'ping')).toBe('no answer');
+  expect(await queryTestContainer('victim', 'ping')).toBe('no answer');
   expect(await heal()).toEqual(['victim unpaused']);
   await waitForPong('victim');
 });
@@ -157,16 +157,19 @@ test('partition blocks member traffic in both directions, including open connect
   expect(
     await Promise.all([
       openConnection.request('ping'),
-      ask('peer', 'ping', 'victim'),
-      ask('victim', 'ping', 'peer'),
+      queryTestContainer('peer', 'ping', 'victim'),
+      queryTestContainer('victim', 'ping', 'peer'),
       other.request('ping'),
-      ask('bystander', 'ping', 'victim'),
-      ask('victim', 'ping'),
-      ask('peer', 'ping', 'bystander'),
+      queryTestContainer('bystander', 'ping', 'victim'),
+      queryTestContainer('victim', 'ping'),
+      queryTestContainer('peer', 'ping', 'bystander'),
     ]),
   ).toEqual(['no answer', 'no answer', 'no answer', 'pong', 'pong', 'pong', 'pong']);
   expect(await heal()).toEqual(['victim: network rules removed']);
-  expect([await ask('peer', 'ping', 'victim'), await ask('victim', 'ping', 'peer')]).toEqual(['pong', 'pong']);
+  expect([
+    await queryTestContainer('peer', 'ping', 'victim'),
+    await queryTestContainer('victim', 'ping', 'peer'),
+  ]).toEqual(['pong', 'pong']);
 });
 
 test('isolate disconnects the network, and the undo restores the address, aliases and published port', async () => {
@@ -174,8 +177,8 @@ test('isolate disconnects the network, and the undo restores the address, aliase
   expect(before).toMatchObject([{ ipv4: addressOf('victim'), aliases: ['victim-one', 'victim-two'] }]);
   const { heal } = await injectFault({ kind: 'isolate' });
   expect(await engine.control.networksOf(ids.victim)).toEqual([]);
-  expect(await ask('victim', 'ping')).toBe('ECONNREFUSED');
-  expect(await ask('peer', 'ping', 'victim')).not.toBe('pong');
+  expect(await queryTestContainer('victim', 'ping')).toBe('ECONNREFUSED');
+  expect(await queryTestContainer('peer', 'ping', 'victim')).not.toBe('pong');
   expect(await heal()).toEqual([`victim reconnected to network paws-top-faults with ${addressOf('victim')}`]);
   expect(await engine.control.networksOf(ids.victim)).toEqual(before);
   await waitForPong('victim');
@@ -200,7 +203,8 @@ test('the undo reconnects a container that has exited meanwhile, but does not st
 });
 
 test('with 50 % packet loss in each direction, about a quarter of the requests are answered', async () => {
-  const share = async () => Number(await ask('peer', `datagrams ${addressOf('victim')} 1000`, undefined, 5_000)) / 1000;
+  const share = async () =>
+    Number(await queryTestContainer('peer', `datagrams ${addressOf('victim')} 1000`, undefined, 5_000)) / 1000;
   const waitForNoLoss = () => eventually(async () => ((await share()) === 1 ? true : null), 20_000);
   await waitForNoLoss();
   const { heal } = await injectFault({ kind: 'loss', percent: 50 });
@@ -214,7 +218,7 @@ test('with 50 % packet loss in each direction, about a quarter of the requests a
 test('at a rate of 256 kbit/s, 64 KiB take about two seconds', async () => {
   const took = async () => {
     const begun = performance.now();
-    expect(await ask('victim', 'bulk', undefined, 15_000)).toHaveLength(65_536);
+    expect(await queryTestContainer('victim', 'bulk', undefined, 15_000)).toHaveLength(65_536);
     return performance.now() - begun;
   };
   const quick = () => eventually(async () => ((await took()) < 500 ? true : null), 20_000);
@@ -231,9 +235,9 @@ test('rate and loss at once are both undone', async () => {
   const { heal } = await injectFault({ kind: 'rate', kbit: 100_000 });
   const { inject } = await prepareFault({ kind: 'loss', percent: 100 }, target('victim'), context);
   await inject();
-  expect(await ask('peer', 'ping', 'victim')).toBe('no answer');
+  expect(await queryTestContainer('peer', 'ping', 'victim')).toBe('no answer');
   expect(await heal()).toEqual(['victim: network rules removed']);
-  expect(await ask('peer', 'ping', 'victim')).toBe('pong');
+  expect(await queryTestContainer('peer', 'ping', 'victim')).toBe('pong');
 });
 
 test('delay adds latency if the kernel has netem, and is otherwise rejected with an explanation', async () => {
@@ -244,7 +248,7 @@ test('delay adds latency if the kernel has netem, and is otherwise rejected with
   } else {
     const { heal } = await injectFault(fault);
     const begun = performance.now();
-    expect(await ask('peer', 'ping', 'victim', 3_000)).toBe('pong');
+    expect(await queryTestContainer('peer', 'ping', 'victim', 3_000)).toBe('pong');
     expect(performance.now() - begun).toBeGreaterThan(180);
     expect(await heal()).toEqual(['victim: network rules removed']);
   }

@@ -4,10 +4,10 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { createEventAttributor } from '../../../source/drills/journal/attribution.ts';
-import { openFaultLog } from '../../../source/drills/journal/fault-log.ts';
+import { createFaultTracker } from '../../../source/drills/journal/fault-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
-import { stateDir } from '../../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../../source/engine/state-dir.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
@@ -17,7 +17,7 @@ const write = (parts: Partial<JournalEntry>) => openJournal({ env, project: 'sho
 const remove = (id = 'one') => openJournal({ env, project: 'shop' }).remove(id);
 const newAttributor = () =>
   createEventAttributor(
-    openFaultLog(
+    createFaultTracker(
       env,
       () => 'shop',
       () => now,
@@ -46,8 +46,8 @@ describe('a container event', () => {
     expect(newAttributor()(container('die'), 1_000)).toBeNull();
     await write({ createdAt: 9_000 });
     expect(newAttributor()(container('die'), 1_000)).toBeNull();
-    expect(createEventAttributor(openFaultLog(env, () => 'other'))(container('die'), 9_500)).toBeNull();
-    expect(createEventAttributor(openFaultLog(env, () => ''))(container('die'), 9_500)).toBeNull();
+    expect(createEventAttributor(createFaultTracker(env, () => 'other'))(container('die'), 9_500)).toBeNull();
+    expect(createEventAttributor(createFaultTracker(env, () => ''))(container('die'), 9_500)).toBeNull();
   });
 
   test('caused by an undo is attributed to the drill once, even after its entry is gone', async () => {
@@ -63,7 +63,7 @@ describe('a container event', () => {
 
   test('can no longer be attributed a minute after the undo', async () => {
     await write({ createdAt: 1_000 });
-    const log = openFaultLog(
+    const log = createFaultTracker(
       env,
       () => 'shop',
       () => now,
@@ -110,7 +110,7 @@ test('a request to a system is attributed to the drill that is active at that ti
 });
 
 test('an invalid or unreadable journal attributes nothing', async () => {
-  const folder = join(stateDir(env, 'shop'), 'faults');
+  const folder = join(projectStateDir(env, 'shop'), 'faults');
   mkdirSync(join(folder, 'odd.json'), { recursive: true });
   expect(newAttributor()(container('die'), 1_500)).toBeNull();
   rmSync(folder, { recursive: true });

@@ -1,7 +1,7 @@
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { EventInput } from '../../../source/base/events.ts';
-import { openFaultLog } from '../../../source/drills/journal/fault-log.ts';
-import { followDrills } from '../../../source/drills/journal/follow-drills.ts';
+import { createFaultTracker } from '../../../source/drills/journal/fault-log.ts';
+import { startDrillEventEmitter } from '../../../source/drills/journal/follow-drills.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
@@ -26,10 +26,10 @@ beforeEach(() => {
 /** Starts following the journal. */
 function follow(): void {
   const project = () => 'shop';
-  const following = followDrills({
+  const following = startDrillEventEmitter({
     env,
     project,
-    log: openFaultLog(env, project),
+    log: createFaultTracker(env, project),
     emit: (event) => events.push(event),
     systemOf: (member) => (member.startsWith('redis') ? 'redis' : null),
     intervalMs: 10,

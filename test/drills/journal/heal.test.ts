@@ -6,7 +6,7 @@ import { type HealOptions, healJournals } from '../../../source/drills/journal/h
 import { appendHealedRecord, takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
-import { stateDir } from '../../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../../source/engine/state-dir.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { JournalEntry, UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
@@ -131,7 +131,7 @@ test('the ledgers of a dead process are removed', async () => {
 
 test('undoing selected entries ignores other unreadable files', async () => {
   const { env, options, left } = await journalOf([entryWith({ id: 'a' })]);
-  writeFileSync(join(stateDir(env, 'shop'), 'faults', 'x.json'), 'no JSON');
+  writeFileSync(join(projectStateDir(env, 'shop'), 'faults', 'x.json'), 'no JSON');
   expect(await healJournals({ ...options, selection: ({ id }) => id === 'a' })).toBe(1);
   expect(await left()).toEqual([]);
 });
@@ -222,7 +222,7 @@ test('an entry is undone on its original engine, even if auto-detection now find
 
 test('an unreadable entry is reported while the others are undone', async () => {
   const { env, heal, left } = await journalOf([entryWith({ id: 'a' })]);
-  const path = join(stateDir(env, 'shop'), 'faults', 'x.json');
+  const path = join(projectStateDir(env, 'shop'), 'faults', 'x.json');
   writeFileSync(path, 'no JSON');
   await expect(heal()).rejects.toMatchObject({ code: 'rejected.heal-failed', message: expect.stringContaining(path) });
   expect(await left()).toEqual([]);

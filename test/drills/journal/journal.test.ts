@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listAllJournals, openJournal } from '../../../source/drills/journal/journal.ts';
 import { hasJournalLeftovers } from '../../../source/drills/journal/leftovers.ts';
-import { stateDir } from '../../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../../source/engine/state-dir.ts';
 import type { UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
@@ -19,7 +19,7 @@ const everyUndo: readonly UndoStep[] = [
 
 const entryWithStep = (op: string) =>
   JSON.stringify({ ...entryWith({ id: 'x' }), undo: [{ op, container: 'c', name: 'n' }] });
-const folderOf = (env: NodeJS.ProcessEnv) => join(stateDir(env, 'shop'), 'faults');
+const folderOf = (env: NodeJS.ProcessEnv) => join(projectStateDir(env, 'shop'), 'faults');
 
 test('entries are listed as written, oldest first, until they are removed', async () => {
   const env = tempStateEnv();
@@ -79,7 +79,7 @@ test('the startup check finds any project with an entry, and nothing once the en
   const env = tempStateEnv();
   expect(hasJournalLeftovers(env)).toBe(false);
   expect(listAllJournals(env)).toEqual([]);
-  mkdirSync(stateDir(env, 'never-broken'), { recursive: true });
+  mkdirSync(projectStateDir(env, 'never-broken'), { recursive: true });
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({}));
   expect(hasJournalLeftovers(env)).toBe(true);

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type FileLock, tryLock, withLock } from '../../../source/drills/journal/lock.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
-import { stateDir } from '../../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../../source/engine/state-dir.ts';
 import { deadOwner, tempStateEnv } from '../journal-entries.ts';
 
-const lockIn = (env: NodeJS.ProcessEnv) => join(stateDir(env, 'shop'), 'drilling');
+const lockIn = (env: NodeJS.ProcessEnv) => join(projectStateDir(env, 'shop'), 'drilling');
 
 async function acquire(folder: string): Promise<FileLock> {
   const lock = await tryLock(folder);
@@ -63,7 +63,7 @@ test('processes that race for a dead holder’s lock never hold it at the same t
   const env = tempStateEnv();
   const folder = lockIn(env);
   abandon(folder);
-  const notes = join(stateDir(env, 'shop'), 'notes');
+  const notes = join(projectStateDir(env, 'shop'), 'notes');
   const takers = Array.from({ length: 5 }, () => startTaker(folder, notes));
   await Promise.all(takers.map(({ stdout }) => once(stdout as NodeJS.ReadableStream, 'data')));
   const ended = takers.map((taker) => once(taker, 'exit'));

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import {
   currentProcessIdentity,
   isProcessAlive,
-  processIdentityOf,
+  readProcessIdentity,
 } from '../../../source/drills/journal/process-identity.ts';
 import { deadOwner } from '../journal-entries.ts';
 
@@ -38,7 +38,7 @@ test('a killed process counts as dead even while it is a zombie', async () => {
     parent.kill('SIGKILL');
   });
   const [line] = (await once(parent.stdout, 'data')) as [Buffer];
-  const owner = await processIdentityOf(Number(line.toString()));
+  const owner = await readProcessIdentity(Number(line.toString()));
   if (owner === null) throw new Error('the child is not running');
   expect(await isProcessAlive(owner)).toBe(true);
   // Wait for the exec, because the shell would reap the child.

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import type { ContainerState } from '../../../source/base/topology.ts';
 import { applyUndo } from '../../../source/drills/journal/undo.ts';
-import type { ContainerControl, NetworkSettings } from '../../../source/engine/types.ts';
+import type { ContainerControl, NetworkAttachment } from '../../../source/engine/types.ts';
 import type { UndoStep } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
-const networkSettings: NetworkSettings = {
+const networkSettings: NetworkAttachment = {
   network: 'paws',
   ipv4: '172.28.3.1',
   ipv6: null,
@@ -22,7 +22,7 @@ const connect = { op: 'connect', container: 'c1', name: 'redis1', networks: [net
 /** Applies an undo step on a fake engine that obeys every request, except as overridden by `parts`. */
 async function runUndo(undo: UndoStep, initial: ContainerState | null, parts: Partial<ContainerControl> = {}) {
   let state = initial;
-  let networks: readonly NetworkSettings[] = [];
+  let networks: readonly NetworkAttachment[] = [];
   const becomes = (next: ContainerState) => async () => {
     state = next;
   };

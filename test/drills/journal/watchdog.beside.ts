@@ -9,11 +9,11 @@ import { healCommand } from '../../../source/commands/stack/heal.ts';
 import { clearNetworkFaults } from '../../../source/drills/faults/fault-network.ts';
 import { takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { processIdentityOf } from '../../../source/drills/journal/process-identity.ts';
+import { readProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { helperContainerLabel } from '../../../source/engine/control.ts';
-import { ensureNettools } from '../../../source/engine/nettools.ts';
+import { ensureNettoolsImage } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { Fault } from '../../../source/systems/kit/drills/types.ts';
 import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
@@ -36,7 +36,7 @@ beforeAll(async () => {
   // The engine may not be running yet.
   await ensureImages();
   engine = await connectEngine({ host: null, env });
-  await ensureNettools({ engine, env, project: name, onStep: () => {} });
+  await ensureNettoolsImage({ engine, env, project: name, onStep: () => {} });
   await removeAll();
   const IPAM = { Driver: 'default', Config: [{ Subnet: `${subnet}.0/24` }] };
   await docker.createNetwork({ Name: name, IPAM, Labels: { [name]: '' } });
@@ -139,7 +139,7 @@ async function startCrashScenario(called: string, fault: Fault, dies: CrashScena
 
 /** Waits for a process to exit. Polls, because its parent may be unable to reap it. */
 const waitForExit = (pid: number) =>
-  eventually(async () => ((await processIdentityOf(pid)) === null ? true : null), 10_000);
+  eventually(async () => ((await readProcessIdentity(pid)) === null ? true : null), 10_000);
 
 const faults: readonly Fault[] = [
   { kind: 'restart' },

@@ -5,7 +5,7 @@ import { StackError } from '../../../source/base/errors.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { runWatchdog, startWatchdog } from '../../../source/drills/journal/watchdog.ts';
-import { stateDir } from '../../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../../source/engine/state-dir.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { deadOwner, entryWith, tempStateEnv } from '../journal-entries.ts';
 
@@ -27,7 +27,7 @@ test('a watchdog whose program is missing fails to start', async () => {
 });
 
 test('a watchdog that prints ready has started, and receives its arguments', async () => {
-  const file = join(stateDir(tempStateEnv(), 'shop').replace(/\/paws-top\/shop$/, ''), 'arguments');
+  const file = join(projectStateDir(tempStateEnv(), 'shop').replace(/\/paws-top\/shop$/, ''), 'arguments');
   const script = `console.log('ready'); require('fs').writeFileSync(${JSON.stringify(file)}, process.argv.at(-1))`;
   const { pid } = await start(script);
   expect(pid).toBeGreaterThan(0);

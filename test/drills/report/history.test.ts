@@ -2,8 +2,13 @@ import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { readDrillHistory, readReportsSince, saveDrillReport } from '../../../source/drills/report/history.ts';
-import { selectedEngineEnvVar, stackStateDir, stateDir, writePrivateFile } from '../../../source/engine/state-dir.ts';
+import { readDrillHistory, readDrillReportsSince, saveDrillReport } from '../../../source/drills/report/history.ts';
+import {
+  projectStateDir,
+  selectedEngineEnvVar,
+  stackStateDir,
+  writePrivateFile,
+} from '../../../source/engine/state-dir.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { cascade, patroniLeaderKill, repeatedRunReports } from '../../helpers/drill-reports.ts';
 
@@ -26,7 +31,7 @@ test('saved reports are read back oldest first, regardless of the order they wer
 test('same-named stacks on two engines have separate histories, which both include the reports of version 0.1.0', async () => {
   const [legacy, onA, onB] = repeatedRunReports as [DrillReport, DrillReport, DrillReport];
   const name = `${legacy.startedAt.replaceAll(':', '-')}.json`;
-  await writePrivateFile(join(stateDir(env, 'paws'), 'drills', legacy.drill, name), JSON.stringify(legacy));
+  await writePrivateFile(join(projectStateDir(env, 'paws'), 'drills', legacy.drill, name), JSON.stringify(legacy));
   const [a, b] = [
     { ...env, [selectedEngineEnvVar]: 'ssh://a' },
     { ...env, [selectedEngineEnvVar]: 'ssh://b' },
@@ -34,7 +39,7 @@ test('same-named stacks on two engines have separate histories, which both inclu
   await saveDrillReport(a, 'paws', onA);
   await saveDrillReport(b, 'paws', onB);
   expect((await readDrillHistory(a, 'paws', legacy.drill)).reports).toEqual([legacy, onA]);
-  expect(await readReportsSince(b, 'paws', 0)).toEqual([legacy, onB]);
+  expect(await readDrillReportsSince(b, 'paws', 0)).toEqual([legacy, onB]);
 });
 
 test('a drill that was never run has no history', async () => {
@@ -97,7 +102,7 @@ test('the reports of all drills that ended since a given time are read oldest fi
   for (const report of [...repeatedRunReports, cascade]) await keep(report);
   const ends = [...repeatedRunReports, cascade].map(({ endedAt }) => endedAt).toSorted();
   const since = Date.parse(ends[1] ?? '');
-  const found = await readReportsSince(env, 'paws', since);
+  const found = await readDrillReportsSince(env, 'paws', since);
   expect(found.map(({ endedAt }) => endedAt)).toEqual(ends.slice(1));
-  expect(await readReportsSince(env, 'unknown', 0)).toEqual([]);
+  expect(await readDrillReportsSince(env, 'unknown', 0)).toEqual([]);
 });

@@ -7,7 +7,7 @@ import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts'
 import { defaultFlags } from '../../../source/commands/flags.ts';
 import { watchDrillReports } from '../../../source/commands/recording/recording-drills.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
-import { hostLoadOf, type LoadSample, measureHostLoad } from '../../../source/drills/report/host-load.ts';
+import { type LoadSample, startHostLoadSampling, summarizeHostLoad } from '../../../source/drills/report/host-load.ts';
 import { applyDrillLimits } from '../../../source/drills/report/limits.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
@@ -113,13 +113,13 @@ describe('host load', () => {
     }));
 
   test('is an overload if it is sustained, but not if it is a short burst', () => {
-    expect(hostLoadOf(samples(2), 30)).toMatchObject({ overloaded: false, cpuPressurePercent: 40 });
-    expect(hostLoadOf(samples(6), 30)).toMatchObject({ overloaded: true, cpuPressurePercent: 100 });
-    expect(hostLoadOf(samples(6, false), 30)).toMatchObject({ overloaded: true, cpuPressurePercent: null });
+    expect(summarizeHostLoad(samples(2), 30)).toMatchObject({ overloaded: false, cpuPressurePercent: 40 });
+    expect(summarizeHostLoad(samples(6), 30)).toMatchObject({ overloaded: true, cpuPressurePercent: 100 });
+    expect(summarizeHostLoad(samples(6, false), 30)).toMatchObject({ overloaded: true, cpuPressurePercent: null });
   });
 
   test('includes a stall of this process', async () => {
-    const load = measureHostLoad();
+    const load = startHostLoadSampling();
     const ticks = () => new Promise((resolve) => setTimeout(resolve, 60));
     await ticks();
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600);
@@ -128,7 +128,7 @@ describe('host load', () => {
   });
 
   test.each([true, false])('is noted in every report format only if it was an overload: %s', (overloaded) => {
-    const report = { ...patroniLeaderKill, hostLoad: hostLoadOf(samples(overloaded ? 6 : 0), 30) };
+    const report = { ...patroniLeaderKill, hostLoad: summarizeHostLoad(samples(overloaded ? 6 : 0), 30) };
     const screen = JSON.stringify(drawDrillVerdict(report, 200));
     for (const text of [formatDrillReport(report, options), renderHtmlReport([report]), formatJunit([report]), screen])
       expect(text.includes('was overloaded')).toBe(overloaded);

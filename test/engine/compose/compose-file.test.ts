@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { inferActiveProfile, requireProfile } from '../../../source/engine/compose/active-profile.ts';
 import {
   type ComposeFile,
+  listComposeProfiles,
   parseComposeFile,
-  profilesOf,
   servicesInProfile,
 } from '../../../source/engine/compose/compose-file.ts';
 import { interpolateVariables } from '../../../source/engine/compose/compose-variables.ts';
@@ -29,7 +29,7 @@ test('variables are interpolated as in Compose', () => {
 });
 
 test('the shipped file has four profiles; full has thirteen services', () => {
-  expect(profilesOf(shipped)).toEqual(['minimal', 'backend', 'full', 'proxy']);
+  expect(listComposeProfiles(shipped)).toEqual(['minimal', 'backend', 'full', 'proxy']);
   expect(names(servicesInProfile(shipped, 'full'))).toHaveLength(13);
   expect(names(servicesInProfile(shipped, 'minimal'))).toEqual(['etcd1', 'etcd2', 'etcd3', 'patroni1', 'redis1']);
   expect(names(servicesInProfile(shipped, 'backend'))).toContain('backend');

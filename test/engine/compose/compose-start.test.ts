@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RunCompose } from '../../../source/engine/compose/compose.ts';
-import { startContainers } from '../../../source/engine/compose/compose-start.ts';
+import { startComposeContainers } from '../../../source/engine/compose/compose-start.ts';
 
 /** A fake Compose that fails with each of these errors in turn and then succeeds. */
 function composeWith(...errors: string[]) {
@@ -17,13 +17,13 @@ function composeWith(...errors: string[]) {
 
 test('the start is retried if a container that was just killed still holds the address', async () => {
   const { requests, compose } = composeWith('Address already in use');
-  await startContainers(compose, ['up'], { project: 'paws' });
+  await startComposeContainers(compose, ['up'], { project: 'paws' });
   expect(requests).toEqual(['up', 'up']);
 });
 
 test('a permanent error is thrown without a retry', async () => {
   const { requests, compose } = composeWith('no such image');
-  await expect(startContainers(compose, ['up'], { project: 'paws' })).rejects.toMatchObject({
+  await expect(startComposeContainers(compose, ['up'], { project: 'paws' })).rejects.toMatchObject({
     code: 'rejected.command-failed',
     message: expect.stringContaining('no such image'),
   });
@@ -33,7 +33,7 @@ test('a permanent error is thrown without a retry', async () => {
 test('aborting the signal ends the wait for a retry', async () => {
   const interrupted = new AbortController();
   const { compose } = composeWith('Conflict. The container name is in use');
-  const starting = startContainers(compose, ['up'], { project: 'paws', signal: interrupted.signal });
+  const starting = startComposeContainers(compose, ['up'], { project: 'paws', signal: interrupted.signal });
   setImmediate(() => interrupted.abort());
   await expect(starting).rejects.toMatchObject({ name: 'AbortError' });
 });

@@ -5,12 +5,12 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
   createComposeRunner,
   findCompose,
-  openComposeProject,
+  loadComposeProject,
   parseComposeProgressLine,
-  requireSuccess,
+  requireZeroExitCode,
 } from '../../../source/engine/compose/compose.ts';
 import { composeFilesFromLabels } from '../../../source/engine/compose/compose-files.ts';
-import { composeDir } from '../../../source/engine/compose/shipped.ts';
+import { shippedComposeDir } from '../../../source/engine/compose/shipped.ts';
 import type { RunSubprocess, SubprocessOptions } from '../../../source/engine/run.ts';
 import { errorWith } from '../error-with.ts';
 
@@ -30,19 +30,19 @@ function put(path: string, text: string): string {
 const stack = `name: \${PAWS_PROJECT:-paws}
 services: { redis: { profiles: [full], environment: { P: '\${PAWS_REDIS_PASSWORD:?up}' }, ports: ['\${PORT:-1}:1'] } }
 `;
-type Open = Parameters<typeof openComposeProject>[0];
+type Open = Parameters<typeof loadComposeProject>[0];
 const open = (change: {
   project?: string;
   composeFile?: Open['composeFile'];
   env?: NodeJS.ProcessEnv;
   shipped?: string;
-}) => openComposeProject({ project: null, composeFile: null, env: {}, shipped: join(folder, 'compose'), ...change });
+}) => loadComposeProject({ project: null, composeFile: null, env: {}, shipped: join(folder, 'compose'), ...change });
 
 test('the shipped folder is found from the source and from the bundle', () => {
   const shipped = join(import.meta.dirname, '..', '..', '..', 'compose');
-  expect(composeDir()).toBe(shipped);
-  expect(composeDir(join(shipped, '..', 'dist', 'chunks'))).toBe(shipped);
-  expect(() => composeDir('/nowhere/at/all')).toThrow(errorWith('internal', 'compose/'));
+  expect(shippedComposeDir()).toBe(shipped);
+  expect(shippedComposeDir(join(shipped, '..', 'dist', 'chunks'))).toBe(shipped);
+  expect(() => shippedComposeDir('/nowhere/at/all')).toThrow(errorWith('internal', 'compose/'));
 });
 
 test('the shipped project is named by the flag, then the environment, then .env, and defaults to paws', async () => {
@@ -139,7 +139,7 @@ test('container labels give the compose files, overrides, env files and project 
     path: `${folder}/theirs/a.yaml`,
   });
   const ours = composeFilesFromLabels({ ...labels, 'paws-top.system': 'redis', 'paws-top.context': 'abc' });
-  expect(ours).toMatchObject({ path: join(composeDir(), 'compose.yaml'), overrides: [join(folder, 'b.yaml')] });
+  expect(ours).toMatchObject({ path: join(shippedComposeDir(), 'compose.yaml'), overrides: [join(folder, 'b.yaml')] });
   expect(composeFilesFromLabels({})).toBeNull();
   // podman-compose writes relative paths; test with and without the working directory label.
   const relative = { [`${label}.config_files`]: 'a.yaml' };
@@ -156,13 +156,13 @@ test('a file with includes is resolved by Compose, and the error explains if Com
     commands.push(argv.join(' ').replaceAll(folder, ''));
     return { exitCode: 0, stdout: argv.includes('version') ? '2.26.1\n' : JSON.stringify(read), stderr: '' };
   };
-  const project = await openComposeProject({ project: null, composeFile: path, env: {}, run });
+  const project = await loadComposeProject({ project: null, composeFile: path, env: {}, run });
   expect(project.name).toBe('named');
   expect(project.file.services).toMatchObject([{ image: 'postgres' }, { name: 'more', argv: ['echo', '$HOME'] }]);
   const files = '--project-directory /theirs --project-name named --file /theirs/compose.yaml --env-file /theirs/.env';
   expect(commands.at(-1)).toBe(`docker compose ${files} --profile * config --format json`);
   const none: RunSubprocess = async () => ({ exitCode: 127, stdout: '', stderr: '' });
-  await expect(openComposeProject({ project: null, composeFile: path, env: {}, run: none })).rejects.toThrow(
+  await expect(loadComposeProject({ project: null, composeFile: path, env: {}, run: none })).rejects.toThrow(
     errorWith('precondition.no-compose', path),
   );
 });
@@ -203,6 +203,6 @@ test('Compose progress lines are summarized', () => {
 
 test('the error of a failed command includes its last twenty lines', () => {
   const stderr = Array.from({ length: 30 }, (_, index) => `line ${index}`).join('\n');
-  const failing = () => requireSuccess({ exitCode: 1, stdout: '', stderr }, 'starting');
+  const failing = () => requireZeroExitCode({ exitCode: 1, stdout: '', stderr }, 'starting');
   expect(failing).toThrow(errorWith('rejected.command-failed', /^starting[^\n]*: line 10\n[\s\S]*line 29$/));
 });

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createRun } from '../../../source/engine/run.ts';
-import { withSystemPath } from '../../../source/engine/setup/setup-machine.ts';
+import { createSubprocessRunner } from '../../../source/engine/run.ts';
+import { appendSystemDirsToPath } from '../../../source/engine/setup/setup-machine.ts';
 import type { Report } from '../../../source/stack/report.ts';
 import type { Diagnosis } from '../../../source/systems/kit/check.ts';
 import { runCli } from '../../helpers/cli.ts';
@@ -34,7 +34,7 @@ services:
   'parts/base.yaml': 'services: { node: { image: paws-top/redis, mem_limit: 64m } }',
 };
 
-const run = createRun(withSystemPath(process.env));
+const run = createSubprocessRunner(appendSystemDirsToPath(process.env));
 const compose = async (...args: string[]): Promise<void> => {
   const { exitCode, stderr } = await run(['docker', 'compose', ...args], { cwd: folder, timeoutMs: 60_000 });
   if (exitCode !== 0) throw new Error(stderr);

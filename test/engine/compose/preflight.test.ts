@@ -9,7 +9,7 @@ import {
   type PreflightInput,
   runPreflightChecks,
 } from '../../../source/engine/compose/preflight.ts';
-import { findProcessListeningOn, listeningInodes } from '../../../source/engine/compose/preflight-listener.ts';
+import { findProcessListeningOn, parseListeningInodes } from '../../../source/engine/compose/preflight-listener.ts';
 import { cidrsOverlap, parseNetworks, parseRoutes } from '../../../source/engine/compose/preflight-network.ts';
 import { containerWith } from '../containers.ts';
 import { errorWith } from '../error-with.ts';
@@ -103,8 +103,8 @@ test('a listening socket and its process are found through /proc', async () => {
    0: 0100007F:18EB 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 4455 1 0
    1: 0100007F:18EB 0100007F:9999 01 00000000:00000000 00:00000000 00000000     0        0 4456 1 0
 `;
-  expect(listeningInodes(table, 6379)).toEqual(['4455']);
-  expect(listeningInodes(table, 6380)).toEqual([]);
+  expect(parseListeningInodes(table, 6379)).toEqual(['4455']);
+  expect(parseListeningInodes(table, 6380)).toEqual([]);
   const { port, close } = await listening();
   expect(findProcessListeningOn(port)).toContain(`(pid ${process.pid})`);
   await close();

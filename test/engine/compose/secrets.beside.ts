@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
-import { ensureSecrets, secretsFile } from '../../../source/engine/compose/secrets.ts';
+import { ensureSecrets, secretsFilePath } from '../../../source/engine/compose/secrets.ts';
 import { containerWith } from '../containers.ts';
 import { passwordsWithSpecialCharacters } from '../special-passwords.ts';
 
@@ -26,7 +26,7 @@ test('Compose reads passwords with special characters back unchanged', async () 
 
   const composeFile = join(folder, 'compose.yaml');
   writeFileSync(composeFile, text);
-  const args = ['--env-file', secretsFile(env, 'odd'), '--file', composeFile, 'config', '--format', 'json'];
+  const args = ['--env-file', secretsFilePath(env, 'odd'), '--file', composeFile, 'config', '--format', 'json'];
   const { stdout } = spawnSync('docker', ['compose', ...args], { encoding: 'utf8' });
   const read = JSON.parse(stdout).services as Record<string, { environment: { KEY: string } }>;
   // `config` prints a compose file, in which dollar signs are doubled.

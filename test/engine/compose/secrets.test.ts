@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
-import { ensureSecrets, removeSecrets, secretsFile } from '../../../source/engine/compose/secrets.ts';
+import { ensureSecrets, removeSecrets, secretsFilePath } from '../../../source/engine/compose/secrets.ts';
 import { writePrivateFile } from '../../../source/engine/state-dir.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
 import { containerWith } from '../containers.ts';
@@ -28,7 +28,7 @@ beforeEach(() => {
 afterEach(() => rmSync(home, { recursive: true }));
 
 const env = () => ({ XDG_STATE_HOME: home });
-const path = () => secretsFile(env(), 'paws');
+const path = () => secretsFilePath(env(), 'paws');
 const storedSecrets = () => parseEnv(readFileSync(path(), 'utf8'));
 
 const localEngine = { address: 'unix:///run/docker.sock', local: true, machine: { name: 'desk' } };

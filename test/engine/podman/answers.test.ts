@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { imageLabelsOf } from '../../../source/engine/compose/images.ts';
+import { inspectImageLabels } from '../../../source/engine/compose/images.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
-import { type InspectResponse, toContainerDetails } from '../../../source/engine/details.ts';
+import { type ContainerInspectResponse, toContainerDetails } from '../../../source/engine/details.ts';
 import { parseEngineEvent } from '../../../source/engine/events.ts';
 import { standardEngineRoutes, startFakeHttpEngine } from '../http-engine.ts';
 // Recorded from Podman without systemd. `restarted` is from 4.3, with one manual health check before its restart.
@@ -15,7 +15,7 @@ const read = (event: object) => parseEngineEvent(JSON.stringify(event), () => 'r
 test('a container whose health checks never run has no health status instead of starting forever', () => {
   const now = vi.spyOn(Date, 'now');
   onTestFinished(() => now.mockRestore());
-  const healthAfter = (ms: number, raw: InspectResponse) => {
+  const healthAfter = (ms: number, raw: ContainerInspectResponse) => {
     now.mockReturnValue(Date.parse(restarted.State.StartedAt) + ms);
     return toContainerDetails(raw).container.health;
   };
@@ -59,7 +59,7 @@ test.each(['localhost', 'docker.io'])(
   async (prefix) => {
     const name = 'paws-top/etcd:latest';
     const stdout = JSON.stringify([{ RepoTags: [`${prefix}/${name}`] }]);
-    expect([...(await imageLabelsOf(async () => ({ exitCode: 0, stdout, stderr: '' }), [name])).keys()]).toEqual([
+    expect([...(await inspectImageLabels(async () => ({ exitCode: 0, stdout, stderr: '' }), [name])).keys()]).toEqual([
       name,
     ]);
   },

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { openComposeProject } from '../../../source/engine/compose/compose.ts';
+import { loadComposeProject } from '../../../source/engine/compose/compose.ts';
 import { servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
-import { imageStates } from '../../../source/engine/compose/images.ts';
+import { checkImageFreshness } from '../../../source/engine/compose/images.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
-import { ensureNettools } from '../../../source/engine/nettools.ts';
+import { ensureNettoolsImage } from '../../../source/engine/nettools.ts';
 import { ensureEngine } from '../../../source/engine/setup/setup.ts';
-import { stateDir } from '../../../source/engine/state-dir.ts';
+import { projectStateDir } from '../../../source/engine/state-dir.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { createLan, createMachine, type Machine } from '../../helpers/machine.ts';
 import { cli, openTerminal, type PtyTerminal, type TerminalOptions } from '../../helpers/pty.ts';
@@ -35,7 +35,7 @@ export async function createSite<Name extends string>(prefix: string, names: rea
   await lan.join(workstation);
   if ((await workstation.sh('command -v ssh || true')) === '') await workstation.install('openssh-client');
   const key =
-    await workstation.sh(`for own in ~/.ssh ${stateDir(process.env, '')}; do mount --mkdir -t tmpfs -o mode=700 tmpfs $own; done
+    await workstation.sh(`for own in ~/.ssh ${projectStateDir(process.env, '')}; do mount --mkdir -t tmpfs -o mode=700 tmpfs $own; done
     ssh-keygen -qt ed25519 -N '' -f ~/.ssh/id_ed25519; cat ~/.ssh/id_ed25519.pub`);
   const servers = await Promise.all(
     names.map(async (name): Promise<Server> => {
@@ -68,13 +68,13 @@ export async function createSite<Name extends string>(prefix: string, names: rea
 async function buildImages(): Promise<void> {
   const { env } = process;
   const { engine, cli } = await ensureEngine({ host: null, env, install: true, log: () => {}, connect: connectEngine });
-  const project = await openComposeProject({ project: null, composeFile: null, env });
-  const states = await imageStates({ project, services: servicesInProfile(project.file, 'full'), cli });
+  const project = await loadComposeProject({ project: null, composeFile: null, env });
+  const states = await checkImageFreshness({ project, services: servicesInProfile(project.file, 'full'), cli });
   if (states.some(({ state }) => state !== 'current')) {
     const { code, stderr } = await runCli(['up', 'full', '--install'], { timeoutMs: 590_000 });
     if (code !== 0) throw new Error(stderr);
   }
-  await ensureNettools({ engine, env, project: project.name, onStep: () => {} });
+  await ensureNettoolsImage({ engine, env, project: project.name, onStep: () => {} });
   engine.close();
 }
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { secretsFile } from '../../../source/engine/compose/secrets.ts';
+import { secretsFilePath } from '../../../source/engine/compose/secrets.ts';
 import type { Report } from '../../../source/stack/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
@@ -232,7 +232,7 @@ test(
   'down removes everything on the remote engine but keeps the passwords of a local stack with the same name',
   longTimeout,
   async () => {
-    const own = secretsFile(process.env, project);
+    const own = secretsFilePath(process.env, project);
     await desk.run('touch', own);
     const { code, stderr } = await desk.cli(['down', '--volumes', ...overSsh], slow);
     expect(code, stderr).toBe(0);

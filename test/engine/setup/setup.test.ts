@@ -5,13 +5,17 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { dockerCliEnvironment } from '../../../source/engine/client.ts';
-import { createRun, type RunSubprocess } from '../../../source/engine/run.ts';
+import { createSubprocessRunner, type RunSubprocess } from '../../../source/engine/run.ts';
 import { ensureEngine } from '../../../source/engine/setup/setup.ts';
 import { installInstructions } from '../../../source/engine/setup/setup-advice.ts';
 import { debianMirror, deriveTrixieAptSource } from '../../../source/engine/setup/setup-apt.ts';
-import { startDaemon } from '../../../source/engine/setup/setup-daemon.ts';
+import { startDockerd } from '../../../source/engine/setup/setup-daemon.ts';
 import { removeStaleDaemonFiles } from '../../../source/engine/setup/setup-leftovers.ts';
-import { type MachineInfo, readMachineInfo, withSystemPath } from '../../../source/engine/setup/setup-machine.ts';
+import {
+  appendSystemDirsToPath,
+  type MachineInfo,
+  readMachineInfo,
+} from '../../../source/engine/setup/setup-machine.ts';
 import { planInstall } from '../../../source/engine/setup/setup-plan.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
@@ -220,12 +224,12 @@ const daemon = (script: string) => {
   put('bin/dockerd', `#!/bin/sh\n${script}\n`, 0o755);
   mkdirSync(join(root, 'var/log'), { recursive: true });
   const env = { ...process.env, PATH: `${join(root, 'bin')}:${process.env.PATH}` };
-  return { run: createRun(env), env, systemd: false, root, log: () => {} };
+  return { run: createSubprocessRunner(env), env, systemd: false, root, log: () => {} };
 };
 
 test('dockerd is spawned directly and awaited', async () => {
   const mark = join(root, 'started');
-  await startDaemon({ ...daemon(`touch ${mark}`), isResponding: async () => existsSync(mark) });
+  await startDockerd({ ...daemon(`touch ${mark}`), isResponding: async () => existsSync(mark) });
   expect(existsSync(mark)).toBe(true);
 });
 
@@ -234,7 +238,7 @@ test('a dockerd that holds the ports of a stale container is restarted exactly o
   const pids = () => (existsSync(started) ? readFileSync(started, 'utf8').trim().split('\n').map(Number) : []);
   const lives = (pid: number) => existsSync(`/proc/${pid}`);
   const options = daemon(`echo "msg=\\"Removing stale endpoint x\\""; echo $$ >> ${started}; exec sleep 60`);
-  await startDaemon({ ...options, isResponding: async () => pids().some(lives) });
+  await startDockerd({ ...options, isResponding: async () => pids().some(lives) });
   const [first = 0, second = 0, ...more] = pids();
   expect([lives(first), lives(second), more]).toEqual([false, true, []]);
   process.kill(second);
@@ -246,7 +250,7 @@ test('the restart times out if dockerd does not exit', async () => {
     `trap '' TERM; echo "Removing stale endpoint x"; echo $$ > ${started}; while :; do sleep 0.1; done`,
   );
   const isResponding = async () => existsSync(started);
-  await expect(startDaemon({ ...options, isResponding, timeoutMs: 1_000 })).rejects.toThrow(
+  await expect(startDockerd({ ...options, isResponding, timeoutMs: 1_000 })).rejects.toThrow(
     errorWith('no-engine.start-failed', /exit.* 1 s/),
   );
   process.kill(Number(readFileSync(started, 'utf8')), 'SIGKILL');
@@ -254,7 +258,7 @@ test('the restart times out if dockerd does not exit', async () => {
 
 test('if dockerd exits immediately, the error includes its last log lines', async () => {
   const options = daemon('echo "no space left on device" >&2; exit 1');
-  const failure = await startDaemon({ ...options, isResponding: async () => false }).catch((error: unknown) => error);
+  const failure = await startDockerd({ ...options, isResponding: async () => false }).catch((error: unknown) => error);
   expect(failure).toEqual(errorWith('no-engine.start-failed', /not start.*\n.*no space left on device/));
 });
 
@@ -262,7 +266,7 @@ test('waiting for a dockerd that never responds times out', async () => {
   put('proc/77/stat', '77 (dockerd) S 1 77 77 0 -1\n');
   const printed: string[] = [];
   const options = { ...daemon('exit 0'), log: (line: string) => printed.push(line), timeoutMs: 50 };
-  await expect(startDaemon({ ...options, isResponding: async () => false })).rejects.toThrow(
+  await expect(startDockerd({ ...options, isResponding: async () => false })).rejects.toThrow(
     errorWith('no-engine.start-failed', /did not answer/),
   );
   expect(printed).toEqual([expect.stringContaining('already starting')]);
@@ -365,13 +369,13 @@ test('subprocesses are pointed at the engine that was found', async () => {
 });
 
 test('system folders are added to PATH without duplicates', () => {
-  const path = withSystemPath({ PATH: '/usr/sbin:/mine' }).PATH?.split(':') ?? [];
+  const path = appendSystemDirsToPath({ PATH: '/usr/sbin:/mine' }).PATH?.split(':') ?? [];
   expect(path.slice(0, 2)).toEqual(['/usr/sbin', '/mine']);
   expect(path.filter((folder) => folder === '/usr/sbin')).toHaveLength(1);
 });
 
 test('output, a missing program and a timeout are all returned as results', async () => {
-  const run = createRun({ PATH: process.env.PATH, WORD: 'seen' });
+  const run = createSubprocessRunner({ PATH: process.env.PATH, WORD: 'seen' });
   const lines: string[] = [];
   const result = await run(['sh', '-c', 'echo $WORD $EXTRA; echo two >&2; exit 3'], {
     env: { EXTRA: 'too' },
@@ -386,10 +390,13 @@ test('output, a missing program and a timeout are all returned as results', asyn
 test('a grandchild process that keeps the output open does not block the call', async () => {
   const stays = ['sh', '-c', 'echo up; sleep 30 & wait'];
   const began = performance.now();
-  expect(await createRun(process.env)(stays, { timeoutMs: 1_000 })).toMatchObject({ exitCode: 124, stdout: 'up' });
+  expect(await createSubprocessRunner(process.env)(stays, { timeoutMs: 1_000 })).toMatchObject({
+    exitCode: 124,
+    stdout: 'up',
+  });
   const controller = new AbortController();
   const onLine = () => controller.abort(new Error('interrupted'));
-  const aborted = createRun(process.env)(stays, { signal: controller.signal, onLine });
+  const aborted = createSubprocessRunner(process.env)(stays, { signal: controller.signal, onLine });
   await expect(aborted).rejects.toThrow('interrupted');
   expectWithinMs(performance.now() - began, 15_000);
 });
@@ -397,7 +404,7 @@ test('a grandchild process that keeps the output open does not block the call', 
 test('aborting terminates the program and makes the call throw', async () => {
   const controller = new AbortController();
   const pidFile = join(root, 'pid');
-  const running = createRun(process.env)(['sh', '-c', `echo $$ > ${pidFile}; echo up; exec sleep 30`], {
+  const running = createSubprocessRunner(process.env)(['sh', '-c', `echo $$ > ${pidFile}; echo up; exec sleep 30`], {
     signal: controller.signal,
     onLine: () => controller.abort(new Error('interrupted')),
   });

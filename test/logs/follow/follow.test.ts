@@ -4,7 +4,11 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toProblem } from '../../../source/base/errors.ts';
 import type { Engine } from '../../../source/engine/types.ts';
-import { createReadThrottle, followContainerLog, type InitialLogRange } from '../../../source/logs/follow/follow.ts';
+import {
+  createContainerLogFollower,
+  createReadThrottle,
+  type InitialLogRange,
+} from '../../../source/logs/follow/follow.ts';
 import { createFakeLogStore } from '../fake-log-store.ts';
 import { buildLogFrame } from '../frame.ts';
 
@@ -14,7 +18,7 @@ function followed(
   onLine: (count: number) => void = () => {},
 ) {
   const texts: string[] = [];
-  const follower = followContainerLog({
+  const follower = createContainerLogFollower({
     id: 'a',
     source: 0,
     initialRange,
@@ -214,7 +218,15 @@ test('several flooding streams take turns', async () => {
       const logs: Engine['logs'] = async () => ({ stream, framed: true, timestampsEachPart: false });
       const sink = () => void order.push(source);
       const tracker = () => (_: Uint8Array, at: { ms: number; ns: number }) => at;
-      const follower = followContainerLog({ id: 'a', source, initialRange: {}, sink, tracker, throttle, now: () => 0 });
+      const follower = createContainerLogFollower({
+        id: 'a',
+        source,
+        initialRange: {},
+        sink,
+        tracker,
+        throttle,
+        now: () => 0,
+      });
       return follower.attach({ logs } as Engine, { follow: true, signal: new AbortController().signal });
     }),
   );

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { createHistory } from '../../../source/monitor/history.ts';
+import { createMetricHistory } from '../../../source/monitor/history.ts';
 import {
   createPlayer,
   maxPlaybackSpeed,
@@ -38,7 +38,7 @@ function played(options: Partial<PlayerOptions> = {}) {
     name: 'a recording',
     past: past(60),
     events: [],
-    historyAt: () => createHistory(),
+    historyAt: () => createMetricHistory(),
     at: null,
     speed: 1,
     clock: {

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { createHistory } from '../../../source/monitor/history.ts';
+import { createMetricHistory } from '../../../source/monitor/history.ts';
 import {
   encodeRecord,
   openRecordingFile,
@@ -32,7 +32,7 @@ const sampledSeconds = [400, 900, 1_200, 1_499];
 /** Records 25 minutes of those snapshots, and captures the graphs that the live UI showed at the time. */
 async function recorded() {
   const path = tempRecordingPath();
-  const live = createHistory();
+  const live = createMetricHistory();
   const shown = new Map<number, ReturnType<typeof drawn>>();
   const { recorder, publish } = recorderAt(path);
   for (let second = 0; second < 1_500; second += 1) {

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../../source/engine/connect.ts';
-import { tunnelTo } from '../../../source/engine/tunnel.ts';
+import { ensureExecTunnel } from '../../../source/engine/tunnel.ts';
 import type { ContainerDetails, DiscoveredStack, Engine } from '../../../source/engine/types.ts';
 import { discoverTopology } from '../../../source/systems/find/discovery.ts';
 import { coreSystems } from '../../../source/systems/systems.ts';
@@ -71,7 +71,7 @@ test('the members accept the discovered passwords', async () => {
 
 test('a member can also be reached by a tunnel through the engine', async () => {
   const password = found.access.find(({ member }) => member.name === 'redis2')?.credentials.password;
-  expect(await ping(await tunnelTo(engine, idOf('redis2'), 6379), password)).toBe('+OK\r\n+PONG\r\n');
+  expect(await ping(await ensureExecTunnel(engine, idOf('redis2'), 6379), password)).toBe('+OK\r\n+PONG\r\n');
 });
 
 test('files can be read from a container, and reading a missing file is rejected', async () => {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { buildProjectFile } from '../../../source/commands/stack/init.ts';
+import { generateProjectFile } from '../../../source/commands/stack/init.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
@@ -110,7 +110,7 @@ test('init writes its file next to the compose file, and that file does not chan
   const shop = container('shop', 'shop', ['node', 'shop.js'], { ...inFolder, 'paws-top.system': 'backend' });
   const all = [shop, container('web', 'nginx', ['nginx'], inFolder), container('cache', 'redis', ['run-it'], inFolder)];
   const before = await discover(...all);
-  const { path, text } = buildProjectFile(before, all);
+  const { path, text } = generateProjectFile(before, all);
   expect(path).toBe(join(folder, '.paws-top.yaml'));
   writeFileSync(path, text);
   expect(await discover(...all)).toEqual(before);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { parseHaproxy } from '../../../source/systems/haproxy/configuration.ts';
+import { parseHaproxyConfig } from '../../../source/systems/haproxy/configuration.ts';
 
-const parse = (text: string, env: Record<string, string> = {}) => parseHaproxy(text, env);
+const parse = (text: string, env: Record<string, string> = {}) => parseHaproxyConfig(text, env);
 const route = (lines: string, above = '') =>
   parse(`${above}\nlisten db\n  bind :5000\n${lines}\n  server a 10.0.0.1:5432 check`).routes.db;
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
-import { memberTarget } from '../../../source/systems/kit/actions/targets.ts';
+import { createMemberTarget } from '../../../source/systems/kit/actions/targets.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { reinitialiseReplicaAction } from '../../../source/systems/patroni/actions/reinitialise.ts';
 import { withActionDependencies } from '../../helpers/action-dependencies.ts';
@@ -87,7 +87,7 @@ test('a reinitialised replica is reported as streaming again', async () => {
       timeoutMs: 30_000,
       what: 'ok',
     });
-    const given = { targets: [memberTarget('patroni', name, stackState)], input: '', stackState, dependencies };
+    const given = { targets: [createMemberTarget('patroni', name, stackState)], input: '', stackState, dependencies };
     return reinitialiseReplicaAction.run({
       ...given,
       choice: 'go',

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { cleanLedger, openLedger, openLedgerThroughProxy } from '../../../source/drills/ledgers.ts';
+import { deleteTestWrites, openLedger, openLedgerThroughProxy } from '../../../source/drills/ledgers.ts';
 import type { Engine, MemberAccess } from '../../../source/engine/types.ts';
 import { sendTestWrite } from '../../../source/heartbeat/test-write.ts';
 import { openPostgresHeartbeat } from '../../../source/systems/patroni/heartbeat.ts';
@@ -149,9 +149,9 @@ test("cleaning removes one run's writes, and leaves other runs and the user's la
   for (const oid of own) await server.query(`select lo_from_bytea(${oid}, '\\xff00fe')`);
   const access = accessAs('plain');
   const [, kept] = [await writeLedger('run1', access), await writeLedger('run10', access)];
-  await cleanLedger('patroni', 'run1', [access]);
+  await deleteTestWrites('patroni', 'run1', [access]);
   expect((await kept.read('patroni1')).size).toBe(120);
-  await cleanLedger('patroni', 'run10', [accessAs()]);
+  await deleteTestWrites('patroni', 'run10', [accessAs()]);
   expect(await server.query('select oid from pg_largeobject_metadata order by 1')).toEqual(own.map((oid) => ({ oid })));
   await server.query('select lo_unlink(oid) from pg_largeobject_metadata');
 });
@@ -178,7 +178,7 @@ test('writes through a proxy are read back and cleaned up in the database that t
   ledger?.start();
   await expect.poll(() => ledger?.counts().acked, { timeout: 30_000 }).toBe(120);
   expect((await ledger?.read('patroni1'))?.size).toBe(120);
-  await cleanLedger('patroni', 'rproxy', [accessAs()], 'pooled');
+  await deleteTestWrites('patroni', 'rproxy', [accessAs()], 'pooled');
   expect(await server.query(markersSql('ledger'), 'pooled')).toEqual([]);
 });
 
@@ -188,7 +188,7 @@ test('tables that version 0.1.0 left behind are removed with their schema, unles
     create table paws_top.heartbeat (id text primary key, beat bigint not null);
     insert into paws_top.heartbeat values ('host/1/2', 1)`);
   const tables = () => server.query("select tablename from pg_tables where schemaname = 'paws_top'");
-  await cleanLedger('patroni', 'old', [accessAs()]);
+  await deleteTestWrites('patroni', 'old', [accessAs()]);
   const heartbeat = await openHeartbeat('new');
   await heartbeat.sweep(async () => false);
   expect(await tables()).toEqual([{ tablename: 'heartbeat' }]);

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { parsePgbouncer } from '../../../source/systems/pgbouncer/parse-status.ts';
+import { parsePgbouncerStatus } from '../../../source/systems/pgbouncer/parse-status.ts';
 
 const console = { database: 'pgbouncer', user: 'pgbouncer', cl_active: 1 };
 
 test('excludes the admin console from the databases, pools and connections', () => {
-  const status = parsePgbouncer({
+  const status = parsePgbouncerStatus({
     databases: [{ name: 'pgbouncer' }, { name: 'orders', host: '10.0.0.1', paused: 0, disabled: 0, pool_size: 20 }],
     pools: [
       console,

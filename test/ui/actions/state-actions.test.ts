@@ -3,7 +3,7 @@ import { keyBindings } from '../../../source/keys/bindings.ts';
 import type { KeyBinding } from '../../../source/keys/types.ts';
 import { actionMenuItemsFor, toActionMenuItem } from '../../../source/ui/actions/action-menu-items.ts';
 import { confirmationText, openActionMenu } from '../../../source/ui/actions/state-actions.ts';
-import { emptyLayout, initialState, type Layer, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
+import { emptyLayout, initialUiState, type Layer, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { reduceUiState } from '../../../source/ui/state.ts';
 import { activeKeyScopes, isBindingAvailable, isIntentEnabled } from '../../../source/ui/state-keys.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
@@ -58,21 +58,21 @@ const layers: readonly Layer[] = [
 test('with --read-only, keys that change the stack are unavailable and disabled in every layer', () => {
   const changing = all.filter(({ changesStack }) => changesStack === true);
   expect(changing.length).toBeGreaterThan(9);
-  expect(changing.filter((binding) => isBindingAvailable(initialState, binding))).toEqual([]);
-  const able: UiState = { ...initialState, actions: true, drills: true };
+  expect(changing.filter((binding) => isBindingAvailable(initialUiState, binding))).toEqual([]);
+  const able: UiState = { ...initialUiState, actions: true, drills: true };
   expect(changing.filter((binding) => !isBindingAvailable(able, binding))).toEqual([]);
   // Choosing a drill requires the drill menu, which cannot be opened in read-only mode.
   const opening = changing.filter(({ intent }) => intent.ui !== 'choose');
   for (const layer of [null, ...layers]) {
-    const state: UiState = { ...initialState, layers: layer === null ? [] : [layer] };
+    const state: UiState = { ...initialUiState, layers: layer === null ? [] : [layer] };
     expect([layer?.kind, opening.filter(({ intent }) => isIntentEnabled(state, intent))]).toEqual([layer?.kind, []]);
   }
-  expect(isIntentEnabled(initialState, { ui: 'mark' })).toBe(false);
+  expect(isIntentEnabled(initialUiState, { ui: 'mark' })).toBe(false);
 });
 
 test('row keys work only in panes and in layers that show a row', () => {
   const over = (layer: Layer | null): UiState => ({
-    ...initialState,
+    ...initialUiState,
     actions: true,
     layers: layer === null ? [] : [layer],
   });
@@ -87,7 +87,7 @@ test('row keys work only in panes and in layers that show a row', () => {
 });
 
 test('text input is active only in filterable menus, prompts and dialogs that require a typed name', () => {
-  const inner = (layer: Layer) => activeKeyScopes({ ...initialState, layers: [layer] })[0];
+  const inner = (layer: Layer) => activeKeyScopes({ ...initialUiState, layers: [layer] })[0];
   expect(layers.filter((layer) => inner(layer) === 'text').map(({ kind }) => kind)).toEqual([
     'palette',
     'confirm',
@@ -148,7 +148,7 @@ test('cluster and stack actions use the name of the cluster or stack as their ta
 });
 
 test('action layers do not stack up', () => {
-  const start: UiState = { ...initialState, actions: true };
+  const start: UiState = { ...initialUiState, actions: true };
   const menu = openActionMenu(start, 'selection', subjects, null);
   const inDialog: UiState = { ...menu, layers: [...menu.layers, dialog] };
   expect(openActionMenu(inDialog, 'profiles', [], null).layers.map(({ kind }) => kind)).toEqual(['actions']);
@@ -163,7 +163,7 @@ test('in a dialog, arrows move between choices and page keys scroll; without cho
     { id: 'a', label: 'a' },
     { id: 'b', label: 'b' },
   ];
-  const state = (layer: Layer): UiState => ({ ...initialState, layers: [layer] });
+  const state = (layer: Layer): UiState => ({ ...initialUiState, layers: [layer] });
   const choice = state({ ...dialog, preview: preview({ choices: two }) });
   const down = reduceUiState(reduceUiState(choice, { ui: 'move', by: 1 }, shown), { ui: 'move', by: 1 }, shown);
   expect(down.layers).toMatchObject([{ index: 1, top: 0 }]);

@@ -3,7 +3,7 @@ import type { StackEvent } from '../../../source/base/events.ts';
 import type { StackView } from '../../../source/monitor/types.ts';
 import type { PaneId } from '../../../source/systems/kit/pane.ts';
 import { markedOrSelectedTargets } from '../../../source/ui/detail/targets.ts';
-import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
+import { emptyLayout, initialUiState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { openLogLayer } from '../../../source/ui/logs/state-logs.ts';
 import { eventOf } from '../../helpers/events.ts';
 import { container, healthySnapshot, missing, now, withChanges } from '../../helpers/snapshots.ts';
@@ -24,7 +24,7 @@ const at = (
   currentView: StackView | null = view,
 ) => {
   const shown: ScreenLayout = { ...emptyLayout, keys };
-  return markedOrSelectedTargets({ ...initialState, pane, ...change }, shown, currentView);
+  return markedOrSelectedTargets({ ...initialUiState, pane, ...change }, shown, currentView);
 };
 
 test('a row in any pane resolves to its container, and to a member if it is one', () => {
@@ -53,7 +53,7 @@ test('an open layer takes precedence over the pane and its marks', () => {
   const detail = { kind: 'detail', pane: 'patroni', key: 'patroni:patroni2', top: 0, filter: '' } as const;
   expect(at('etcd', [], { ...marks, layers: [detail] })).toEqual([patroni2]);
   const log = (services: readonly string[] | null) =>
-    markedOrSelectedTargets(openLogLayer({ ...initialState, ...marks }, services, null), emptyLayout, view);
+    markedOrSelectedTargets(openLogLayer({ ...initialUiState, ...marks }, services, null), emptyLayout, view);
   expect(log(['patroni2'])).toEqual([patroni2]);
   expect(log(['patroni2', 'etcd1'])).toEqual([]);
   expect(log(null)).toEqual([]);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { KeyIntent } from '../../../source/keys/types.ts';
-import { confirmDrill, formatDrillTargets, withHealStage } from '../../../source/ui/drills/state-drills.ts';
-import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
+import { confirmDrill, formatDrillTargets, setHealDialogStage } from '../../../source/ui/drills/state-drills.ts';
+import { emptyLayout, initialUiState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { reduceUiState } from '../../../source/ui/state.ts';
 import { activeKeyScopes, isIntentEnabled } from '../../../source/ui/state-keys.ts';
 import { cascade, notReady, plan, redisKill } from '../../screens/fake-drills.ts';
@@ -9,7 +9,7 @@ import { cascade, notReady, plan, redisKill } from '../../screens/fake-drills.ts
 const shown: ScreenLayout = { ...emptyLayout, plans: [plan(), notReady, redisKill], lines: 30, page: 10 };
 const running: ScreenLayout = { ...shown, drill: 'running' };
 const finished: ScreenLayout = { ...shown, drill: 'done' };
-const start: UiState = { ...initialState, drills: true };
+const start: UiState = { ...initialUiState, drills: true };
 const press = (state: UiState, on: ScreenLayout, ...intents: readonly KeyIntent['ui'][]): UiState =>
   intents.reduce((before, ui) => reduceUiState(before, { ui } as KeyIntent, on), state);
 const kinds = (state: UiState) => state.layers.map(({ kind }) => kind);
@@ -37,7 +37,7 @@ describe('!', () => {
 
 test('drill keys are enabled only when drills are available', () => {
   for (const ui of ['break', 'heal'] as const) {
-    expect([ui, isIntentEnabled(initialState, { ui })]).toEqual([ui, false]);
+    expect([ui, isIntentEnabled(initialUiState, { ui })]).toEqual([ui, false]);
     expect([ui, isIntentEnabled(start, { ui })]).toEqual([ui, true]);
   }
   expect(isIntentEnabled(start, { ui: 'choose' })).toBe(false);
@@ -119,8 +119,8 @@ test('q on the overview asks for confirmation during a drill; q again quits and 
 });
 
 test('a heal result is ignored if its dialog was already closed', () => {
-  expect(withHealStage(start, 'done', ['x'])).toEqual(start);
-  expect(withHealStage(press(start, shown, 'heal'), 'done', ['x']).layers).toEqual([
+  expect(setHealDialogStage(start, 'done', ['x'])).toEqual(start);
+  expect(setHealDialogStage(press(start, shown, 'heal'), 'done', ['x']).layers).toEqual([
     { kind: 'heal', stage: 'done', message: ['x'] },
   ]);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { KeyIntent } from '../../../source/keys/types.ts';
 import type { LogFinder, LogPipeline } from '../../../source/logs/types.ts';
-import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
+import { emptyLayout, initialUiState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { createFilteredLogView } from '../../../source/ui/logs/filtered-log-view.ts';
 import { createLogEffects } from '../../../source/ui/logs/log-effects.ts';
 import { findLogLayer } from '../../../source/ui/logs/state-logs.ts';
@@ -14,7 +14,7 @@ const lines = (texts: readonly string[], newest = 0): FakeLine[] =>
 
 /** Wires the effects and the reducer together as the app does, and opens an unfiltered log of all services. */
 function setUp(logs: LogPipeline) {
-  let state: UiState = { ...initialState, logs: true };
+  let state: UiState = { ...initialUiState, logs: true };
   const written: string[] = [];
   const setState = (next: UiState): void => {
     state = effects.follow(state, next);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { KeyIntent } from '../../../source/keys/types.ts';
 import type { LogLineId } from '../../../source/logs/types.ts';
-import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
+import { emptyLayout, initialUiState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import type { LogLayer, LogLayout } from '../../../source/ui/logs/log-types.ts';
 import { findLogLayer, openLogLayer, withLogMessage } from '../../../source/ui/logs/state-logs.ts';
 import { insertText, reduceUiState } from '../../../source/ui/state.ts';
@@ -39,7 +39,7 @@ const shown: ScreenLayout = {
   lines: 6,
 };
 const hits: ScreenLayout = { ...shown, log: linesShown({ hits: [10, 50, 95] }) };
-const open = openLogLayer({ ...initialState, logs: true }, null, null);
+const open = openLogLayer({ ...initialUiState, logs: true }, null, null);
 const intentOf = (intent: KeyIntent | string): KeyIntent =>
   typeof intent === 'string' ? ({ ui: intent } as KeyIntent) : intent;
 const pressOn = (on: ScreenLayout, state: UiState, ...intents: readonly (KeyIntent | string)[]): UiState =>
@@ -224,7 +224,7 @@ describe('checkbox menus', () => {
   });
 
   test('a selected service that is not listed stays selected', () => {
-    const unlisted = openLogLayer({ ...initialState, logs: true }, ['gone'], null);
+    const unlisted = openLogLayer({ ...initialUiState, logs: true }, ['gone'], null);
     expect(log(press(unlisted, 'log-services', 'toggle')).services).toEqual(['etcd1', 'gone']);
   });
 
@@ -259,13 +259,13 @@ test('the next key press or typed text clears the message', () => {
 });
 
 test('log keys are disabled when logs are unavailable', () => {
-  const timeline: UiState = { ...initialState, pane: 'timeline' };
+  const timeline: UiState = { ...initialUiState, pane: 'timeline' };
   for (const ui of ['logs', 'log-jump', 'log-copy', 'log-follow'] as const) {
     expect([ui, isIntentEnabled(timeline, { ui })]).toEqual([ui, false]);
   }
   expect(isIntentEnabled({ ...timeline, logs: true }, { ui: 'log-jump' })).toBe(true);
-  expect(isIntentEnabled({ ...initialState, logs: true }, { ui: 'log-jump' })).toBe(false);
-  expect(isIntentEnabled({ ...initialState, logs: true }, { ui: 'logs' })).toBe(true);
+  expect(isIntentEnabled({ ...initialUiState, logs: true }, { ui: 'log-jump' })).toBe(false);
+  expect(isIntentEnabled({ ...initialUiState, logs: true }, { ui: 'logs' })).toBe(true);
 });
 
 test('the time prompt accepts text and disables the movement keys', () => {

@@ -3,7 +3,7 @@ import type { EtcdPeer } from '../../../base/probe-results.ts';
 import { optionValue } from '../../find/command.ts';
 import { configWithoutFiles } from '../../find/config.ts';
 import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
-import { memberTarget, respondingMembers } from '../../kit/actions/targets.ts';
+import { createMemberTarget, respondingMemberNames } from '../../kit/actions/targets.ts';
 import { storesDataInContainer } from '../../kit/container-data.ts';
 import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
@@ -185,7 +185,7 @@ export const etcdRejoinAction: Action = {
   },
   async preview(context) {
     const { stackState, dependencies } = context;
-    const at = respondingMembers('etcd', stackState).find((name) => name !== context.targets[0]?.member);
+    const at = respondingMemberNames('etcd', stackState).find((name) => name !== context.targets[0]?.member);
     if (at === undefined) return refusedPreview('no other etcd member is responding');
     const [config] = await Promise.all([loadJoinConfig(context), dependencies.compose()]);
     const { service, container, peerUrls } = config;
@@ -211,7 +211,7 @@ export const etcdRejoinAction: Action = {
     const before = dependencies.stackState() ?? stackState;
     const config = await loadJoinConfig(context);
     const { service } = config;
-    const at = respondingMembers('etcd', before).find((name) => name !== context.targets[0]?.member) ?? '';
+    const at = respondingMemberNames('etcd', before).find((name) => name !== context.targets[0]?.member) ?? '';
     signal.throwIfAborted(); // last chance to abort: from here on, recovery dependencies finishing
     await withContainerStopped(config, context, async () => {
       await wipeData(config, context);
@@ -219,7 +219,7 @@ export const etcdRejoinAction: Action = {
       log(`${service} has joined and is starting with its normal configuration`);
     });
     const since = Date.now();
-    await waitUntilHealthy(context, memberTarget('etcd', context.targets[0]?.member ?? service, before), since);
+    await waitUntilHealthy(context, createMemberTarget('etcd', context.targets[0]?.member ?? service, before), since);
     await waitUntilSystemStable(context, 'etcd', { before, since });
     return `${service} is a member again`;
   },

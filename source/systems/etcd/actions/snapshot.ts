@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import type { Writable } from 'node:stream';
 import { type ErrorCode, StackError } from '../../../base/errors.ts';
 import { formatBytes } from '../../../base/format.ts';
-import { respondingMembers } from '../../kit/actions/targets.ts';
+import { respondingMemberNames } from '../../kit/actions/targets.ts';
 import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
@@ -17,7 +17,7 @@ const digestBytes = 32;
 
 /** Picks a responding follower, or else any responding member; null if none responds. */
 function pickSnapshotSource(state: StackState): string | null {
-  const names = respondingMembers('etcd', state);
+  const names = respondingMemberNames('etcd', state);
   return names.find((name) => name !== state.report.etcd?.leader) ?? names[0] ?? null;
 }
 
@@ -68,7 +68,7 @@ export const etcdSnapshotAction: Action = {
   acceptsMultiple: false,
   prompt: { label: 'File', hint: 'etcd.db', initial: '' },
   unavailable: (_target, state) =>
-    respondingMembers('etcd', state).length > 0 ? null : 'no etcd member is responding',
+    respondingMemberNames('etcd', state).length > 0 ? null : 'no etcd member is responding',
   async preview({ input, stackState }) {
     if (input.trim() === '') return refusedPreview('enter a file name');
     const path = resolveUserPath(input.trim());

@@ -1,7 +1,12 @@
 import { StackError } from '../../../base/errors.ts';
 import { formatBytes, formatList } from '../../../base/format.ts';
 import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
-import { findMemberAccess, memberTarget, respondingMembers, sortForShutdown } from '../../kit/actions/targets.ts';
+import {
+  createMemberTarget,
+  findMemberAccess,
+  respondingMemberNames,
+  sortForShutdown,
+} from '../../kit/actions/targets.ts';
 import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, ActionRunContext, StackState } from '../../kit/types.ts';
@@ -32,7 +37,7 @@ export async function callEtcd(
 
 const membersLeaderLast = (state: StackState): readonly string[] =>
   sortForShutdown(
-    respondingMembers('etcd', state).map((name) => memberTarget('etcd', name, state)),
+    respondingMemberNames('etcd', state).map((name) => createMemberTarget('etcd', name, state)),
     state,
     () => etcdLeadership,
   ).map(({ name }) => name);
@@ -52,7 +57,7 @@ async function defragmentAll(context: ActionRunContext): Promise<number> {
     await callEtcd(dependencies, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
     const since = Date.now();
     // A NOSPACE alarm stays active until it is disarmed, which happens after all members are defragmented.
-    const after = await waitUntilHealthy(context, memberTarget('etcd', name, before), since, before);
+    const after = await waitUntilHealthy(context, createMemberTarget('etcd', name, before), since, before);
     await waitUntilSystemStable(context, 'etcd', { before, since });
     const [from, to] = [sizeOf(name, before), sizeOf(name, after)];
     freed += Math.max(0, (from ?? 0) - (to ?? 0));

@@ -2,8 +2,8 @@ import { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer } from '../../../base/probe-results.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../../engine/types.ts';
 import { extractCommands, optionValue } from '../../find/command.ts';
-import { formatMemberLabel } from '../../kit/connection.ts';
-import { createProbeError, noEndpointError, socketFailure } from '../../kit/failures.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
+import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
@@ -50,14 +50,14 @@ async function readStatus(access: MemberAccess): Promise<Pick<EtcdFacts, 'cluste
       memberList: status.isLearner === true ? null : parseEtcdMemberList(await list()),
     };
   } catch (error) {
-    throw socketFailure(gateway.subject, error);
+    throw toSocketError(gateway.subject, error);
   } finally {
     gateway.close();
   }
 }
 
 async function readMetrics({ endpoint, member, tls }: MemberAccess): Promise<string> {
-  const subject = formatMemberLabel(member.name, endpoint);
+  const subject = formatMemberWithAddress(member.name, endpoint);
   if (endpoint === null) throw noEndpointError(subject);
   const client = openJsonClient(endpoint, tls, subject);
   const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
@@ -66,7 +66,7 @@ async function readMetrics({ endpoint, member, tls }: MemberAccess): Promise<str
     if (status !== 200) throw createProbeError('rejected', subject, undefined, `HTTP ${status} for /metrics`);
     return text;
   } catch (error) {
-    throw signal.aborted ? createProbeError('timeout', subject, error) : socketFailure(subject, error);
+    throw signal.aborted ? createProbeError('timeout', subject, error) : toSocketError(subject, error);
   } finally {
     client.close();
   }

@@ -6,10 +6,10 @@ import {
   expectNewLeader,
   expectNoDowntime,
   faultObservationMs,
-  holdFaultFor,
+  holdForDuration,
   holdUntilRecovered,
-  nameToList,
   nothingToUndo,
+  optionalNameToList,
 } from '../../kit/drills/drill-support.ts';
 import { defaultElectionTimeoutMs, predictEtcdDowntime } from './predict.ts';
 
@@ -19,7 +19,7 @@ const noLeader = 'etcd has no leader: wait until one is elected';
 
 export const etcdDrills: DrillSupport = {
   roles: {
-    leader: { membersIn: ({ etcd }) => nameToList(etcd?.leader), missingMessage: noLeader },
+    leader: { membersIn: ({ etcd }) => optionalNameToList(etcd?.leader), missingMessage: noLeader },
     follower: {
       membersIn: ({ etcd }) =>
         (etcd?.members ?? [])
@@ -56,7 +56,7 @@ export const etcdDrills: DrillSupport = {
       does: 'Kills an etcd follower; etcd keeps its quorum and writes continue.',
       breaks: [{ fault: { kind: 'kill' }, target: 'etcd.follower' }],
       expects: { etcd: expectNoDowntime, patroni: expectNoDowntime },
-      ...holdFaultFor(faultObservationMs),
+      ...holdForDuration(faultObservationMs),
     },
     {
       id: 'etcd-move-leader',

@@ -4,11 +4,11 @@ import {
   finalReadTimeoutMs,
   type LedgerConnection,
   type LedgerStore,
-  ledgerAccessOf,
   ledgerRequestTimeoutMs,
+  requireLedgerMemberAccess,
   type WriteOutcome,
 } from '../../kit/drills/ledger-store.ts';
-import { messageOf, socketFailure } from '../../kit/failures.ts';
+import { errorMessageOf, toSocketError } from '../../kit/failures.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../probes/gateway.ts';
 
@@ -25,7 +25,7 @@ export function openEtcdLedgerStore(access: readonly MemberAccess[], run: string
     try {
       return await gateway.call(path, body, timeoutMs);
     } catch (error) {
-      throw socketFailure(gateway.subject, error);
+      throw toSocketError(gateway.subject, error);
     } finally {
       gateway.close();
     }
@@ -46,14 +46,14 @@ export function openEtcdLedgerStore(access: readonly MemberAccess[], run: string
     system: 'etcd',
     isMultiWriter: true,
     maxHungWrites: Number.POSITIVE_INFINITY,
-    connect: (member) => openLedgerConnection(ledgerAccessOf(access, member), prefix),
+    connect: (member) => openLedgerConnection(requireLedgerMemberAccess(access, member), prefix),
     /** There is nothing to create, but this fails early if the gateway is missing or rejects our credentials. */
     async prepare() {
       await sendToAnyMember('/v3/kv/range', { ...range, count_only: true });
     },
     /** The read is linearizable (etcd's default for ranges), and all pages come from the same revision. */
     async read(member) {
-      const connection = ledgerAccessOf(access, member);
+      const connection = requireLedgerMemberAccess(access, member);
       const request = { ...range, keys_only: true, limit: pageSize };
       const ids = new Set<string>();
       let page = parsePage(await send(connection, '/v3/kv/range', request, finalReadTimeoutMs));
@@ -110,8 +110,8 @@ function openLedgerConnection(connection: MemberAccess, prefix: string): LedgerC
  * member also returns when it applies the write (etcd server/etcdserver/apply.go, quotaApplierV3).
  */
 function classifyWriteError(error: unknown, subject: string): WriteOutcome {
-  const { kind, message } = socketFailure(subject, error);
-  const why = kind === 'internal' ? messageOf(error) : message;
+  const { kind, message } = toSocketError(subject, error);
+  const why = kind === 'internal' ? errorMessageOf(error) : message;
   const isDefiniteFailure =
     kind === 'refused' || kind === 'unauthorized' || /etcdserver: too many requests/.test(message);
   return isDefiniteFailure ? { outcome: 'failed', why, readOnly: false } : { outcome: 'indeterminate', why };

@@ -1,5 +1,5 @@
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
-import { predictNetworkFaults } from '../../kit/drills/prediction-network.ts';
+import { predictDegradedNetworkDowntime } from '../../kit/drills/prediction-network.ts';
 import {
   formatSecondsRange,
   healingPredictionStep,
@@ -67,7 +67,7 @@ export function predictEtcdDowntime(scenario: PredictionInput): DowntimePredicti
     return predictNoDowntime('leadership is transferred within one or two heartbeats, without an election timeout');
   }
   const own = faultedMembers.filter(({ system }) => system === 'etcd');
-  const network = predictNetworkFaults(own, 'answers');
+  const network = predictDegradedNetworkDowntime(own, 'answers');
   if (network !== null) return network;
   if (own.length === 0) return predictNoDowntime('the drill does not affect etcd');
   return predictNoDowntime('etcd keeps its leader and its quorum, so writes continue');

@@ -2,7 +2,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Channel, credentials } from '@grpc/grpc-js';
 import { isTunnel } from '../../../base/topology.ts';
-import type { Endpoint, Tls } from '../../../engine/types.ts';
+import type { Endpoint, TlsSetting } from '../../../engine/types.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
 export type ManagedGrpcChannel = {
@@ -17,7 +17,7 @@ export type ManagedGrpcChannel = {
  * Opens a gRPC channel and tracks its sockets so that we can destroy them. grpc-js leaves a hung handshake open forever
  * and would hand the hung connection from its pool to the next client.
  */
-export function openGrpcChannel(endpoint: Endpoint, tls: Tls): ManagedGrpcChannel {
+export function openGrpcChannel(endpoint: Endpoint, tls: TlsSetting): ManagedGrpcChannel {
   const sockets = new Set<Socket>();
   let closed = false;
   let dead = false;
@@ -66,7 +66,12 @@ export function openGrpcChannel(endpoint: Endpoint, tls: Tls): ManagedGrpcChanne
   };
 }
 
-function handshake(plain: Socket, endpoint: Endpoint, tls: Tls, track: (socket: Socket) => void): Promise<TLSSocket> {
+function handshake(
+  plain: Socket,
+  endpoint: Endpoint,
+  tls: TlsSetting,
+  track: (socket: Socket) => void,
+): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     const options = { socket: plain, ALPNProtocols: ['h2'], ...tlsOptions(tls, endpoint) };
     const socket = connectTls(options, () => resolve(socket));

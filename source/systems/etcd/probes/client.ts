@@ -3,15 +3,20 @@ import { Etcd3, GRPCDeadlineExceededError, GRPCGenericError } from 'etcd3';
 import type { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../../../base/probe-results.ts';
 import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type Probe, type ProbeConnection } from '../../kit/connection.ts';
+import {
+  createPersistentProbe,
+  formatMemberWithAddress,
+  type Probe,
+  type ProbeConnection,
+} from '../../kit/connection.ts';
 import {
   createProbeError,
-  messageOf,
+  errorMessageOf,
   missingPasswordError,
-  socketFailure,
   systemErrorCodeOf,
+  toSocketError,
 } from '../../kit/failures.ts';
-import { nullOnFailure } from '../../kit/timeout.ts';
+import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
 import { checkTcpConnect, type ManagedGrpcChannel, openGrpcChannel } from './channel.ts';
 import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
 
@@ -20,7 +25,7 @@ const tokenRefreshMs = 240_000;
 
 /** Opens a gRPC probe, for etcd members that require TLS or credentials or have no JSON gateway. */
 export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdProbeResult> {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
   let memberListFetchedAt = Number.NEGATIVE_INFINITY;
 
@@ -35,14 +40,17 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
       const deadline = Date.now() + 4 * timeoutMs;
       const fail = (error: unknown): never => {
         const cause = connection.handshakeError();
-        throw systemErrorCodeOf(cause) === '' ? error : socketFailure(subject, cause);
+        throw systemErrorCodeOf(cause) === '' ? error : toSocketError(subject, cause);
       };
       const client = await connection.ready(deadline).catch(fail);
       const status = await client.maintenance.status({ deadline }).catch(fail);
       if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
         // Request this after the status, because etcd3 closes the connection if it fails, as it does on a learner.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
-        const answer = await nullOnFailure(list, Math.max(10, 0.8 * timeoutMs - (performance.now() - startedAt)));
+        const answer = await nullOnFailureOrTimeout(
+          list,
+          Math.max(10, 0.8 * timeoutMs - (performance.now() - startedAt)),
+        );
         if (answer === null) connection.invalidate();
         roster = answer === null ? roster : parseEtcdMemberList(answer);
         memberListFetchedAt = performance.now();
@@ -104,7 +112,7 @@ async function authenticate(client: Etcd3, name: string, password: string, deadl
   try {
     return (await client.auth.authenticate({ name, password }, { deadline })).token;
   } catch (error) {
-    if (/authentication is not enabled/.test(messageOf(error))) return null;
+    if (/authentication is not enabled/.test(errorMessageOf(error))) return null;
     throw error;
   }
 }
@@ -136,7 +144,7 @@ const sendToken =
 
 /** Classifies a gRPC error by its message and class, which are all that etcd3 preserves. */
 function classifyGrpcError(error: unknown, subject: string): StackError | null {
-  const text = messageOf(error);
+  const text = errorMessageOf(error);
   if (error instanceof GRPCDeadlineExceededError) return createProbeError('timeout', subject, error);
   if (/user name is empty/.test(text)) return missingPasswordError(subject, error);
   if (/auth|permission denied/i.test(text)) return createProbeError('unauthorized', subject, error);

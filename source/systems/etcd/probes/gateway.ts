@@ -1,8 +1,8 @@
-import { countdown } from '../../../base/countdown.ts';
+import { startCountdown } from '../../../base/countdown.ts';
 import { StackError } from '../../../base/errors.ts';
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { formatMemberLabel } from '../../kit/connection.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, noEndpointError } from '../../kit/failures.ts';
 import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { type HttpJsonResponse, openJsonClient } from '../../kit/http.ts';
@@ -33,7 +33,7 @@ export type EtcdWatchRequest = EtcdRange & { readonly start_revision?: string; r
  */
 export function openEtcdGateway(access: MemberAccess): EtcdGateway {
   const { credentials, endpoint, tls } = access;
-  const subject = formatMemberLabel(access.member.name, endpoint);
+  const subject = formatMemberWithAddress(access.member.name, endpoint);
   if (endpoint === null) throw noEndpointError(subject);
   let token: Promise<string | null> | null = null;
   let currentToken: string | null = null;
@@ -43,7 +43,7 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
   async function post(path: string, body: unknown, timeoutMs: number): Promise<HttpJsonResponse> {
     const expired = new AbortController();
     const waitMs = Math.round(timeoutMs * timeoutMultiplier());
-    const stop = countdown(waitMs, () => expired.abort());
+    const stop = startCountdown(waitMs, () => expired.abort());
     try {
       return await client.post(path, body, AbortSignal.any([expired.signal, closing.signal]));
     } catch (error) {

@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { openJsonClient } from '../../kit/http.ts';
-import { nullOnFailure } from '../../kit/timeout.ts';
+import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
 import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus, toGatewayError } from './responses.ts';
 
 /**
@@ -47,7 +47,7 @@ export function openEtcdProbe(access: MemberAccess, timeoutMs: number): Probe<Et
 }
 
 function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdProbeResult> {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
   let memberListFetchedAt = Number.NEGATIVE_INFINITY;
 
@@ -64,7 +64,7 @@ function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdPr
       if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
         const remainingMs = Math.max(10, Math.floor(0.8 * timeoutMs - (performance.now() - startedAt)));
         const list = client.post('/v3/cluster/member/list', { linearizable: false }, AbortSignal.timeout(remainingMs));
-        const answer = await nullOnFailure(list, remainingMs);
+        const answer = await nullOnFailureOrTimeout(list, remainingMs);
         roster = answer?.status === 200 ? parseEtcdMemberList(answer.body) : answer === null ? roster : null;
         memberListFetchedAt = performance.now();
       }

@@ -42,7 +42,7 @@ export async function watchRangeWithRetry(options: RangeWatchOptions): Promise<v
     const onMessage = (result: UnknownRecord): void => {
       const at = performance.now();
       if (result.created === true) {
-        if (range.lostAt !== null) range.unwatched = { until: revisionOf(result), since: range.lostAt };
+        if (range.lostAt !== null) range.unwatched = { until: etcdResponseRevision(result), since: range.lostAt };
         range.openWatchCount += 1;
         range.lostAt = null;
         wasOpen = true;
@@ -71,7 +71,7 @@ export async function watchRangeWithRetry(options: RangeWatchOptions): Promise<v
       }
       // A progress notification means that everything up to its revision was delivered. A `created` message does not.
       if (events.length === 0 && result.created !== true) {
-        range.deliveredRevision = maxRevision(range.deliveredRevision, revisionOf(result));
+        range.deliveredRevision = maxRevision(range.deliveredRevision, etcdResponseRevision(result));
       }
     };
     const request = { key: range.key, ...(range.range_end === undefined ? {} : { range_end: range.range_end }) };
@@ -92,6 +92,6 @@ export async function watchRangeWithRetry(options: RangeWatchOptions): Promise<v
 }
 
 /** Returns the store's revision at the time of the response. */
-export const revisionOf = (result: UnknownRecord): bigint =>
+export const etcdResponseRevision = (result: UnknownRecord): bigint =>
   BigInt(stringOrEmpty(recordOrEmpty(result.header).revision) || '0');
 const maxRevision = (a: bigint, b: bigint): bigint => (a > b ? a : b);

@@ -1,6 +1,6 @@
-import { requireSuccess } from '../../../engine/compose/compose.ts';
+import { requireZeroExitCode } from '../../../engine/compose/compose.ts';
 import { affectsOtherContainers } from '../../../engine/compose/compose-drift.ts';
-import { profilesOf } from '../../../engine/compose/compose-file.ts';
+import { listComposeProfiles } from '../../../engine/compose/compose-file.ts';
 import { fallbackOnStackError } from '../../find/config.ts';
 import type { ActionDependencies } from '../types.ts';
 
@@ -16,8 +16,8 @@ export async function runComposeCommand(
   { what, ...options }: CommandOptions,
 ): Promise<void> {
   const compose = await dependencies.compose();
-  const run = compose.withProfiles(profilesOf(compose.project.file));
-  requireSuccess(await run(args, { timeoutMs: composeTimeoutMs, ...options }), what);
+  const run = compose.withProfiles(listComposeProfiles(compose.project.file));
+  requireZeroExitCode(await run(args, { timeoutMs: composeTimeoutMs, ...options }), what);
 }
 
 /** Whether this Compose command for one container would also start or recreate others; true if that cannot be checked. */
@@ -27,7 +27,7 @@ export async function wouldAffectOtherContainers(
   container: string,
 ): Promise<boolean> {
   const compose = await dependencies.compose();
-  const run = compose.withProfiles(profilesOf(compose.project.file));
+  const run = compose.withProfiles(listComposeProfiles(compose.project.file));
   return affectsOtherContainers(run, args, container).catch(fallbackOnStackError(true));
 }
 
@@ -37,5 +37,5 @@ export async function runEngineCli(
   args: readonly string[],
   { what, ...options }: CommandOptions,
 ): Promise<void> {
-  requireSuccess(await dependencies.cli(args, { timeoutMs: cliTimeoutMs, ...options }), what);
+  requireZeroExitCode(await dependencies.cli(args, { timeoutMs: cliTimeoutMs, ...options }), what);
 }

@@ -1,7 +1,7 @@
 import type { SystemName } from '../../../base/topology.ts';
 import type { ActionRunContext, ActionTarget, StackState } from '../types.ts';
 import type { SystemOperations } from './operations.ts';
-import { containerRow, memberOfTarget } from './targets.ts';
+import { containerRowOfTarget, memberOfTarget } from './targets.ts';
 
 /** Time allowed for a started member to become healthy. */
 export const healthyTimeoutMs = 120_000;
@@ -16,7 +16,7 @@ const maskedReasonsOf = ({ report }: StackState): ReadonlySet<string> =>
 
 /** Whether the container is healthy and its member has responded after `since` (epoch ms) with only `known` problems. */
 function isHealthy(target: ActionTarget, state: StackState, since: number, known: ReadonlySet<string>): boolean {
-  const row = containerRow(target, state);
+  const row = containerRowOfTarget(target, state);
   if (row?.state !== 'running' || row.health === 'starting' || row.health === 'unhealthy') return false;
   const member = memberOfTarget(target, state);
   if (member === null) return state.snapshot.at >= since;
@@ -44,7 +44,7 @@ export async function waitUntilHealthy(
 }
 
 /** Returns the reasons that concern a system as a whole rather than one member. */
-export const clusterReasons = (system: SystemName, { report }: StackState): readonly string[] =>
+export const clusterWideReasonTexts = (system: SystemName, { report }: StackState): readonly string[] =>
   report.verdict.reasons
     .filter((reason) => reason.system === system && reason.member === undefined)
     .map(({ text }) => text);
@@ -56,10 +56,10 @@ export async function waitUntilSystemStable(
   options: { readonly before: StackState; readonly since: number; readonly isStable?: SystemOperations['isStable'] },
 ): Promise<StackState> {
   const { before, since, isStable = () => true } = options;
-  const known = new Set(clusterReasons(system, before).map(maskNumbers));
+  const known = new Set(clusterWideReasonTexts(system, before).map(maskNumbers));
   const isSettled = (state: StackState): boolean =>
     state.snapshot.at >= since &&
-    clusterReasons(system, state).every((text) => known.has(maskNumbers(text))) &&
+    clusterWideReasonTexts(system, state).every((text) => known.has(maskNumbers(text))) &&
     isStable(before, state, since);
   return dependencies.waitUntil(isSettled, { timeoutMs: settleTimeoutMs, what: `${system} is stable`, signal });
 }

@@ -3,7 +3,7 @@ import type { Report } from '../../../stack/report.ts';
 import type { ConnectionStringsBuilder } from '../connection-strings.ts';
 import type { Action, ActionChoice, ActionDependencies, ActionRunContext, StackState } from '../types.ts';
 import type { SystemConsole } from './console.ts';
-import type { RestartRequirements } from './restart-requirements.ts';
+import type { ColdStartRequirements } from './restart-requirements.ts';
 import type { ScaleDownRules } from './scale-down.ts';
 
 /** Describes how a system is operated and how that affects its clients. A system omits the parts it does not support. */
@@ -27,7 +27,7 @@ export type SystemOperations = {
   };
   readonly leadership?: LeadershipOperations;
   /** Rules for restarting from existing data with only some of the members. */
-  readonly restartRequirements?: RestartRequirements;
+  readonly restartRequirements?: ColdStartRequirements;
   /** Rules for adding and removing members permanently. */
   readonly scaleDown?: ScaleDownRules;
   /** An extra check, beyond the report, that the system has stabilised. Uses the state observed after `since` (epoch ms). */

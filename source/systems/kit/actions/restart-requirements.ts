@@ -25,16 +25,16 @@ export type RequiredMembers = {
 export const noRequiredMembers: RequiredMembers = { services: [], why: null };
 
 /** Determines which members a system needs in order to restart from its old data. Used only if absent members have data. */
-export type RestartRequirements = {
+export type ColdStartRequirements = {
   /** Decides from the stored data, before anything starts; null if the data is inconclusive. */
-  readonly fromStoredData?: (context: RestartContext) => Promise<RequiredMembers | null>;
+  readonly fromStoredData?: (context: ColdStartContext) => Promise<RequiredMembers | null>;
   /** Decides by querying the profile's members once they run; null if none responds. */
   readonly fromRunningMembers: (
-    context: RestartContext & { access: readonly MemberAccess[] },
+    context: ColdStartContext & { access: readonly MemberAccess[] },
   ) => Promise<RequiredMembers | null>;
 };
 
-export type RestartContext = {
+export type ColdStartContext = {
   readonly declaredMembers: readonly DeclaredMember[];
   readonly services: readonly ComposeService[];
   readonly running: ReadonlySet<string | null>;

@@ -5,7 +5,7 @@ import type { UnknownRecord } from '../fields.ts';
 import type { ActionDependencies, ActionUndo, StackState } from '../types.ts';
 
 /** One step of a profile change. Steps run in order, and each must meet its condition before the next begins. */
-export type ProfileStep = {
+export type ProfileChangeStep = {
   /**
    * `start`: Compose starts the new profile's services, or absent ones that are needed to elect a leader. `remove`:
    * stops and removes the container, keeping its volumes. `await`: waits for an ok verdict. Systems define other kinds.
@@ -60,7 +60,7 @@ export type PlannedSwitchover = {
   readonly ready: boolean;
   /** A message describing the effect on clients. */
   readonly effect: string;
-  readonly steps: (settings: UnknownRecord) => readonly ProfileStep[];
+  readonly steps: (settings: UnknownRecord) => readonly ProfileChangeStep[];
   /** Reads the current state of the settings that the switchover will change. @throws StackError */
   readonly begin: (access: readonly MemberAccess[]) => Promise<PreparedSwitchover>;
   /** Whether the former leader can be stopped without leaving work unfinished. If omitted, it can be stopped at once. */
@@ -90,7 +90,11 @@ export type SwitchoverDependencies = {
 export type ForgetRemovedMembers = {
   readonly kind: string;
   /** `names` are the remaining running services. Returns null if there is nothing to forget. */
-  step(names: readonly string[], removed: ReadonlySet<string | null>, state: StackState | null): ProfileStep | null;
+  step(
+    names: readonly string[],
+    removed: ReadonlySet<string | null>,
+    state: StackState | null,
+  ): ProfileChangeStep | null;
   /** Returns a message if forgetting the removed members would resolve all of these verdict reasons, otherwise null. */
   readonly resolves: (reasons: readonly Reason[]) => string | null;
   run(dependencies: ActionDependencies, options: Pick<SwitchoverDependencies, 'log' | 'signal'>): Promise<unknown>;

@@ -17,10 +17,10 @@ export function memberOfTarget({ container }: ContainerTarget, { snapshot }: Sta
   return found ? { system, name: found.name } : null;
 }
 
-export const containerRow = ({ container }: ContainerTarget, { report }: StackState): ContainerRow | null =>
+export const containerRowOfTarget = ({ container }: ContainerTarget, { report }: StackState): ContainerRow | null =>
   report.containers.find(({ name }) => name === container) ?? null;
 
-export function memberTarget(system: SystemName, name: string, { snapshot }: StackState): ActionTarget {
+export function createMemberTarget(system: SystemName, name: string, { snapshot }: StackState): ActionTarget {
   const container = snapshot[system]?.find((member) => member.name === name)?.container ?? null;
   return { name, system, member: name, container };
 }
@@ -52,7 +52,7 @@ export async function findMemberAccess(
   return memberAccess;
 }
 
-export const respondingMembers = (system: SystemName, { report }: StackState): readonly string[] =>
+export const respondingMemberNames = (system: SystemName, { report }: StackState): readonly string[] =>
   (report[system]?.members ?? []).filter(({ reading }) => reading === 'ok').map(({ name }) => name);
 
 export const formatTargetNames = (targets: readonly ActionTarget[]): string =>

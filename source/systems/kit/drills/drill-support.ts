@@ -40,8 +40,8 @@ export const expectNoDowntime: ExpectationOverrides = { change: 'same-leader', o
 
 export const holdUntilRecovered = { hold: 'recovered', beyondTolerance: false } as const;
 export const nothingToUndo = { hold: 'none', beyondTolerance: false } as const;
-export const holdFaultFor = (ms: number) => ({ hold: { ms }, beyondTolerance: false }) as const;
+export const holdForDuration = (ms: number) => ({ hold: { ms }, beyondTolerance: false }) as const;
 /** How long a fault that does not stop writes is observed, in ms. */
 export const faultObservationMs = 10_000;
 
-export const nameToList = (name: string | null | undefined): readonly string[] => (name == null ? [] : [name]);
+export const optionalNameToList = (name: string | null | undefined): readonly string[] => (name == null ? [] : [name]);

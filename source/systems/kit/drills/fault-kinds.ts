@@ -14,7 +14,7 @@ export const causesPeerTimeouts = ({ kind }: Fault): boolean =>
   kind === 'pause' || kind === 'partition' || kind === 'isolate';
 
 /** Formats a fault for use in a sentence: `kill`, `partition from etcd and patroni`, `delay of 100 ms`. */
-export function faultName(fault: Fault): string {
+export function formatFault(fault: Fault): string {
   switch (fault.kind) {
     case 'partition':
       return fault.from === 'all' ? 'partition' : `partition from ${fault.from.join(' and ')}`;

@@ -46,7 +46,7 @@ export const ledgerRequestTimeoutMs = 5000;
 export const finalReadTimeoutMs = 15_000;
 
 /** Finds the connection details of a ledger member. @throws StackError if there is no member of that name */
-export function ledgerAccessOf(access: readonly MemberAccess[], member: string): MemberAccess {
+export function requireLedgerMemberAccess(access: readonly MemberAccess[], member: string): MemberAccess {
   const memberAccess = access.find((candidate) => candidate.member.name === member);
   if (memberAccess === undefined) throw new StackError('unreachable', `cannot write to ${member}: it is not reachable`);
   return memberAccess;

@@ -8,7 +8,10 @@ const fourRetransmitsMs = 3000;
 const maxTolerableDelayMs = 1000;
 
 /** Predicts the effect of delay, loss and rate faults; null if there are none. `traffic` names what a write waits for. */
-export function predictNetworkFaults(members: readonly FaultedMember[], traffic: string): DowntimePrediction | null {
+export function predictDegradedNetworkDowntime(
+  members: readonly FaultedMember[],
+  traffic: string,
+): DowntimePrediction | null {
   const faults = members.map(({ fault }) => fault).filter(isNetworkDegradation);
   if (faults.length === 0) return null;
   if (faults.some(({ kind }) => kind === 'loss')) {

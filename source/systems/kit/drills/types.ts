@@ -1,6 +1,6 @@
-import type { App } from '../../../base/app.ts';
+import type { HealthCheckedApp } from '../../../base/app.ts';
 import type { SystemName } from '../../../base/topology.ts';
-import type { Engine, MemberAccess, NetworkSettings } from '../../../engine/types.ts';
+import type { Engine, MemberAccess, NetworkAttachment } from '../../../engine/types.ts';
 import type { ActionUndo, ContainerUndo, StackState } from '../types.ts';
 import type { DrillProgress, LimitsBySystem } from './report-types.ts';
 
@@ -127,7 +127,7 @@ export type UndoStep =
       readonly op: 'connect';
       readonly container: string;
       readonly name: string;
-      readonly networks: readonly NetworkSettings[];
+      readonly networks: readonly NetworkAttachment[];
     }
   /** Removes our firewall chains and qdiscs from the container's network namespace. */
   | { readonly op: 'clear-network'; readonly container: string; readonly name: string }
@@ -188,7 +188,7 @@ export type DrillContext = {
   /** The monitor is stopped when the drill that opened it ends. */
   readonly openMonitor: () => Promise<DrillMonitor>;
   /** The applications that the project defines, if any. */
-  readonly apps: () => Promise<readonly App[]>;
+  readonly apps: () => Promise<readonly HealthCheckedApp[]>;
   readonly project: string;
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;

@@ -4,7 +4,7 @@ import { StackError } from '../../../base/errors.ts';
 import { writeFileAtomically } from '../../kit/atomic-file.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 import { createDumpScanner, type DumpSummary } from './dump-summary.ts';
-import { execOnLeader, lastErrorLine, type PostgresLeader } from './postgres-leader.ts';
+import { execInPostgresContainer, lastErrorLine, type PostgresExecTarget } from './postgres-leader.ts';
 
 /** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */
 const idleTimeoutMs = 60_000;
@@ -31,7 +31,7 @@ exit $code`;
 
 type DumpLeaderOptions = {
   readonly dependencies: ActionDependencies;
-  readonly leader: PostgresLeader;
+  readonly leader: PostgresExecTarget;
   readonly path: string;
   readonly signal: AbortSignal;
   /** Called with the total number of bytes received so far. */
@@ -42,10 +42,10 @@ type DumpLeaderOptions = {
  * Runs pg_dumpall on the leader and writes the output to a file atomically, compressed if the name ends in `.gz`.
  * @throws StackError that gives the cause and states that no file was kept
  */
-export async function dumpLeader(options: DumpLeaderOptions): Promise<DumpSummary> {
+export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<DumpSummary> {
   const { dependencies, leader, path, signal, onBytes } = options;
   return writeFileAtomically(path, async (file) => {
-    const process = await execOnLeader(dependencies, leader, killOnDisconnectScript, pgDumpallArgv);
+    const process = await execInPostgresContainer(dependencies, leader, killOnDisconnectScript, pgDumpallArgv);
     const dump = createDumpScanner();
     const idleTimeout = new AbortController();
     const timer = setTimeout(() => idleTimeout.abort(), idleTimeoutMs);
@@ -94,7 +94,7 @@ async function fetchCurrentLeader(dependencies: ActionDependencies): Promise<str
 
 async function incompleteDumpError(
   dependencies: ActionDependencies,
-  leader: PostgresLeader,
+  leader: PostgresExecTarget,
   reason: string,
   cause?: unknown,
 ): Promise<StackError> {
@@ -103,7 +103,7 @@ async function incompleteDumpError(
   return new StackError('closed.dump-failed', `pg_dumpall on ${leader.member} ${reason}; ${noFile}`, { cause });
 }
 
-function leaderChangedError({ member }: PostgresLeader, to: string | null): StackError {
+function leaderChangedError({ member }: PostgresExecTarget, to: string | null): StackError {
   const change = to === null ? `${member} is no longer the leader` : `the leader changed from ${member} to ${to}`;
   return new StackError('precondition.leader-changed', `${change}; ${noFile}; run the backup again`);
 }

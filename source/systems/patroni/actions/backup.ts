@@ -5,7 +5,7 @@ import type { DumpOperations } from '../../kit/actions/operations.ts';
 import { checkOutputPath, resolveUserPath } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionChoice, StackState } from '../../kit/types.ts';
-import { dumpLeader, pgDumpallArgv } from './backup-dump.ts';
+import { dumpLeaderToFile, pgDumpallArgv } from './backup-dump.ts';
 import type { DumpSummary } from './dump-summary.ts';
 import { findPostgresLeader } from './postgres-leader.ts';
 
@@ -24,7 +24,7 @@ export const prepareLeaderDump: DumpOperations['selectSource'] = async (dependen
   return {
     member: leader.member,
     write: async (path, options) =>
-      describeDump(path, await dumpLeader({ dependencies, leader, path, ...options }), leader.member),
+      describeDump(path, await dumpLeaderToFile({ dependencies, leader, path, ...options }), leader.member),
   };
 };
 

@@ -56,5 +56,5 @@ const globalPatterns = {
 };
 
 /** Returns the names in a statement of the given kind, or an empty array for any other line. */
-export const namesInStatement = (kind: keyof typeof globalPatterns, text: string): readonly string[] =>
+export const parseGlobalStatementNames = (kind: keyof typeof globalPatterns, text: string): readonly string[] =>
   globalPatterns[kind].exec(text)?.slice(1).map(unquoteIdentifier) ?? [];

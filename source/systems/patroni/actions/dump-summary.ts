@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import { createDumpSplitter, invalidDumpError, maxDumpLineBytes } from './dump-lines.ts';
-import { namesInStatement, parseConnectCommand, parseDatabaseStatement } from './dump-statements.ts';
+import { parseConnectCommand, parseDatabaseStatement, parseGlobalStatementNames } from './dump-statements.ts';
 import { isTemporaryRestoreName } from './restore-names.ts';
 
 export type DumpDatabase = {
@@ -126,7 +126,7 @@ export function createDumpScanner() {
         // A backup taken during a restore also contains the temporary objects of that restore.
         databases: [...databases.values()].filter(({ name }) => !isTemporaryRestoreName(name)),
         roles: globals
-          .flatMap((text) => namesInStatement('createRole', text))
+          .flatMap((text) => parseGlobalStatementNames('createRole', text))
           .filter((name) => !isTemporaryRestoreName(name)),
         globals,
         version,

@@ -5,16 +5,16 @@ import type { UnknownRecord } from '../../kit/fields.ts';
 import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../../kit/types.ts';
-import { patroniSettings } from '../drills/settings.ts';
+import { effectivePatroniSettings } from '../drills/settings.ts';
 import { type PostgresParameter, readPostgresParameter, validateParameterValue } from './parameter.ts';
-import { fetchPatroniJson, formatPatroniRequest, patroniConnections, sendPatroniChange } from './rest.ts';
+import { fetchPatroniJson, formatPatroniRequest, patroniAccessList, sendPatroniChange } from './rest.ts';
 import {
+  buildSettingDiff,
   currentSettingValue,
-  parameterNameOf,
-  parseSetting,
+  parseSettingChange,
+  postgresParameterNameOf,
   redactSettingValue,
   type SettingChange,
-  settingDiffOf,
   timingWarnings,
   toConfigPatch,
 } from './setting.ts';
@@ -44,18 +44,18 @@ export const editPatroniSettingAction: Action = {
 
 async function preview({ input, stackState, dependencies }: ActionContext): Promise<ActionPreview> {
   const leader = stackState.report.patroni?.leader ?? null;
-  const [access] = patroniConnections(await dependencies.access(), leader);
+  const [access] = patroniAccessList(await dependencies.access(), leader);
   let setting: SettingChange;
   try {
-    setting = parseSetting(input);
+    setting = parseSettingChange(input);
   } catch (error) {
     if (error instanceof StackError && error.kind === 'usage') return refusedPreview(error.message);
     throw error;
   }
   const config = await fetchPatroniJson(access, '/config');
-  const diff = settingDiffOf(config, setting);
+  const diff = buildSettingDiff(config, setting);
   if (diff.length === 0) return refusedPreview(`${setting.path.at(-1)} already has that value`);
-  const name = parameterNameOf(setting);
+  const name = postgresParameterNameOf(setting);
   const parameter = name === null ? null : await tryReadParameter(access, name);
   if (name !== null && parameter === null) return refusedPreview(`unknown PostgreSQL setting "${name}"`);
   if (parameter !== null && parameter !== 'unknown' && setting.value !== null) {
@@ -107,18 +107,18 @@ function describeEffects(
 
 async function run(context: ActionRunContext): Promise<string> {
   const { input, dependencies, stackState, log } = context;
-  const setting = parseSetting(input);
-  const connections = patroniConnections(await dependencies.access(), stackState.report.patroni?.leader ?? null);
+  const setting = parseSettingChange(input);
+  const connections = patroniAccessList(await dependencies.access(), stackState.report.patroni?.leader ?? null);
   const answering = new Set(
     (stackState.report.patroni?.members ?? []).filter(({ reading }) => reading === 'ok').map(({ name }) => name),
   );
   const responsive = connections.filter(({ member }) => answering.has(member.name));
-  const name = parameterNameOf(setting);
+  const name = postgresParameterNameOf(setting);
   const before = await Promise.all(responsive.map((access) => readBaseline(access, name)));
   const body = toConfigPatch(setting);
   await sendPatroniChange(connections[0], { method: 'PATCH', path: '/config', body }, requestTimeoutMs);
   log(`${connections[0].member.name} accepted the change`);
-  const settleSeconds = 2 * (patroniSettings(stackState).loopWaitMs / 1_000) + 2;
+  const settleSeconds = 2 * (effectivePatroniSettings(stackState).loopWaitMs / 1_000) + 2;
   const states = await Promise.all(
     responsive.map(async (access, index) => {
       const state = await waitUntilApplied(context, access, name, before[index] ?? unknownBaseline, settleSeconds);

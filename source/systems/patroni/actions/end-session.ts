@@ -7,7 +7,7 @@ import { pollUntil } from '../../kit/poll.ts';
 import { cancelChoice, createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, ActionTarget } from '../../kit/types.ts';
 import { queryPostgresOnce } from '../probes/query-once.ts';
-import { patroniConnectionTo } from './rest.ts';
+import { patroniAccessOf } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';
 
 /** Returns the query text only after 3 s of runtime: a shorter query may be over by the time the user confirms. */
@@ -20,7 +20,7 @@ from pg_stat_activity where pid = $1::int`;
 const endTimeoutMs = 10_000;
 
 const accessOf = async (dependencies: ActionDependencies, { member, name }: ActionTarget): Promise<MemberAccess> =>
-  patroniConnectionTo(await dependencies.access(), member ?? name);
+  patroniAccessOf(await dependencies.access(), member ?? name);
 
 const readSession = async (access: MemberAccess, pid: string) => (await queryPostgresOnce(access, query, [pid]))[0];
 

@@ -1,6 +1,6 @@
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, ActionRunContext, StackState } from '../../kit/types.ts';
-import { formatPatroniRequest, patroniConnections, sendPatroniChange } from './rest.ts';
+import { formatPatroniRequest, patroniAccessList, sendPatroniChange } from './rest.ts';
 
 const requestTimeoutMs = 10_000;
 /** Each member reads the setting once per loop_wait, and paws-top fetches its cluster view only on every third poll. */
@@ -12,7 +12,7 @@ const path = '/config';
 /** Sends PATCH /config and waits until every responsive member reports the new mode (patroni docs/pause.rst). */
 async function setPaused({ dependencies, stackState, log, signal }: ActionRunContext, paused: boolean): Promise<void> {
   const body = bodyFor(paused);
-  const [access] = patroniConnections(await dependencies.access(), stackState.report.patroni?.leader ?? null);
+  const [access] = patroniAccessList(await dependencies.access(), stackState.report.patroni?.leader ?? null);
   const since = Date.now();
   await sendPatroniChange(access, { method: 'PATCH', path, body }, requestTimeoutMs);
   log(`${access.member.name} accepted the change`);

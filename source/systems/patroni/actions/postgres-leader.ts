@@ -3,10 +3,10 @@ import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import type { ContainerDetails, MemberAccess } from '../../../engine/types.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
-import { postgresEnv } from '../console.ts';
+import { libpqEnv } from '../console.ts';
 
 /** How to reach the leader's Postgres with the client programs inside its container. Contains secrets. */
-export type PostgresLeader = {
+export type PostgresExecTarget = {
   readonly member: string;
   readonly containerId: string;
   /** The libpq environment variables, including the password. */
@@ -20,7 +20,7 @@ const leaderTimeoutMs = 10_000;
 const maxStderrLength = 8_192;
 
 /** @throws StackError `precondition` if there is no Patroni, no leader, or no container for the leader */
-export async function findPostgresLeader(dependencies: ActionDependencies): Promise<PostgresLeader> {
+export async function findPostgresLeader(dependencies: ActionDependencies): Promise<PostgresExecTarget> {
   let patroni = dependencies.stackState()?.report.patroni ?? null;
   if (patroni?.leader === null) {
     // This may be the first poll, or an election may be in progress.
@@ -39,21 +39,21 @@ export async function findPostgresLeader(dependencies: ActionDependencies): Prom
     throw new StackError('precondition.no-leader', 'Patroni has no leader; try again after one is elected');
   const [access, containers] = await Promise.all([dependencies.access(), dependencies.containers()]);
   const { leader } = patroni;
-  const found = postgresMembers(access, containers).find(({ member }) => member === leader);
+  const found = postgresExecTargets(access, containers).find(({ member }) => member === leader);
   if (found === undefined) throw new StackError('precondition.no-container', `the leader ${leader} has no container`);
   return found;
 }
 
 /** Every Patroni member that has a container, whatever its role. */
-export function postgresMembers(
+export function postgresExecTargets(
   access: readonly MemberAccess[],
   containers: readonly ContainerDetails[],
-): readonly PostgresLeader[] {
+): readonly PostgresExecTarget[] {
   return access.flatMap((memberAccess) => {
     const details = containers.find(({ container }) => container.name === memberAccess.member.container);
     if (memberAccess.member.system !== 'patroni' || details === undefined) return [];
     const { PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME } = details.env;
-    const env = postgresEnv(memberAccess, details);
+    const env = libpqEnv(memberAccess, details);
     const roles = [env.PGUSER, PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME];
     const member = memberAccess.member.name;
     return [{ member, containerId: details.container.id, env, roles: roles.filter((role) => role !== undefined) }];
@@ -65,7 +65,7 @@ const extendPathScript = `for folder in /usr/lib/postgresql/*/bin /usr/pgsql-*/b
   [ -d "$folder" ] && PATH="$PATH:$folder"
 done`;
 
-export type LeaderProcess = {
+export type PostgresExecProcess = {
   /** The process's stdin and stdout. */
   readonly stdio: Duplex;
   stderrTail(): string;
@@ -74,13 +74,13 @@ export type LeaderProcess = {
 };
 
 /** Runs a shell script with the arguments `argv` in the leader's container. Secrets stay out of the command line. */
-export async function execOnLeader(
+export async function execInPostgresContainer(
   { engine }: Pick<ActionDependencies, 'engine'>,
-  { containerId, env }: PostgresLeader,
+  { containerId, env }: PostgresExecTarget,
   script: string,
   argv: readonly string[],
   extraEnv: Readonly<Record<string, string>> = {},
-): Promise<LeaderProcess> {
+): Promise<PostgresExecProcess> {
   let stderr = '';
   let exitCode: number | null = null;
   const stdio = await engine.exec(containerId, ['sh', '-c', `${extendPathScript}\n${script}`, 'paws-top', ...argv], {

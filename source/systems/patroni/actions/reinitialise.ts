@@ -1,10 +1,10 @@
 import { waitUntilHealthy } from '../../kit/actions/health.ts';
-import { memberTarget } from '../../kit/actions/targets.ts';
+import { createMemberTarget } from '../../kit/actions/targets.ts';
 import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
 import { patroniLeadership } from '../leadership.ts';
-import { fetchPatroniJson, formatPatroniRequest, patroniConnectionTo, sendPatroniChange } from './rest.ts';
+import { fetchPatroniJson, formatPatroniRequest, patroniAccessOf, sendPatroniChange } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';
 
 const requestTimeoutMs = 20_000;
@@ -53,7 +53,7 @@ export const reinitialiseReplicaAction: Action = {
   async run(context) {
     const { targets, dependencies, log, stackState, signal } = context;
     const name = targets[0]?.member ?? targets[0]?.name ?? '';
-    const access = patroniConnectionTo(await dependencies.access(), name);
+    const access = patroniAccessOf(await dependencies.access(), name);
     const readStartTime = async () => (await fetchPatroniJson(access, '/patroni')).postmaster_start_time ?? null;
     const before = await readStartTime();
     log(`${name}: ${await sendPatroniChange(access, { method: 'POST', path, body }, requestTimeoutMs)}`);
@@ -69,7 +69,7 @@ export const reinitialiseReplicaAction: Action = {
     const waitOptions = { timeoutMs: copyTimeoutMs, what, signal };
     await dependencies.waitUntil((now) => isStreamingSince(name, now, since), waitOptions);
     log(what);
-    await waitUntilHealthy(context, memberTarget('patroni', name, stackState), Date.now());
+    await waitUntilHealthy(context, createMemberTarget('patroni', name, stackState), Date.now());
     return `${name} has a new copy of the data and is streaming`;
   },
 };

@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { formatMemberLabel } from '../../kit/connection.ts';
-import { createProbeError, noEndpointError, socketFailure } from '../../kit/failures.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
+import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { basicAuthorization, type HttpTextResponse, type JsonClient, openJsonClient } from '../../kit/http.ts';
 
@@ -12,7 +12,7 @@ export async function withPatroniClient<T>(access: MemberAccess, use: (client: J
   if (endpoint === null) throw noEndpointError(member.name);
   const { username, password } = credentials;
   const secret = username === null || password === null ? null : basicAuthorization(username, password);
-  const client = openJsonClient(endpoint, tls, formatMemberLabel(member.name, endpoint), () => secret);
+  const client = openJsonClient(endpoint, tls, formatMemberWithAddress(member.name, endpoint), () => secret);
   try {
     return await use(client);
   } finally {
@@ -21,7 +21,7 @@ export async function withPatroniClient<T>(access: MemberAccess, use: (client: J
 }
 
 /** Returns the connections to the Patroni members, with `first` at the front. @throws StackError `unreachable` if none */
-export function patroniConnections(
+export function patroniAccessList(
   access: readonly MemberAccess[],
   first: string | null = null,
 ): readonly [MemberAccess, ...MemberAccess[]] {
@@ -32,8 +32,8 @@ export function patroniConnections(
   return [best, ...others];
 }
 
-export function patroniConnectionTo(access: readonly MemberAccess[], name: string): MemberAccess {
-  const [connection] = patroniConnections(access, name);
+export function patroniAccessOf(access: readonly MemberAccess[], name: string): MemberAccess {
+  const [connection] = patroniAccessList(access, name);
   if (connection.member.name !== name) throw noEndpointError(name);
   return connection;
 }
@@ -62,7 +62,12 @@ export async function sendPatroniChange(
 export function patroniRejectionError({ member, endpoint }: MemberAccess, response: HttpTextResponse): StackError {
   const { status, text } = response;
   const detail = text.startsWith('<') ? '' : `, ${text.trim()}`; // omit Python's HTML error page for malformed requests
-  return createProbeError('rejected', formatMemberLabel(member.name, endpoint), undefined, `HTTP ${status}${detail}`);
+  return createProbeError(
+    'rejected',
+    formatMemberWithAddress(member.name, endpoint),
+    undefined,
+    `HTTP ${status}${detail}`,
+  );
 }
 
 /** Formats a request for display in a dialog, such as `PATCH /config {"pause":true}`. */
@@ -74,12 +79,12 @@ export async function requestPatroniWithTimeout<T>(
   timeoutMs: number,
   send: (client: JsonClient, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   const expired = AbortSignal.timeout(timeoutMs);
   try {
     return await withPatroniClient(access, (client) => send(client, expired));
   } catch (error) {
     if (expired.aborted) throw createProbeError('timeout', subject, error);
-    throw socketFailure(subject, error);
+    throw toSocketError(subject, error);
   }
 }

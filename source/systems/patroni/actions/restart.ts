@@ -2,11 +2,11 @@ import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
-import { formatTargetNames, memberTarget, sortForShutdown } from '../../kit/actions/targets.ts';
+import { createMemberTarget, formatTargetNames, sortForShutdown } from '../../kit/actions/targets.ts';
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, ActionRunContext, ActionTarget, StackState } from '../../kit/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
-import { fetchPatroniJson, formatPatroniRequest, patroniConnectionTo, sendPatroniChange } from './rest.ts';
+import { fetchPatroniJson, formatPatroniRequest, patroniAccessOf, sendPatroniChange } from './rest.ts';
 
 const requestTimeoutMs = 10_000;
 /** Patroni responds only once Postgres is up again (patroni/api.py, do_POST_restart). */
@@ -26,11 +26,11 @@ const pendingMembers = ({ report }: StackState): readonly string[] =>
 /** Restarts a member's Postgres through Patroni, which keeps the leader lock during the restart. */
 async function restartOne(context: ActionRunContext, name: string, body: object): Promise<MemberAccess> {
   const { dependencies, log } = context;
-  const connection = patroniConnectionTo(await dependencies.access(), name);
+  const connection = patroniAccessOf(await dependencies.access(), name);
   const before = dependencies.stackState() ?? context.stackState;
   await sendPatroniChange(connection, { method: 'POST', path: '/restart', body }, restartTimeoutMs);
   const since = Date.now();
-  await waitUntilHealthy(context, memberTarget('patroni', name, before), since);
+  await waitUntilHealthy(context, createMemberTarget('patroni', name, before), since);
   await waitUntilSystemStable(context, 'patroni', { before, since, isStable: isReplicationRestored });
   log(`Postgres on ${name} restarted`);
   return connection;
@@ -65,7 +65,7 @@ export const patroniRestartActions: readonly Action[] = [
     async run({ targets, dependencies, log }) {
       const access = await dependencies.access();
       for (const target of targets) {
-        const connection = patroniConnectionTo(access, memberOf(target));
+        const connection = patroniAccessOf(access, memberOf(target));
         const request = { method: 'POST', path: '/reload', body: {} } as const;
         log(`${target.name}: ${await sendPatroniChange(connection, request, requestTimeoutMs)}`);
       }
@@ -130,7 +130,7 @@ export const patroniRestartActions: readonly Action[] = [
 ];
 
 function orderedPending(state: StackState): readonly string[] {
-  const targets = pendingMembers(state).map((name) => memberTarget('patroni', name, state));
+  const targets = pendingMembers(state).map((name) => createMemberTarget('patroni', name, state));
   return sortForShutdown(targets, state, () => patroniLeadership).map(memberOf);
 }
 

@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import { quoteSqlIdentifier } from './dump-statements.ts';
 import { temporaryRestoreNamePattern } from './restore-names.ts';
-import { queryJson, type RestoreServer, runPsql } from './restore-psql.ts';
+import { queryJsonWithPsql, type RestoreServer, runPsql } from './restore-psql.ts';
 
 type Leftovers = {
   readonly sessions: number;
@@ -57,7 +57,7 @@ export async function removeRestoreLeftovers(server: RestoreServer, runId?: stri
   const query = leftoversQuery(temporaryRestoreNamePattern(runId));
   let reached: 'swapped' | 'not-swapped' | null = null;
   for (let round = 0, failures = 0; ; round++) {
-    const leftovers = await queryJson<Leftovers>(server, query);
+    const leftovers = await queryJsonWithPsql<Leftovers>(server, query);
     const names = [...new Set([...leftovers.databases, ...leftovers.roles])];
     if (leftovers.sessions === 0 && names.length === 0) return reached;
     const inUse = `the restore's temporary objects are in use: ${formatList(names)}`;

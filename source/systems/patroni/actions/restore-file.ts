@@ -28,13 +28,13 @@ export async function fileFingerprint(path: string): Promise<string> {
   return [path, file.ino, file.size, file.mtimeMs].join();
 }
 
-export type CheckedDump = DumpSummary & { readonly path: string; readonly fileVersion: string };
+export type ScannedDump = DumpSummary & { readonly path: string; readonly fileVersion: string };
 
 /** Caches the last result, because the preview and the restore both check the same, possibly large, file. */
-let lastChecked: CheckedDump | null = null;
+let lastChecked: ScannedDump | null = null;
 
 /** Scans a dump up to its end or first problem. @throws StackError `precondition` on a read error or interruption */
-export async function checkDump(path: string, signal?: AbortSignal): Promise<CheckedDump> {
+export async function scanDumpFile(path: string, signal?: AbortSignal): Promise<ScannedDump> {
   const version = await fileFingerprint(path);
   if (lastChecked?.fileVersion === version) return lastChecked;
   const dump = createDumpScanner();

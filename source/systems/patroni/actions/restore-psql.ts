@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { StackError } from '../../../base/errors.ts';
 import type { Engine } from '../../../engine/types.ts';
-import { execOnLeader, lastErrorLine, type PostgresLeader } from './postgres-leader.ts';
+import { execInPostgresContainer, lastErrorLine, type PostgresExecTarget } from './postgres-leader.ts';
 
 export const restorePsqlArgv = [
   ...['psql', '--no-psqlrc', '--quiet', '--no-password', '--set=ON_ERROR_STOP=1', '--set=VERBOSITY=terse'],
@@ -21,7 +21,7 @@ const pgOptions = [
 /** psql also exits with 0 when its input is truncated, so this line confirms that the whole script ran. */
 const endMark = 'paws-top: end of script';
 
-export type RestoreServer = { readonly engine: Engine; readonly leader: PostgresLeader };
+export type RestoreServer = { readonly engine: Engine; readonly leader: PostgresExecTarget };
 
 type PsqlOptions = {
   /** Default `postgres`. */
@@ -42,7 +42,7 @@ export async function runPsql(
   { database = 'postgres', applicationName = 'paws-top', timeoutMs = 120_000, signal }: PsqlOptions = {},
 ): Promise<string> {
   const env = { PGOPTIONS: pgOptions, PGAPPNAME: applicationName, PGDATABASE: database };
-  const psql = await execOnLeader({ engine }, leader, 'exec "$@"', restorePsqlArgv, env);
+  const psql = await execInPostgresContainer({ engine }, leader, 'exec "$@"', restorePsqlArgv, env);
   const [stuck, ended] = [new AbortController(), new AbortController()];
   const timer = setTimeout(() => stuck.abort(), timeoutMs);
   let output = '';
@@ -82,6 +82,6 @@ export async function runPsql(
 }
 
 /** Runs a query that returns one JSON value. @throws StackError */
-export async function queryJson<T>(server: RestoreServer, query: string, signal?: AbortSignal): Promise<T> {
+export async function queryJsonWithPsql<T>(server: RestoreServer, query: string, signal?: AbortSignal): Promise<T> {
   return JSON.parse(await runPsql(server, `${query};`, { timeoutMs: 15_000, signal })) as T;
 }

@@ -4,19 +4,19 @@ import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, sanitizeLine } from '../../../base/format.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 import { removeRestoreLeftovers } from './restore-cleanup.ts';
-import { type CheckedDump, fileFingerprint, readDumpChunks } from './restore-file.ts';
+import { fileFingerprint, readDumpChunks, type ScannedDump } from './restore-file.ts';
 import { newRestoreRunId, temporaryRestoreNames } from './restore-names.ts';
 import { type RestoreServer, runPsql } from './restore-psql.ts';
 import { createDumpRewriter } from './restore-rewrite.ts';
 import { minFreeDiskBytes, readFreeDiskBytes, readRestoreServerInfo } from './restore-server.ts';
 import {
-  finishRestoreSql,
-  prepareRestoreSql,
+  finishInPlaceRestoreSql,
   type RestorePlan,
+  restoreSetupSql,
   swapDatabasesSql,
   terminateSessionsSql,
 } from './restore-sql.ts';
-import { incompleteDatabases, incompleteRestoreMessage, restoreUndoStep } from './restore-undo.ts';
+import { incompleteRestoreMessage, listPartlyRestoredDatabases, restoreUndoStep } from './restore-undo.ts';
 
 /** Generous, because psql reads no input while an index on a large table is being built. */
 const loadTimeoutMs = 3_600_000;
@@ -29,7 +29,7 @@ type RestoreOptions = {
   readonly journalUndo: ActionDependencies['journalUndo'];
   readonly server: RestoreServer;
   readonly systemId: string;
-  readonly dump: CheckedDump;
+  readonly dump: ScannedDump;
   readonly inPlace: boolean;
   readonly signal: AbortSignal;
   readonly log: (text: string) => void;
@@ -52,7 +52,7 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
     const plan: RestorePlan = { runId, dump, inPlace, server: await readRestoreServerInfo(server, signal) };
     const session = { applicationName: run, signal };
     await runPsql(server, `CREATE ROLE ${run}; CREATE DATABASE ${run} TEMPLATE template0 CONNECTION LIMIT 0;`, session);
-    await runPsql(server, prepareRestoreSql(plan), { ...session, database: run });
+    await runPsql(server, restoreSetupSql(plan), { ...session, database: run });
     if (!inPlace) await load(restore, plan);
     if (signal.aborted) throw new StackError('precondition.interrupted', 'interrupted');
     log('swapping the databases');
@@ -63,7 +63,7 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
     await removeRestoreLeftovers(server, runId);
     if (inPlace) {
       await load(restore, plan);
-      await runPsql(server, finishRestoreSql(plan));
+      await runPsql(server, finishInPlaceRestoreSql(plan));
     }
   } catch (error) {
     const { state, keepEntry } = await recover(restore, runId, stage);
@@ -85,7 +85,7 @@ async function recover({ server, inPlace }: RestoreOptions, runId: string, stage
   };
   try {
     const reached = await removeRestoreLeftovers(server, runId);
-    const incomplete = inPlace ? await incompleteDatabases(server, runId) : [];
+    const incomplete = inPlace ? await listPartlyRestoredDatabases(server, runId) : [];
     if (incomplete.length > 0) return { state: incompleteRestoreMessage(incomplete), keepEntry: true };
     // The swap may have committed even though its response was lost.
     const known = stage !== 'swapping' || reached === null ? stage : reached === 'swapped' ? reached : 'loading';

@@ -1,9 +1,9 @@
 import { addAbortSignal } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { DumpSummary } from './dump-summary.ts';
-import { execOnLeader } from './postgres-leader.ts';
+import { execInPostgresContainer } from './postgres-leader.ts';
 import { temporaryRestoreNamePattern } from './restore-names.ts';
-import { queryJson, type RestoreServer } from './restore-psql.ts';
+import { queryJsonWithPsql, type RestoreServer } from './restore-psql.ts';
 
 type DatabaseObject = { readonly name: string; readonly database: string };
 
@@ -62,7 +62,7 @@ const serverInfoQuery = `select json_build_object(
   'leftoverBytes', (select coalesce(sum(pg_database_size(oid)), 0) from pg_database where datname ~ '${temporaryRestoreNamePattern()}'))`;
 
 export async function readRestoreServerInfo(server: RestoreServer, signal?: AbortSignal): Promise<RestoreServerInfo> {
-  const info = await queryJson<RestoreServerInfo>(server, serverInfoQuery, signal);
+  const info = await queryJsonWithPsql<RestoreServerInfo>(server, serverInfoQuery, signal);
   return { ...info, ownRoles: [...new Set([...info.ownRoles, ...server.leader.roles])] };
 }
 
@@ -83,7 +83,7 @@ const freeSpaceScript = `folder=$(psql -XAtqw -d postgres -c 'show data_director
 
 /** Returns the free space on the member's data volume, or null if it cannot be determined. */
 export async function readFreeDiskBytes({ engine, leader }: RestoreServer): Promise<number | null> {
-  const output = await execOnLeader({ engine }, leader, freeSpaceScript, [])
+  const output = await execInPostgresContainer({ engine }, leader, freeSpaceScript, [])
     .then(({ stdio }) => text(addAbortSignal(AbortSignal.timeout(5_000), stdio.end())))
     .catch(() => ''); // the container is stopped or paused
   const kilobytes = /\s(\d+)\s+\d+%\s/.exec(output)?.[1];

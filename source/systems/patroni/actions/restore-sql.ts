@@ -1,6 +1,6 @@
 /** The SQL that runs before and after a dump is loaded. Built as latin1, like the dump's lines; returned as bytes. */
 
-import { namesInStatement, quoteSqlIdentifier, quoteSqlLiteral } from './dump-statements.ts';
+import { parseGlobalStatementNames, quoteSqlIdentifier, quoteSqlLiteral } from './dump-statements.ts';
 import type { DumpDatabase, DumpSummary } from './dump-summary.ts';
 import { incompleteRestoreSetting, isTemporaryRestoreName, temporaryRestoreNames } from './restore-names.ts';
 import { utf8AsLatin1 } from './restore-rewrite.ts';
@@ -28,10 +28,10 @@ function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; 
   const { run } = temporaryRestoreNames(runId);
   const existing = new Set([...server.roles, ...server.ownRoles]);
   for (const text of dump.globals) {
-    const [created] = namesInStatement('createRole', text);
-    const [altered] = namesInStatement('alterRole', text);
-    const [tablespace] = namesInStatement('createTablespace', text);
-    const roles = [created ?? altered ?? namesInStatement('grantRole', text)].flat();
+    const [created] = parseGlobalStatementNames('createRole', text);
+    const [altered] = parseGlobalStatementNames('alterRole', text);
+    const [tablespace] = parseGlobalStatementNames('createTablespace', text);
+    const roles = [created ?? altered ?? parseGlobalStatementNames('grantRole', text)].flat();
     if (/^(\xef\xbb\xbf)?--/.test(text) || text.startsWith('\\') || roles.some(isTemporaryRestoreName)) continue;
     if (text.startsWith('SET ')) for (const lines of [early, late]) lines.push(text);
     else if (tablespace !== undefined) early.push(...(server.tablespaces.includes(tablespace) ? [] : [text]));
@@ -45,7 +45,7 @@ function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; 
 }
 
 /** Creates the new roles and an empty database for each one in the dump. Only superusers can connect to these databases. */
-export function prepareRestoreSql(plan: RestorePlan): Buffer {
+export function restoreSetupSql(plan: RestorePlan): Buffer {
   const { staged } = temporaryRestoreNames(plan.runId);
   const create = (database: DumpDatabase, index: number): string => {
     const options =
@@ -109,7 +109,7 @@ END $$;`;
 }
 
 /** Opens the databases of an in-place restore to clients. */
-export const finishRestoreSql = ({ dump }: RestorePlan): Buffer =>
+export const finishInPlaceRestoreSql = ({ dump }: RestorePlan): Buffer =>
   script([
     'BEGIN;',
     ...dump.databases.flatMap((database) => [

@@ -2,10 +2,10 @@ import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import type { SystemUndo } from '../../kit/types.ts';
 import type { RunUndo } from '../../system.ts';
-import { postgresMembers } from './postgres-leader.ts';
+import { postgresExecTargets } from './postgres-leader.ts';
 import { removeRestoreLeftovers } from './restore-cleanup.ts';
 import { incompleteRestoreSetting } from './restore-names.ts';
-import { queryJson, type RestoreServer } from './restore-psql.ts';
+import { queryJsonWithPsql, type RestoreServer } from './restore-psql.ts';
 
 /** `systemId` identifies the cluster later, even if the leader has changed. */
 export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => ({
@@ -17,8 +17,8 @@ export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => 
 });
 
 /** Lists the databases that an in-place restore has emptied but not finished loading. @throws StackError */
-export const incompleteDatabases = (server: RestoreServer, runId: string): Promise<readonly string[]> =>
-  queryJson(
+export const listPartlyRestoredDatabases = (server: RestoreServer, runId: string): Promise<readonly string[]> =>
+  queryJsonWithPsql(
     server,
     `select coalesce(json_agg(datname order by datname), '[]') from pg_db_role_setting join pg_database as db on db.oid = setdatabase
       where '${incompleteRestoreSetting}=${runId}' = any (setconfig) and datname <> 'template1'`,
@@ -32,10 +32,10 @@ const identityQuery = `select json_build_object('systemId', system_identifier::t
   from pg_control_system()`;
 
 /** Removes the leftovers of an interrupted restore. After an in-place restore, it fails until the databases are restored. */
-export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
+export const cleanUpInterruptedRestore: RunUndo = async ({ data }, { engine, access }) => {
   const runId = String(data.runId);
   if (!/^[0-9a-f]{8}$/.test(runId)) throw new StackError('precondition.damaged-journal', 'invalid journal entry');
-  const members = postgresMembers(access, await engine.list());
+  const members = postgresExecTargets(access, await engine.list());
   if (members.length === 0) {
     const hint = 'start the stack and run heal again, or remove its data with down --volumes';
     throw new StackError('unreachable.no-container', `no Patroni container was found; ${hint}`);
@@ -43,7 +43,7 @@ export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
   const answers = await Promise.allSettled(
     members.map(async (leader) => ({
       server: { engine, leader },
-      ...(await queryJson<{ systemId: string; isPrimary: boolean }>({ engine, leader }, identityQuery)),
+      ...(await queryJsonWithPsql<{ systemId: string; isPrimary: boolean }>({ engine, leader }, identityQuery)),
     })),
   );
   const answered = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
@@ -56,7 +56,7 @@ export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
     throw new StackError('unreachable.no-leader', `PostgreSQL has no single primary${detail}; run heal again later`);
   }
   const reached = await removeRestoreLeftovers(primary.server, runId);
-  const incomplete = await incompleteDatabases(primary.server, runId);
+  const incomplete = await listPartlyRestoredDatabases(primary.server, runId);
   if (incomplete.length > 0) throw new StackError('precondition.partial-restore', incompleteRestoreMessage(incomplete));
   if (reached === null) return null;
   return reached === 'swapped'

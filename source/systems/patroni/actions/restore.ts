@@ -8,8 +8,8 @@ import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } f
 import type { Action, ActionDependencies } from '../../kit/types.ts';
 import { isReplicationRestored } from '../leadership.ts';
 import { backupUnavailableReason } from './backup.ts';
-import { findPostgresLeader, postgresMembers } from './postgres-leader.ts';
-import { type CheckedDump, checkDump, restoreVersionProblem } from './restore-file.ts';
+import { findPostgresLeader, postgresExecTargets } from './postgres-leader.ts';
+import { restoreVersionProblem, type ScannedDump, scanDumpFile } from './restore-file.ts';
 import { restorePsqlArgv } from './restore-psql.ts';
 import { restoreDump } from './restore-run.ts';
 import {
@@ -23,16 +23,16 @@ import {
 const namesNotIn = (names: readonly string[], others: readonly string[]): readonly string[] =>
   names.filter((name) => !others.includes(name) && name !== 'template1').map(sanitizeLine);
 
-const databasesOf = (dump: CheckedDump): readonly string[] => dump.databases.map(({ name }) => name);
+const databasesOf = (dump: ScannedDump): readonly string[] => dump.databases.map(({ name }) => name);
 
 /** Lists the objects in databases that the dump replaces, formatted like `sub1 in shop`. */
-const affectedObjects = (objects: RestoreServerInfo['subscriptions'], dump: CheckedDump): readonly string[] =>
+const affectedObjects = (objects: RestoreServerInfo['subscriptions'], dump: ScannedDump): readonly string[] =>
   objects
     .filter(({ database }) => databasesOf(dump).includes(database))
     .map(({ name, database }) => sanitizeLine(`${name} in ${database}`));
 
 /** Checks the dump against the leader. `obstacle` is why it cannot be restored there, or null. @throws StackError */
-async function inspectServer(dependencies: ActionDependencies, dump: CheckedDump, signal?: AbortSignal) {
+async function inspectServer(dependencies: ActionDependencies, dump: ScannedDump, signal?: AbortSignal) {
   const server = { engine: dependencies.engine, leader: await findPostgresLeader(dependencies) };
   const info = await readRestoreServerInfo(server, signal);
   const prepared = affectedObjects(info.preparedTransactions, dump);
@@ -42,18 +42,18 @@ async function inspectServer(dependencies: ActionDependencies, dump: CheckedDump
 }
 
 /** Returns why the restore must run in place, or null. The text omits the free space, because a preview must be stable. */
-async function inPlaceReason(dependencies: ActionDependencies, dump: CheckedDump, info: RestoreServerInfo) {
+async function inPlaceReason(dependencies: ActionDependencies, dump: ScannedDump, info: RestoreServerInfo) {
   if (dump.hasPgCron) return 'pg_cron cannot be created in a temporary database';
   const required = estimateRestoreBytes(dump, info);
   // Replicas also need room for both copies.
-  const members = postgresMembers(await dependencies.access(), await dependencies.containers());
+  const members = postgresExecTargets(await dependencies.access(), await dependencies.containers());
   const free = await Promise.all(members.map((leader) => readFreeDiskBytes({ engine: dependencies.engine, leader })));
   const full = members.filter((_, index) => (free[index] ?? required) + info.leftoverBytes < required);
   if (full.length === 0) return null;
   return `A second copy needs about ${formatBytes(required)}, more than is free on ${formatList(full.map(({ member }) => member))}`;
 }
 
-function describeEffects(dump: CheckedDump, info: RestoreServerInfo, member: string): readonly string[] {
+function describeEffects(dump: ScannedDump, info: RestoreServerInfo, member: string): readonly string[] {
   const sentence = (start: string, names: readonly string[], end = ''): readonly string[] =>
     names.length === 0 ? [] : [`${start}${formatList(names)}${end}.`];
   const replaced = `Databases on ${member} that are replaced from ${basename(dump.path)}: `;
@@ -97,7 +97,7 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
     backupUnavailableReason(state) ?? (state.report.patroni?.writable === false ? 'no member accepts writes' : null),
   async preview({ dependencies, input }) {
     if (input.trim() === '') return refusedPreview('enter a file name');
-    const dump = await checkDump(resolveUserPath(input.trim()));
+    const dump = await scanDumpFile(resolveUserPath(input.trim()));
     if (dump.problem !== null) return refusedPreview(`${dump.path} ${dump.problem}`);
     const { server, info, obstacle } = await inspectServer(dependencies, dump);
     if (obstacle !== null) return refusedPreview(obstacle);
@@ -118,7 +118,7 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
     const { dependencies, stackState, input, choice, signal, log } = context;
     if (choice === cancelChoice.id) return cancelledMessage;
     const before = dependencies.stackState() ?? stackState;
-    const dump = await checkRestorable(input, signal);
+    const dump = await checkDumpRestorable(input, signal);
     const { server, info, obstacle } = await inspectServer(dependencies, dump, signal);
     if (obstacle !== null) throw new StackError('precondition.cannot-restore', obstacle);
     const inPlace = choice === inPlaceChoice.id;
@@ -143,8 +143,8 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
 export const restoreAction = createRestoreAction(false);
 
 /** @throws StackError `precondition` unless the file is a complete dump */
-export async function checkRestorable(file: string, signal: AbortSignal): Promise<CheckedDump> {
-  const dump = await checkDump(resolveUserPath(file.trim()), signal);
+export async function checkDumpRestorable(file: string, signal: AbortSignal): Promise<ScannedDump> {
+  const dump = await scanDumpFile(resolveUserPath(file.trim()), signal);
   if (dump.problem !== null) throw new StackError('precondition.invalid-dump', `${dump.path} ${dump.problem}`);
   return dump;
 }

@@ -21,7 +21,7 @@ const managedParameters: ReadonlySet<string> = new Set([
 ]);
 
 /** Parses input such as `name = value`, `postgresql.use_slots = off` or `name =`. @throws StackError `usage` */
-export function parseSetting(text: string): SettingChange {
+export function parseSettingChange(text: string): SettingChange {
   const match = /^\s*([A-Za-z_][\w.]*)\s*=\s*(.*?)\s*$/.exec(text);
   if (match === null) throw new StackError('usage.invalid-setting', 'expected NAME = VALUE, or NAME = to unset it');
   const [, name = '', rawValue = ''] = match;
@@ -55,7 +55,7 @@ function readValue(text: string, isPatroniSetting: boolean): SettingChange['valu
 }
 
 /** Returns the name of the PostgreSQL parameter, or null for a Patroni setting. */
-export const parameterNameOf = ({ path }: SettingChange): string | null =>
+export const postgresParameterNameOf = ({ path }: SettingChange): string | null =>
   path[0] === 'postgresql' && path[1] === 'parameters' ? (path[2] ?? null) : null;
 
 /** Builds the body of PATCH /config, in which null removes a key (patroni docs/rest_api.rst). */
@@ -71,7 +71,7 @@ export function currentSettingValue(config: UnknownRecord, { path }: SettingChan
 }
 
 /** Returns a diff of the changed setting under its parent keys, or an empty array if nothing changes. */
-export function settingDiffOf(config: UnknownRecord, setting: SettingChange): readonly DiffLine[] {
+export function buildSettingDiff(config: UnknownRecord, setting: SettingChange): readonly DiffLine[] {
   const { path, value } = setting;
   const before = currentSettingValue(config, setting);
   if (JSON.stringify(before ?? null) === JSON.stringify(value)) return [];

@@ -1,7 +1,7 @@
-import { formatList, roleName } from '../../../base/format.ts';
+import { formatList, roleDisplayName } from '../../../base/format.ts';
 import { waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { performSwitchover } from '../../kit/actions/switchover.ts';
-import { memberTarget } from '../../kit/actions/targets.ts';
+import { createMemberTarget } from '../../kit/actions/targets.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
@@ -32,7 +32,10 @@ export const patroniSwitchoverAction: Action = {
         ...(others.length === 0 ? [] : [onlySyncStandby]),
       ],
       commands: candidates.map((candidate) => formatPatroniRequest('POST', '/switchover', { leader, candidate })),
-      choices: candidates.map((name) => ({ id: name, label: `to ${name} (${roleName(roleOf(name, stackState))})` })),
+      choices: candidates.map((name) => ({
+        id: name,
+        label: `to ${name} (${roleDisplayName(roleOf(name, stackState))})`,
+      })),
     });
   },
   async run(context) {
@@ -40,7 +43,8 @@ export const patroniSwitchoverAction: Action = {
     const oldLeader = (dependencies.stackState() ?? stackState).report.patroni?.leader ?? null;
     const since = Date.now();
     await performSwitchover(context, patroniLeadership, { to: choice });
-    if (oldLeader !== null) await waitUntilHealthy(context, memberTarget('patroni', oldLeader, stackState), since);
+    if (oldLeader !== null)
+      await waitUntilHealthy(context, createMemberTarget('patroni', oldLeader, stackState), since);
     await waitUntilSystemStable(context, 'patroni', { before: stackState, since, isStable: isReplicationRestored });
     return `${choice} is now the leader, and ${oldLeader} is a replica`;
   },

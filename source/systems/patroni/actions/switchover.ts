@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { PatroniProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { findNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
+import { findPatroniNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';
 import { patroniRejectionError, requestPatroniWithTimeout, withPatroniClient } from './rest.ts';
 
@@ -67,7 +67,7 @@ function fetchNodeStatuses(access: readonly MemberAccess[]): Promise<readonly Pa
         const signal = AbortSignal.timeout(statusTimeoutMs);
         const [own, view] = await Promise.all([client.get('/patroni', signal), client.get('/cluster', signal)]);
         const [status, cluster] = [parsePatroniStatus(own.body), parsePatroniCluster(view.body)];
-        return { ...status, name: status.name || findNameInCluster(cluster, memberAccess.member), cluster };
+        return { ...status, name: status.name || findPatroniNameInCluster(cluster, memberAccess.member), cluster };
       }).catch(() => null),
     })),
   );

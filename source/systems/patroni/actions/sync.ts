@@ -2,9 +2,9 @@ import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import type { UnknownRecord } from '../../kit/fields.ts';
 import { pollUntil } from '../../kit/poll.ts';
-import { findNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
+import { findPatroniNameInCluster, parsePatroniCluster, parsePatroniStatus } from '../probes/probe.ts';
 import { isSyncRole } from '../rows.ts';
-import { fetchPatroniJson, patroniConnections, patroniConnectionTo, sendPatroniChange } from './rest.ts';
+import { fetchPatroniJson, patroniAccessList, patroniAccessOf, sendPatroniChange } from './rest.ts';
 
 /** The setting for how many streaming standbys must confirm a commit. Defaults to 1 (replication_modes.rst). */
 export const syncNodeCountSetting = 'synchronous_node_count';
@@ -50,14 +50,14 @@ export async function waitForSyncStandby(
   { leader, candidate }: { readonly leader: string; readonly candidate: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const connection = patroniConnectionTo(access, candidate);
+  const connection = patroniAccessOf(access, candidate);
   let name = '';
   const checkIsSync = async (): Promise<true | null> => {
     signal.throwIfAborted();
-    const cluster = parsePatroniCluster(await fetchPatroniJson(patroniConnectionTo(access, leader), '/cluster'));
+    const cluster = parsePatroniCluster(await fetchPatroniJson(patroniAccessOf(access, leader), '/cluster'));
     name ||=
       parsePatroniStatus(await fetchPatroniJson(connection, '/patroni'), candidate).name ||
-      findNameInCluster(cluster, connection.member);
+      findPatroniNameInCluster(cluster, connection.member);
     const role = cluster?.members.find((member) => member.name === name)?.role;
     return isSyncRole(role) ? true : null;
   };
@@ -71,7 +71,7 @@ async function tryEachMember<T>(
   first: string | null = null,
 ): Promise<T> {
   let lastError: unknown;
-  for (const connection of [...patroniConnections(access, first), ...patroniConnections(access, first)]) {
+  for (const connection of [...patroniAccessList(access, first), ...patroniAccessList(access, first)]) {
     try {
       return await request(connection);
     } catch (error) {

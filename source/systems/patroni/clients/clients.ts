@@ -1,7 +1,7 @@
 import { findMemberByAddress } from '../../../base/members.ts';
 import { readLogText } from '../../kit/facts-logs.ts';
 import type { ClientQueries } from '../../kit/sessions.ts';
-import { explainSessionQuery, fetchFullQuery } from './explain.ts';
+import { explainSessionQuery, fetchFullQueryText } from './explain.ts';
 import { postgresClientRemedies } from './remedies.ts';
 import { openSessionsProbe } from './sessions.ts';
 
@@ -10,7 +10,7 @@ const recentFailoverMs = 3_600_000;
 
 export const postgresClientQueries: ClientQueries = {
   sessions: openSessionsProbe,
-  fullQuery: fetchFullQuery,
+  fullQuery: fetchFullQueryText,
   explain: explainSessionQuery,
 
   // A rejected write remains the session's last query. After a rollback, only the server log shows it.

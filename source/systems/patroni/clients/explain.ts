@@ -1,16 +1,16 @@
 import { StackError } from '../../../base/errors.ts';
 import { redactPlan, redactSql, redactSqlError } from '../../../base/redact/sql.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, systemErrorCodeOf } from '../../kit/failures.ts';
 import { stringOrEmpty } from '../../kit/fields.ts';
 import type { Session } from '../../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../probes/postgres-client.ts';
 import { queryPostgresOnce } from '../probes/query-once.ts';
-import { isTruncatedSql } from './sessions.ts';
+import { truncatedQueryConditionSql } from './sessions.ts';
 
 const fullStatementQuery = `
-select statement, ${isTruncatedSql('statement')} as cut
+select statement, ${truncatedQueryConditionSql('statement')} as cut
 from coalesce((select query from pg_stat_activity where pid = $1::int and $3::bool and starts_with(query, $2)), $2) as statement`;
 
 /** Fetches the full text of a query that the list truncated. That works only until the session starts another query. */
@@ -22,7 +22,7 @@ async function fetchStatement(access: MemberAccess, { id, statement }: Session) 
   return { text: fullText, cut: partial && fullText === text ? 'the full query is no longer available' : null };
 }
 
-export async function fetchFullQuery(access: MemberAccess, session: Session): Promise<string> {
+export async function fetchFullQueryText(access: MemberAccess, session: Session): Promise<string> {
   const { text, cut } = await fetchStatement(access, session);
   return `${redactSql(text, cut !== null)}${cut === null ? '' : `\n… ${cut}`}`;
 }
@@ -42,7 +42,7 @@ export async function explainSessionQuery(access: MemberAccess, session: Session
   if (!plannable.test(text))
     throw new StackError('rejected.no-plan', 'only queries that read or write rows have a plan');
   const { postgres, member } = access;
-  const subject = formatMemberLabel(`Postgres on ${member.name}`, null);
+  const subject = formatMemberWithAddress(`Postgres on ${member.name}`, null);
   if (postgres === null) throw createProbeError('unreachable', subject);
   const probe = createPersistentProbe({
     subject,

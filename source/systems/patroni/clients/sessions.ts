@@ -1,6 +1,6 @@
 import { redactSql } from '../../../base/redact/sql.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import type { Session } from '../../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../probes/postgres-client.ts';
 
@@ -19,7 +19,7 @@ type ActivityRow = {
 };
 
 /** SQL for whether PostgreSQL may have truncated a query. It cuts between characters, up to four bytes before the limit. */
-export const isTruncatedSql = (column: string): string =>
+export const truncatedQueryConditionSql = (column: string): string =>
   `octet_length(${column}) >= pg_size_bytes(current_setting('track_activity_query_size')) - 4`;
 
 /**
@@ -37,7 +37,7 @@ select pid::text as id, usename as user, datname as database, application_name a
     as since_ms,
   case when state = 'active' and wait_event_type <> 'Client' then wait_event_type || ' ' || wait_event end as waits,
   case when wait_event_type = 'Lock' then pg_blocking_pids(pid)::text[] else '{}' end as blocked_by,
-  left(query, 2000) as query, length(query) > 2000 as partial, ${isTruncatedSql('query')} as truncated
+  left(query, 2000) as query, length(query) > 2000 as partial, ${truncatedQueryConditionSql('query')} as truncated
 from pg_stat_activity
 where backend_type in ('client backend', 'autovacuum worker') and application_name <> 'paws-top'`,
 };
@@ -46,7 +46,7 @@ where backend_type in ('client backend', 'autovacuum worker') and application_na
 export function openSessionsProbe(access: MemberAccess, timeoutMs: number): Probe<readonly Session[]> {
   const { postgres } = access;
   const endpoint = postgres?.endpoint ?? null;
-  const subject = formatMemberLabel(`Postgres on ${access.member.name}`, endpoint);
+  const subject = formatMemberWithAddress(`Postgres on ${access.member.name}`, endpoint);
   const login = postgres ?? { credentials: { username: null, password: null }, database: 'postgres' };
   const toSessions = createSessionMapper();
   return createPersistentProbe({

@@ -55,12 +55,12 @@ export const patroniStreamChecks: readonly DoctorCheck[] = [
 /** Reports only replicas with a known cause, because the verdict already covers the others. */
 function findStreamingFailures({ stackState, lastLogLines }: DoctorFacts): readonly CheckProblem[] {
   return nonStreamingReplicas(stackState).flatMap((row) =>
-    diagnoseFromLog(row, 'the replica cannot stream', { lastLogLines, causes: streamCauses }),
+    diagnoseReplicationFromLog(row, 'the replica cannot stream', { lastLogLines, causes: streamCauses }),
   );
 }
 
 /** Returns a problem if the replica's last log lines match a known cause of broken replication. */
-export function diagnoseFromLog(
+export function diagnoseReplicationFromLog(
   { name, container }: { readonly name: string; readonly container: string | null },
   summary: string,
   { lastLogLines, causes }: Pick<DoctorFacts, 'lastLogLines'> & { readonly causes: readonly RestartCause[] },

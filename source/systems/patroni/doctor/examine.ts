@@ -1,8 +1,8 @@
 import { sanitizeLine } from '../../../base/format.ts';
 import type { Engine, MemberAccess } from '../../../engine/types.ts';
 import { readMemberConfig } from '../../find/config.ts';
-import { formatMemberLabel } from '../../kit/connection.ts';
-import { createProbeError, noEndpointError, socketFailure } from '../../kit/failures.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
+import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
@@ -47,7 +47,7 @@ export async function examinePatroniMember(
 type RestFacts = Pick<PatroniFacts, 'config' | 'pendingRestart' | 'timeline' | 'streaming'>;
 
 async function readRest(access: MemberAccess): Promise<RestFacts> {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   if (access.endpoint === null) throw noEndpointError(subject);
   const client = openJsonClient(access.endpoint, access.tls, subject);
   const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
@@ -63,7 +63,7 @@ async function readRest(access: MemberAccess): Promise<RestFacts> {
     };
   } catch (error) {
     if (signal.aborted) throw createProbeError('timeout', subject, error);
-    throw socketFailure(subject, error);
+    throw toSocketError(subject, error);
   } finally {
     client.close();
   }
@@ -139,7 +139,7 @@ export type PatroniFacts = {
   readonly patronictl: { readonly works: boolean; readonly lastOutputLine: string } | null;
 };
 
-export const patroniExamination: SystemDoctor<PatroniFacts> = {
+export const patroniDoctor: SystemDoctor<PatroniFacts> = {
   checks: [...patroniChecks, ...patroniStreamChecks, ...patroniWalChecks, ...patroniSlotChecks],
   read: (member, { members, readFailures }) =>
     examinePatroniMember(member, isFirstOfImage(member, members), readFailures),

@@ -1,6 +1,6 @@
 import type { Drill, DrillExpectation, DrillFacts, StackState } from '../../kit/drills/types.ts';
 import { isSyncRole } from '../rows.ts';
-import { patroniSettings } from './settings.ts';
+import { effectivePatroniSettings } from './settings.ts';
 
 /** Adapts a drill to the cluster's durability settings, its sync standby (if any) and the kernel's capabilities. */
 export function adaptPatroniDrill(drill: Drill, state: StackState, facts: DrillFacts): Drill {
@@ -11,7 +11,7 @@ export function adaptPatroniDrill(drill: Drill, state: StackState, facts: DrillF
 }
 
 function adaptExpectation(expectation: DrillExpectation, drill: Drill, state: StackState): DrillExpectation {
-  const settings = patroniSettings(state);
+  const settings = effectivePatroniSettings(state);
   // Without synchronous replication, an acknowledged write may exist only on the leader.
   const loss = settings.synchronousMode === 'off' ? 'as-configured' : expectation.loss;
   if (expectation.outage === 'until-healed' && settings.failsafe)

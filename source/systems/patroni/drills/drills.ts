@@ -6,16 +6,16 @@ import {
   expectNoDowntime,
   expectSameLeader,
   faultObservationMs,
-  holdFaultFor,
+  holdForDuration,
   holdUntilRecovered,
-  nameToList,
   nothingToUndo,
+  optionalNameToList,
 } from '../../kit/drills/drill-support.ts';
 import type { StackState } from '../../kit/drills/types.ts';
 import { isSyncRole } from '../rows.ts';
 import { adaptPatroniDrill } from './adapt.ts';
-import { maxMsUntilReadOnly, predictPatroniDowntime } from './predict.ts';
-import { patroniSettings } from './settings.ts';
+import { maxLeaderDemotionMs, predictPatroniDowntime } from './predict.ts';
+import { effectivePatroniSettings } from './settings.ts';
 
 /** Network faults are held longer than the default, so that the slowdown of writes becomes visible. */
 const networkFaultMs = 20_000;
@@ -23,16 +23,16 @@ const networkFaultMs = 20_000;
 export const patroniDrills: DrillSupport = {
   roles: {
     leader: {
-      membersIn: ({ patroni }) => nameToList(patroni?.leader),
+      membersIn: ({ patroni }) => optionalNameToList(patroni?.leader),
       missingMessage: 'Patroni has no leader: wait until one is elected',
     },
     sync_standby: {
       membersIn: ({ patroni }) =>
-        nameToList(patroni?.members.filter((row) => isSyncRole(row.role)).toSorted(compareByName)[0]?.name),
+        optionalNameToList(patroni?.members.filter((row) => isSyncRole(row.role)).toSorted(compareByName)[0]?.name),
       missingMessage: 'Patroni has no sync standby: wait until it picks one, or turn synchronous_mode on',
     },
     replica: {
-      membersIn: ({ patroni }) => nameToList(replicaOf(patroni)),
+      membersIn: ({ patroni }) => optionalNameToList(replicaOf(patroni)),
       missingMessage: 'Patroni has no replica other than the sync standby: start another member',
     },
   },
@@ -107,7 +107,7 @@ export const patroniDrills: DrillSupport = {
       does: 'Kills an asynchronous replica; writes continue.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.replica' }],
       expects: { patroni: expectNoDowntime },
-      ...holdFaultFor(faultObservationMs),
+      ...holdForDuration(faultObservationMs),
     },
     {
       id: 'patroni-standby-kill',
@@ -115,7 +115,7 @@ export const patroniDrills: DrillSupport = {
       does: 'Kills the sync standby; commits wait until Patroni picks another one.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.sync_standby' }],
       expects: { patroni: expectSameLeader },
-      ...holdFaultFor(faultObservationMs),
+      ...holdForDuration(faultObservationMs),
     },
     {
       id: 'slow-network',
@@ -123,7 +123,7 @@ export const patroniDrills: DrillSupport = {
       does: 'Delays the packets of the sync standby by 100 ms, which slows down every commit.',
       breaks: [{ fault: { kind: 'delay', ms: 100, jitterMs: 20 }, target: 'patroni.sync_standby' }],
       expects: { patroni: expectNoDowntime },
-      ...holdFaultFor(networkFaultMs),
+      ...holdForDuration(networkFaultMs),
     },
     {
       id: 'network-loss',
@@ -131,7 +131,7 @@ export const patroniDrills: DrillSupport = {
       does: 'Drops 20 % of the packets of the sync standby, so that commits wait for retransmissions.',
       breaks: [{ fault: { kind: 'loss', percent: 20 }, target: 'patroni.sync_standby' }],
       expects: { patroni: expectSameLeader },
-      ...holdFaultFor(networkFaultMs),
+      ...holdForDuration(networkFaultMs),
     },
     {
       id: 'network-rate',
@@ -139,7 +139,7 @@ export const patroniDrills: DrillSupport = {
       does: 'Limits the outgoing bandwidth of the sync standby to 256 kbit/s.',
       breaks: [{ fault: { kind: 'rate', kbit: 256 }, target: 'patroni.sync_standby' }],
       expects: { patroni: expectNoDowntime },
-      ...holdFaultFor(networkFaultMs),
+      ...holdForDuration(networkFaultMs),
     },
   ],
   blockers: findDrillObstacles,
@@ -148,7 +148,7 @@ export const patroniDrills: DrillSupport = {
     leaseLeftMs: await (await import('../probes/leader-key.ts')).readLeaderLeaseMs(access),
   }),
   predict: predictPatroniDowntime,
-  stopsByMs: (state) => maxMsUntilReadOnly(patroniSettings(state)),
+  stopsByMs: (state) => maxLeaderDemotionMs(effectivePatroniSettings(state)),
 };
 
 /** Picks a replica that no commit waits for. In quorum mode no single replica is required, so it picks the last one. */

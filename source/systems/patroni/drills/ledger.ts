@@ -4,11 +4,11 @@ import {
   finalReadTimeoutMs,
   type LedgerConnection,
   type LedgerStore,
-  ledgerAccessOf,
   ledgerRequestTimeoutMs,
+  requireLedgerMemberAccess,
 } from '../../kit/drills/ledger-store.ts';
 import { noEndpointError, systemErrorCodeOf } from '../../kit/failures.ts';
-import { createWriteMarkerStore, isPostgresWritable, maxMarkersPerDelete } from '../markers.ts';
+import { createTestWriteMarkerStore, isPostgresWritable, maxMarkersPerDelete } from '../markers.ts';
 import { openPostgresClient, type PostgresClient } from '../probes/postgres-client.ts';
 import { withPostgresClient } from '../probes/query-once.ts';
 
@@ -39,7 +39,7 @@ export function openPostgresLedgerStore(access: readonly MemberAccess[], run: st
     isMultiWriter: false,
     // A backend that waits for a standby does not notice a disconnect, and the shipped stack allows 50 connections.
     maxHungWrites: 30,
-    connect: (member) => openLedgerConnection(ledgerAccessOf(access, member), prefix),
+    connect: (member) => openLedgerConnection(requireLedgerMemberAccess(access, member), prefix),
     prepare: () => onAnyPrimary((client) => confirmWrite(client, 'cannot send test writes to PostgreSQL')),
     database: () =>
       onAnyPrimary(async (client) => {
@@ -47,18 +47,18 @@ export function openPostgresLedgerStore(access: readonly MemberAccess[], run: st
         return row?.name;
       }),
     async read(member) {
-      const memberAccess = ledgerAccessOf(access, member);
+      const memberAccess = requireLedgerMemberAccess(access, member);
       const ids = await onPrimary(memberAccess, (client) => readIds(client, prefix), finalReadTimeoutMs);
       if (ids === null) throw new StackError('rejected.not-writable', `Postgres on ${member} is not writable`);
       return ids;
     },
     durability: () => onAnyPrimary(durabilityOf),
     async clean() {
-      const listMarkers = (client: PostgresClient) => createWriteMarkerStore(client).list('ledger', prefix);
+      const listMarkers = (client: PostgresClient) => createTestWriteMarkerStore(client).list('ledger', prefix);
       const remaining = await onAnyPrimary(listMarkers, finalReadTimeoutMs);
       const timeoutMs = ledgerRequestTimeoutMs + remaining.length * cleanMsPerMarker;
       await onAnyPrimary(async (client) => {
-        const markers = createWriteMarkerStore(client);
+        const markers = createTestWriteMarkerStore(client);
         // Only the last commit needs to wait for standbys, because it covers all earlier ones.
         await client.query('set synchronous_commit = local');
         for (let first = 0; first < remaining.length; first += maxMarkersPerDelete) {
@@ -103,12 +103,12 @@ export function openMemberPostgresClient({ member, postgres }: MemberAccess): Po
 
 /** Commits a write, which waits until all earlier commits are as durable as the server's settings guarantee. */
 async function confirmWrite(client: PostgresClient, failureText: string): Promise<void> {
-  const result = await createWriteMarkerStore(client).probe();
+  const result = await createTestWriteMarkerStore(client).probe();
   if (result.outcome !== 'acked') throw new StackError('rejected.test-write', `${failureText}: ${result.why}`);
 }
 
 async function readIds(client: PostgresClient, prefix: string): Promise<ReadonlySet<string>> {
-  const markers = await createWriteMarkerStore(client).list('ledger', prefix);
+  const markers = await createTestWriteMarkerStore(client).list('ledger', prefix);
   await confirmWrite(client, 'the final read was not confirmed');
   return new Set(markers.map(({ text }) => text.slice(prefix.length)));
 }
@@ -130,7 +130,7 @@ async function durabilityOf(client: PostgresClient): Promise<string> {
 
 function openLedgerConnection(memberAccess: MemberAccess, prefix: string): LedgerConnection {
   const client = openMemberPostgresClient(memberAccess);
-  const markers = createWriteMarkerStore(client);
+  const markers = createTestWriteMarkerStore(client);
   return {
     check: () => isPostgresWritable(client),
     write: (id) => markers.create('ledger', `${prefix}${id}`),

@@ -1,6 +1,6 @@
 import { plural } from '../../../base/format.ts';
 import type { PatroniSettings } from '../../../base/probe-results.ts';
-import { parseSyncNames } from '../../../base/tolerance.ts';
+import { parseSyncStandbyNames } from '../../../base/tolerance.ts';
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
@@ -17,7 +17,7 @@ import { isSyncRole } from '../rows.ts';
  * broke, or else when the standby's lease expires (patroni/ha.py, process_sync_replication). Returns null if no sync
  * standby is lost.
  */
-export function predictStandbyLoss(
+export function predictSyncStandbyLoss(
   { faultedMembers, stackState }: PredictionInput,
   settings: PatroniSettings,
 ): DowntimePrediction | null {
@@ -29,7 +29,7 @@ export function predictStandbyLoss(
   );
   if (lost.length === 0) return null;
   const setting = snapshot.patroni?.find((member) => member.name === report.patroni?.leader)?.postgres.value;
-  const { needed } = parseSyncNames(setting?.synchronousStandbyNames ?? '');
+  const { needed } = parseSyncStandbyNames(setting?.synchronousStandbyNames ?? '');
   if (settings.synchronousMode === 'quorum' && confirming.length - lost.length >= needed) {
     const remaining = confirming.length - lost.length;
     return predictNoDowntime(`${plural(remaining, 'standby')} can still confirm commits; the quorum is ${needed}`);

@@ -5,7 +5,7 @@ import {
   etcdReelectionStep,
 } from '../../etcd/drills/predict.ts';
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
-import { predictNetworkFaults } from '../../kit/drills/prediction-network.ts';
+import { predictDegradedNetworkDowntime } from '../../kit/drills/prediction-network.ts';
 import {
   formatSecondsRange,
   healingPredictionStep,
@@ -16,10 +16,10 @@ import {
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
-import { predictStandbyLoss } from './predict-standby.ts';
-import { patroniSettings } from './settings.ts';
+import { predictSyncStandbyLoss } from './predict-standby.ts';
+import { effectivePatroniSettings } from './settings.ts';
 
-type PredictionSettings = ReturnType<typeof patroniSettings>;
+type PredictionSettings = ReturnType<typeof effectivePatroniSettings>;
 
 /** etcd checks for expired leases twice a second (etcd server/lease/lessor.go, revokeExpiredLeases). */
 const leaseCheckMs = 500;
@@ -32,7 +32,7 @@ const promote = predictionStep(500, 2000, '0.5–2 s to promote');
 /** Predicts the write downtime of Postgres (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). */
 export function predictPatroniDowntime(input: PredictionInput): DowntimePrediction {
   const { faultedMembers, stackState } = input;
-  const settings = patroniSettings(stackState);
+  const settings = effectivePatroniSettings(stackState);
   const leader = faultedMembers.filter(
     ({ system, name }) => system === 'patroni' && name === stackState.report.patroni?.leader,
   );
@@ -43,10 +43,10 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
   const kinds = leader.map(({ fault }) => fault.kind);
   if (kinds.includes('patroni-switchover') || kinds.includes('patroni-failover')) return sumPredictionSteps(handover);
   if (kinds.includes('crash')) return predictCrash(settings, input);
-  const standby = predictStandbyLoss(input, settings);
+  const standby = predictSyncStandbyLoss(input, settings);
   if (standby !== null) return standby;
   const sync = settings.synchronousMode !== 'off' && leader.length === 0;
-  const network = predictNetworkFaults(
+  const network = predictDegradedNetworkDowntime(
     faultedMembers.filter(({ system }) => system === 'patroni'),
     sync ? 'confirmations from the standby' : 'responses',
   );
@@ -146,7 +146,7 @@ const demotionMs = 2000;
  * failed attempt to publish its WAL position (retry_timeout / 3 if etcd accepts connections but has no quorum).
  * Measured: 4 to 10.3 s with retry_timeout 5 and loop_wait 2.
  */
-export const maxMsUntilReadOnly = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs: number; retryTimeoutMs: number }) =>
+export const maxLeaderDemotionMs = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs: number; retryTimeoutMs: number }) =>
   loopWaitMs + retryTimeoutMs / 3 + deadEtcdConnectMs + retryTimeoutMs + demotionMs;
 
 /** Without the DCS the leader demotes itself, and reacquires the leader key when etcd is back. */
@@ -154,7 +154,7 @@ function predictEtcdOutage(settings: PredictionSettings, input: PredictionInput)
   if (settings.failsafe) return predictNoDowntime('failsafe_mode keeps the leader as long as it reaches every member');
   return sumPredictionSteps([
     ...assumedDefaultsNote(settings),
-    note(`without etcd the leader goes read-only within ${formatSecondsRange(maxMsUntilReadOnly(settings))}`),
+    note(`without etcd the leader goes read-only within ${formatSecondsRange(maxLeaderDemotionMs(settings))}`),
     healingPredictionStep(input),
     etcdReelectionStep(input.facts.etcdElectionMs ?? defaultElectionTimeoutMs),
     nextCycleStep(settings, 'that'),

@@ -6,7 +6,10 @@ import { parsePatroniSettings } from '../probes/settings.ts';
 const defaults = parsePatroniSettings({}) as PatroniSettings;
 
 /** Returns the settings reported by the leader, or else by any member. The synchronous mode is the observed one. */
-export function patroniSettings({ snapshot, report }: StackState): PatroniSettings & { readonly assumed: boolean } {
+export function effectivePatroniSettings({
+  snapshot,
+  report,
+}: StackState): PatroniSettings & { readonly assumed: boolean } {
   const members = snapshot.patroni ?? [];
   const reported = members
     .toSorted((a, b) => Number(b.name === report.patroni?.leader) - Number(a.name === report.patroni?.leader))

@@ -1,4 +1,4 @@
-import { countdown } from '../../../base/countdown.ts';
+import { startCountdown } from '../../../base/countdown.ts';
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../../etcd/probes/gateway.ts';
@@ -31,7 +31,7 @@ export async function readLeaderLeaseMs(access: readonly MemberAccess[]): Promis
   const close = () => {
     for (const gateway of gateways) gateway.close();
   };
-  const stop = countdown(timeoutMs, close);
+  const stop = startCountdown(timeoutMs, close);
   try {
     const scope = await fetchPatroniScope(access, timeoutMs);
     return await Promise.any(

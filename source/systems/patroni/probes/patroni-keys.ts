@@ -21,7 +21,7 @@ type Event = NonNullable<PushNotification['event']>;
  * Translates changes of Patroni's keys into events (patroni/dcs/__init__.py). Each change must be passed once, in
  * order. `members` is called each time, because the membership can change.
  */
-export function createPatroniKeyReader(
+export function createKeyChangeTranslator(
   { prefix, leader }: { readonly prefix: string; readonly leader: string | null },
   members: () => readonly Member[],
   emit: (push: PushNotification) => void,

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
-import type { BlockingSession, PostgresCaller, PostgresProbeResult } from '../../../base/probe-results.ts';
+import type { BlockingSession, PostgresClientIdentity, PostgresProbeResult } from '../../../base/probe-results.ts';
 import {
   arrayOrEmpty,
   isUnknownRecord,
@@ -11,7 +11,7 @@ import {
 } from '../../kit/fields.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import type { PostgresClient } from './postgres-client.ts';
-import { blocksVacuumSql, type PostgresStatusRow } from './postgres-query.ts';
+import { blocksVacuumConditionSql, type PostgresStatusRow } from './postgres-query.ts';
 
 type SessionBlockers = NonNullable<PostgresProbeResult['held']>;
 
@@ -40,7 +40,7 @@ from waiting`;
 
 const oldestTransactionQuery = `select pid, application_name as application, host(client_addr) as address, state,
     extract(epoch from clock_timestamp() - xact_start)::float8 * 1000 as ms
-  from pg_stat_activity where ${blocksVacuumSql} order by xact_start limit 1`;
+  from pg_stat_activity where ${blocksVacuumConditionSql} order by xact_start limit 1`;
 
 const recheckQuery = `select count(*)::int as connections, count(*) filter (where wait_event = 'SyncRep'
     and clock_timestamp() - query_start > interval '${syncWaitThresholdMs} ms')::int as commits,
@@ -109,7 +109,7 @@ async function nullOnTimeout<T>(work: Promise<T>, timeoutMs: number): Promise<T 
 const usableConnectionsOf = ({ max_connections, reserved_connections }: PostgresStatusRow): number =>
   max_connections - numberOrZero(reserved_connections);
 
-const callerOf = ({ application, address }: UnknownRecord): PostgresCaller => ({
+const callerOf = ({ application, address }: UnknownRecord): PostgresClientIdentity => ({
   application: stringOrEmpty(application),
   ...(typeof address === 'string' ? { address } : {}),
 });

@@ -3,9 +3,9 @@ import { Client } from 'pg';
 import type { StackError } from '../../../base/errors.ts';
 import { passwordNotFoundText } from '../../../base/presence.ts';
 import type { SslMode } from '../../../base/ssl-modes.ts';
-import type { Endpoint, MemberAccess, Tls } from '../../../engine/types.ts';
+import type { Endpoint, MemberAccess, TlsSetting } from '../../../engine/types.ts';
 import type { ProbeConnection } from '../../kit/connection.ts';
-import { createProbeError, messageOf, missingPasswordError, systemErrorCodeOf } from '../../kit/failures.ts';
+import { createProbeError, errorMessageOf, missingPasswordError, systemErrorCodeOf } from '../../kit/failures.ts';
 import { openPostgresSocket } from './postgres-socket.ts';
 
 type Statement = string | { readonly name: string; readonly text: string };
@@ -39,7 +39,7 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): Po
     if (closed) socket.destroy();
   };
 
-  async function open(tls: Tls): Promise<Client> {
+  async function open(tls: TlsSetting): Promise<Client> {
     const client = newClient(login, await openPostgresSocket(endpoint, tls, trackSocket));
     client.on('error', () => undefined);
     client.on('notice', ({ code, message }) => {
@@ -56,7 +56,7 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): Po
 
   let connected: Promise<Client> | null = null;
   const mode = endpoint.ssl?.mode ?? 'prefer';
-  const openWithFallback = (tls: Tls): Promise<Client> =>
+  const openWithFallback = (tls: TlsSetting): Promise<Client> =>
     open(tls).catch((error: unknown) => {
       const next = closed ? null : tlsFallback(mode, tls, certificate, error);
       if (next === null) throw error;
@@ -82,13 +82,13 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): Po
 }
 
 /** Returns the TLS mode to try after the server refused `tried`, or null. Never retries a server that failed verification. */
-function tlsFallback(mode: SslMode, tried: Tls, best: Tls, error: unknown): Tls | null {
+function tlsFallback(mode: SslMode, tried: TlsSetting, best: TlsSetting, error: unknown): TlsSetting | null {
   // The server rejected the client certificate (server-only, or from another CA). Retry without it, because a
   // certificate is needed only if pg_hba.conf requires one.
   if (typeof tried === 'object' && /_ALERT_/.test(systemErrorCodeOf(error))) return true;
   // As in libpq, `allow` falls back to TLS, and `prefer` falls back to plaintext after `hostssl … reject`.
   if (!tried) return mode === 'allow' && /^(28000|08P01)$/.test(systemErrorCodeOf(error)) ? best : null;
-  const isTlsRejected = systemErrorCodeOf(error) === '28000' && /SSL (on|encryption)$/.test(messageOf(error));
+  const isTlsRejected = systemErrorCodeOf(error) === '28000' && /SSL (on|encryption)$/.test(errorMessageOf(error));
   return mode === 'prefer' && isTlsRejected ? false : null;
 }
 
@@ -122,7 +122,7 @@ function alreadyConnected(socket: Socket): Socket {
 /** Maps SQLSTATE classes (PostgreSQL manual, appendix A) and pg's own password errors to a StackError. */
 export function classifyPostgresError(error: unknown, subject: string): StackError | null {
   const code = systemErrorCodeOf(error);
-  const text = messageOf(error);
+  const text = errorMessageOf(error);
   if (text === passwordNotFoundText) return missingPasswordError(subject, error);
   if (/^28/.test(code) || /SASL|password/i.test(text)) return createProbeError('unauthorized', subject, error, text);
   if (/^[0-9A-Z]{5}$/.test(code) && /\d/.test(code)) return createProbeError('rejected', subject, error, text);

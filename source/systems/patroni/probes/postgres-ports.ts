@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { DiscoveredStack, MemberAccess } from '../../../engine/types.ts';
-import { formatMemberLabel } from '../../kit/connection.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrNull } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 
@@ -15,7 +15,7 @@ const keyOf = ({ endpoint }: MemberAccess): string => `${endpoint?.host} ${endpo
  * Patroni members that share a host cannot all use the default PostgreSQL port, so ports are read from `GET /cluster`
  * (Patroni, docs/rest_api.rst). Until its port is known a member is not queried, as another might answer.
  */
-export async function withPostgresPorts(found: DiscoveredStack): Promise<DiscoveredStack> {
+export async function resolvePostgresPorts(found: DiscoveredStack): Promise<DiscoveredStack> {
   const all = found.access.filter(({ postgres }) => postgres !== null);
   const sharing = all.filter((a) => all.some((b) => b !== a && b.endpoint?.host === a.endpoint?.host));
   const isUnknown = (access: MemberAccess): boolean => !knownPorts.has(keyOf(access));
@@ -39,7 +39,7 @@ export async function withPostgresPorts(found: DiscoveredStack): Promise<Discove
 /** Returns an empty array if the member does not answer. The member's probe reports that failure. */
 async function clusterRows({ member, endpoint, tls }: MemberAccess): Promise<readonly unknown[]> {
   if (endpoint === null) return [];
-  const client = openJsonClient(endpoint, tls, formatMemberLabel(member.name, endpoint));
+  const client = openJsonClient(endpoint, tls, formatMemberWithAddress(member.name, endpoint));
   try {
     return arrayOrEmpty(recordOrEmpty((await client.get('/cluster', AbortSignal.timeout(timeoutMs))).body).members);
   } catch (error) {

@@ -39,7 +39,7 @@ export type PostgresStatusRow = {
 };
 
 /** SQL condition for a transaction that has written or holds a snapshot. Excludes pg_dump and VACUUM, which may run long. */
-export const blocksVacuumSql = `backend_type = 'client backend' and coalesce(backend_xid, backend_xmin) is not null
+export const blocksVacuumConditionSql = `backend_type = 'client backend' and coalesce(backend_xid, backend_xmin) is not null
   and application_name <> 'pg_dump' and lower(left(query, 6)) <> 'vacuum'`;
 
 /** For PostgreSQL 12–18. Lag is relative to this server's newest WAL: written on a primary, received on a standby. */
@@ -78,7 +78,7 @@ from (select count(*) filter (where backend_type = 'client backend')::int as con
       filter (where backend_type = 'client backend' and wait_event_type = 'Lock'))::float8 * 1000 as locked_ms,
     extract(epoch from clock_timestamp() - min(query_start)
       filter (where backend_type = 'client backend' and wait_event = 'SyncRep'))::float8 * 1000 as unconfirmed_ms,
-    extract(epoch from clock_timestamp() - min(xact_start) filter (where ${blocksVacuumSql}))::float8 * 1000 as oldest_ms
+    extract(epoch from clock_timestamp() - min(xact_start) filter (where ${blocksVacuumConditionSql}))::float8 * 1000 as oldest_ms
   from pg_stat_activity) as activity,
   (select sum(xact_commit + xact_rollback)::float8 as transactions,
     sum((to_jsonb(stat) ->> 'session_time')::float8) as session_ms

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { requiresTls } from '../../../base/ssl-modes.ts';
-import type { Endpoint, Tls } from '../../../engine/types.ts';
-import { tlsNotOffered } from '../../kit/failures.ts';
+import type { Endpoint, TlsSetting } from '../../../engine/types.ts';
+import { tlsNotOfferedCode } from '../../kit/failures.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
 /** The SSLRequest message (PostgreSQL manual, "Message Formats"). The server replies with one byte, S or N. */
@@ -15,7 +15,7 @@ const sslRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
  */
 export async function openPostgresSocket(
   endpoint: Endpoint,
-  tls: Tls,
+  tls: TlsSetting,
   onSocket: (socket: Socket) => void,
 ): Promise<Socket> {
   const { host, port, ssl } = endpoint;
@@ -27,7 +27,7 @@ export async function openPostgresSocket(
   const answer = await firstByte(socket);
   if (answer === 'N' && requiresTls(ssl?.mode)) {
     const error = new Error(`the server does not offer TLS, which sslmode ${ssl?.mode} requires`);
-    throw Object.assign(error, { code: tlsNotOffered });
+    throw Object.assign(error, { code: tlsNotOfferedCode });
   }
   if (answer === 'N') return socket;
   if (answer !== 'S') throw new Error('not the PostgreSQL protocol');

@@ -1,7 +1,7 @@
 import type { PostgresProbeResult } from '../../../base/probe-results.ts';
 import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
-import { nullOnFailure } from '../../kit/timeout.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
+import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
 import { findSessionBlockers } from './postgres-blockers.ts';
 import { classifyPostgresError, openPostgresClient, type PostgresClient } from './postgres-client.ts';
 import {
@@ -24,7 +24,7 @@ const sizeBackoffMs = 600_000;
 export function openPostgresProbe(access: MemberAccess, timeoutMs: number): Probe<PostgresProbeResult> {
   const login = access.postgres ?? noPostgres;
   const { endpoint } = login;
-  const subject = formatMemberLabel(`Postgres on ${access.member.name}`, endpoint);
+  const subject = formatMemberWithAddress(`Postgres on ${access.member.name}`, endpoint);
   let size: number | null = null;
   let nextSizeAt = 0;
 
@@ -42,7 +42,10 @@ export function openPostgresProbe(access: MemberAccess, timeoutMs: number): Prob
       session.transactionRate = updateTransactionRate(session.transactionRate, status.counters, now);
       if (now >= nextSizeAt) {
         const sizeTimeoutMs = Math.max(10, 0.8 * timeoutMs - (now - startedAt));
-        const answer = await nullOnFailure(session.query<{ bytes: number | null }>(databaseSizeQuery), sizeTimeoutMs);
+        const answer = await nullOnFailureOrTimeout(
+          session.query<{ bytes: number | null }>(databaseSizeQuery),
+          sizeTimeoutMs,
+        );
         size = answer?.[0]?.bytes ?? size;
         nextSizeAt = performance.now() + (answer === null ? sizeBackoffMs : sizeEveryMs);
         session.transactionRate = { ...session.transactionRate, ownQueries: session.transactionRate.ownQueries + 1 };

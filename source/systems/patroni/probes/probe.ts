@@ -1,4 +1,4 @@
-import { countdown } from '../../../base/countdown.ts';
+import { startCountdown } from '../../../base/countdown.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type {
   PatroniCluster,
@@ -9,7 +9,7 @@ import type {
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
 import {
   arrayOrEmpty,
@@ -39,7 +39,7 @@ const backoffAfterHangMs = 5000;
  * null if its request failed, and for 5 s after an optional request hung.
  */
 export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe<PatroniProbeResult> {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   let history: readonly PatroniHistoryEntry[] | null = null;
   let settings: PatroniSettings | null = null;
   let historyTimeline: number | null = null;
@@ -62,7 +62,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
         const left = Math.floor(0.9 * timeoutMs * timeoutMultiplier() - (performance.now() - startedAt));
         if (left < 10 || performance.now() < backoffUntil) return null;
         const hung = new AbortController();
-        const stop = countdown(left, () => hung.abort());
+        const stop = startCountdown(left, () => hung.abort());
         try {
           return (await client.get(path, hung.signal)).body;
         } catch {
@@ -80,7 +80,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
       if (due) cluster = parsePatroniCluster(fresh);
       else if (statusKey !== previousStatusKey) cluster = parsePatroniCluster(await getOptional('/cluster'));
       previousStatusKey = statusKey;
-      name = status.name || findNameInCluster(cluster, access.member) || name;
+      name = status.name || findPatroniNameInCluster(cluster, access.member) || name;
       const slow = performance.now() >= nextSlowAt || historyTimeline !== status.timeline;
       if (slow || settings === null) {
         const [lines, config] = await Promise.all([slow ? getOptional('/history') : null, getOptional('/config')]);
@@ -157,7 +157,7 @@ export function parsePatroniCluster(body: unknown): PatroniCluster | null {
 }
 
 /** Looks up a member's Patroni name in the cluster view; before 3.2.0 a node does not report it. Returns '' if not found. */
-export function findNameInCluster(cluster: PatroniCluster | null, member: Member): string {
+export function findPatroniNameInCluster(cluster: PatroniCluster | null, member: Member): string {
   const rows = cluster?.members ?? [];
   const row =
     rows.find(({ name }) => findMemberByAddress([member], name)) ??

@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { formatMemberLabel } from '../../kit/connection.ts';
-import { noEndpointError, socketFailure } from '../../kit/failures.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
+import { noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import type { PostgresClient } from './postgres-client.ts';
 
@@ -11,7 +11,7 @@ export async function withPostgresClient<T>(
   timeoutMs: number,
   use: (client: PostgresClient) => Promise<T>,
 ): Promise<T> {
-  const subject = formatMemberLabel(`Postgres on ${member.name}`, postgres?.endpoint ?? null);
+  const subject = formatMemberWithAddress(`Postgres on ${member.name}`, postgres?.endpoint ?? null);
   if (!postgres?.endpoint) throw noEndpointError(subject);
   const { classifyPostgresError, openPostgresClient } = await import('./postgres-client.ts');
   const client = openPostgresClient(postgres.endpoint, postgres);
@@ -19,7 +19,7 @@ export async function withPostgresClient<T>(
     return await withMemberTimeout(use(client), timeoutMs, subject);
   } catch (error) {
     if (error instanceof StackError) throw error;
-    throw classifyPostgresError(error, subject) ?? socketFailure(subject, error);
+    throw classifyPostgresError(error, subject) ?? toSocketError(subject, error);
   } finally {
     client.close();
   }

@@ -2,11 +2,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/push-notification.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { type EtcdGateway, type EtcdRange, etcdPrefixRange, openEtcdGateway } from '../../etcd/probes/gateway.ts';
-import { revisionOf, type WatchedRange, watchRangeWithRetry } from '../../etcd/probes/stream.ts';
-import { messageOf } from '../../kit/failures.ts';
+import { etcdResponseRevision, type WatchedRange, watchRangeWithRetry } from '../../etcd/probes/stream.ts';
+import { errorMessageOf } from '../../kit/failures.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { etcdClusterIdOf, fetchPatroniScope, type PatroniLeaderKey, readLeaderKey } from './leader-key.ts';
-import { createPatroniKeyReader } from './patroni-keys.ts';
+import { createKeyChangeTranslator } from './patroni-keys.ts';
 
 const openTimeoutMs = 2_000;
 /** Maximum delay between reconnection attempts, so that a stopped member is not retried constantly. */
@@ -45,7 +45,7 @@ export async function watchLeaderKey(
     if (!hasOpened) reportNotWatched(`no etcd member accepted the watch within ${openTimeoutMs / 1_000} s`);
   } catch (error) {
     const reason = error instanceof AggregateError ? error.errors[0] : error;
-    reportNotWatched(messageOf(reason ?? 'no etcd member was found'));
+    reportNotWatched(errorMessageOf(reason ?? 'no etcd member was found'));
   }
   return watch;
 }
@@ -69,7 +69,7 @@ type MemberWatch = { readonly key: string; readonly gateway: EtcdGateway; readon
 export function createPatroniKeyWatcher(options: PatroniKeyWatcherOptions) {
   let access: readonly MemberAccess[] = [];
   let known: PatroniLeaderKey | null = null;
-  let reader: ReturnType<typeof createPatroniKeyReader> | null = null;
+  let reader: ReturnType<typeof createKeyChangeTranslator> | null = null;
   let ranges: readonly WatchedRange[] = [];
   let closed = false;
   const open = new Map<string, MemberWatch>();
@@ -167,7 +167,7 @@ export function createPatroniKeyWatcher(options: PatroniKeyWatcherOptions) {
       );
       if (known !== null || closed) return;
       known = found.key;
-      reader = createPatroniKeyReader(known, members, options.emit);
+      reader = createKeyChangeTranslator(known, members, options.emit);
       reader.seed(found.kvs);
       const deliveredRevision = BigInt(known.revision || '0');
       ranges = options
@@ -192,7 +192,7 @@ export function createPatroniKeyWatcher(options: PatroniKeyWatcherOptions) {
           const after = { min_mod_revision: (deliveredRevision + 1n).toString(), keys_only: true, limit: '1' };
           const answer = await gateway.call('/v3/kv/range', { ...rangeOf(range), ...after }, openTimeoutMs);
           if (isOtherCluster(answer)) throw new Error('the member belongs to another etcd cluster');
-          if (revisionOf(answer) < deliveredRevision) return 'replaced';
+          if (etcdResponseRevision(answer) < deliveredRevision) return 'replaced';
           if (arrayOrEmpty(answer.kvs).length > 0) return true;
         }
         return false;

@@ -126,7 +126,7 @@ export function findNodeByAddress(nodes: readonly RedisNodeHandle[], { ip, port 
 }
 
 /** Returns the master name reported by most Sentinels (each must monitor only one). @throws StackError if none answers */
-export async function monitoredMasterName(sentinels: readonly RedisNodeHandle[]): Promise<string> {
+export async function readMonitoredMasterName(sentinels: readonly RedisNodeHandle[]): Promise<string> {
   const names = await Promise.all(sentinels.map(({ session }) => readSoleMasterName(session).catch(() => null)));
   const name = mostFrequent(names)?.value;
   if (name === undefined) throw new StackError('unreachable.no-sentinel', 'no Sentinel is responding');
@@ -137,7 +137,7 @@ export async function monitoredMasterName(sentinels: readonly RedisNodeHandle[])
  * Returns the Redis servers that a Sentinel lists under this master, whatever role they report, including a former
  * master that came back. Standalone servers are excluded: they would lose their data if they were made replicas.
  */
-export async function monitoredRedisNodes({ redis, sentinels }: RedisNodeHandles, masterName: string) {
+export async function findMonitoredRedisNodes({ redis, sentinels }: RedisNodeHandles, masterName: string) {
   const addresses = async (node: RedisNodeHandle): Promise<readonly RedisAddress[]> => {
     // During a failover, the leading Sentinel reports the promoted replica as master; only this reply has the old one.
     const { ip, port } = await masterFields(node, masterName);

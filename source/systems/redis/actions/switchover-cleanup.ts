@@ -3,14 +3,14 @@ import { mostFrequent } from '../../../base/members.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { pollUntil, retryOnce } from '../../kit/poll.ts';
 import {
+  findMonitoredRedisNodes,
   findNodeByAddress,
   isFailoverInProgress,
   makeReplicaOf,
-  monitoredMasterName,
-  monitoredRedisNodes,
   openRedisNodes,
   type RedisNodeHandle,
   type RedisNodeHandles,
+  readMonitoredMasterName,
   readReplicaPriority,
   readReplicationStatus,
   readSentinelMasterAddress,
@@ -53,7 +53,7 @@ export async function cleanUpRedisSwitchover(undo: RedisSwitchoverUndo, access: 
   const nodes = openRedisNodes(access);
   try {
     const known = nodes.redis.filter(({ member }) => undo.priorities.some((entry) => entry.member === member.name));
-    const masterName = await monitoredMasterName(nodes.sentinels).catch(ignoreStackError);
+    const masterName = await readMonitoredMasterName(nodes.sentinels).catch(ignoreStackError);
     const demoted = masterName === null ? [] : await demoteSecondMasters(nodes, masterName);
     // Unpause only after the demotion, so that a second master does not accept the paused writes.
     await Promise.all(known.map(({ session }) => session.send(['client', 'unpause']).catch(() => undefined)));
@@ -99,7 +99,7 @@ async function waitForFailoverEnd({ sentinels }: RedisNodeHandles, masterName: s
 async function demoteSecondMasters(nodes: RedisNodeHandles, masterName: string): Promise<string[]> {
   const { sentinels } = nodes;
   await waitForFailoverEnd(nodes, masterName);
-  const masters = await findRedisMasters(await monitoredRedisNodes(nodes, masterName));
+  const masters = await findRedisMasters(await findMonitoredRedisNodes(nodes, masterName));
   if (masters.length < 2) return [];
   const named = await Promise.all(sentinels.map((one) => readSentinelMasterAddress(one, masterName).catch(() => null)));
   const top = mostFrequent(named.map((address) => (address === null ? null : `${address.ip} ${address.port}`)));

@@ -2,14 +2,14 @@ import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { pollUntil, retryOnce } from '../../kit/poll.ts';
 import {
+  findMonitoredRedisNodes,
   findNodeByAddress,
   makeReplicaOf,
-  monitoredMasterName,
-  monitoredRedisNodes,
   openRedisNodes,
   type RedisAddress,
   type RedisNodeHandle,
   type RedisNodeHandles,
+  readMonitoredMasterName,
   readReplicaPriority,
   readReplicationStatus,
   readSentinelMasterAddress,
@@ -86,8 +86,11 @@ type Plan = {
 
 /** Identifies the current master and the replica to promote. @throws StackError `rejected` if either is unclear */
 async function planFor(nodes: RedisNodeHandles, named: string | null, candidate: string | null): Promise<Plan> {
-  const masterName = named ?? (await monitoredMasterName(nodes.sentinels));
-  const [masters, watched] = await Promise.all([findRedisMasters(nodes.redis), monitoredRedisNodes(nodes, masterName)]);
+  const masterName = named ?? (await readMonitoredMasterName(nodes.sentinels));
+  const [masters, watched] = await Promise.all([
+    findRedisMasters(nodes.redis),
+    findMonitoredRedisNodes(nodes, masterName),
+  ]);
   const [master, ...more] = masters.filter((node) => watched.includes(node));
   if (master === undefined) throw new StackError('rejected.no-leader', 'no responding Redis node is a master');
   if (more.length > 0) {

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { arrayOrEmpty, numberOrZero } from '../../kit/fields.ts';
 import type { KeyScanResult, LargeKey } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
-import { createRedisProbe, type SendRedisCommands } from './probe.ts';
+import { createRedisCommandProbe, type SendRedisCommands } from './probe.ts';
 
 /** Keys per SCAN call. Redis blocks other clients during the call, and this many keys take less than a millisecond. */
 const batch = '100';
@@ -54,7 +54,7 @@ export const openLargestKeysProbe: OpenProbe<KeyScanResult> = (access, timeoutMs
     cursor = String(next);
   }
 
-  return createRedisProbe(access, scanSliceMs + timeoutMs, async (send) => {
+  return createRedisCommandProbe(access, scanSliceMs + timeoutMs, async (send) => {
     const until = performance.now() + scanSliceMs;
     databases ??= await begin(send);
     for (let [database] = databases; database !== undefined && performance.now() < until; [database] = databases) {

@@ -3,12 +3,12 @@ import { numberOrZero } from '../../kit/fields.ts';
 import type { RefusalCounter } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
 import { parseInfoReply } from '../probes/client.ts';
-import { createRedisProbe } from './probe.ts';
+import { createRedisCommandProbe } from './probe.ts';
 
 /** Counts refusals and evictions since the server started or its statistics were reset. Error counts need Redis 6.2. */
 export const openRejectionCountersProbe: OpenProbe<readonly RefusalCounter[]> = (access, timeoutMs) => {
   let first: readonly RefusalCounter[] | null = null;
-  return createRedisProbe(access, timeoutMs, async (send) => {
+  return createRedisCommandProbe(access, timeoutMs, async (send) => {
     const all = refusalsIn(parseInfoReply(String((await send([['info']]))[0])));
     first ??= all;
     return all.map((counter) => {

@@ -1,18 +1,18 @@
 import { StackError } from '../../../base/errors.ts';
-import { hostOf } from '../../../base/members.ts';
+import { hostOfAddress } from '../../../base/members.ts';
 import { redactRedisCommand } from '../../../base/redact/arguments.ts';
 import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
 import type { Session, SlowCommand } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
 import { parseInfoReply, parseKeyValuePairs } from '../probes/client.ts';
-import { createRedisProbe } from './probe.ts';
+import { createRedisCommandProbe } from './probe.ts';
 
 /** CLIENT LIST blocks the server while it builds the list, which takes about 1 ms for this many clients. */
 const maxClients = 1_000;
 
 /** Lists the clients of one Redis server, excluding paws-top, Sentinels and replication connections. */
 export const openRedisSessionsProbe: OpenProbe<readonly Session[]> = (access, timeoutMs) =>
-  createRedisProbe(access, timeoutMs, async (send, subject) => {
+  createRedisCommandProbe(access, timeoutMs, async (send, subject) => {
     const [info] = await send([['info', 'clients']]);
     const clients = numberOrZero(parseInfoReply(String(info)).get('connected_clients'));
     if (clients > maxClients) {
@@ -55,7 +55,9 @@ const isInternalClient = (name: string, flags: string): boolean =>
   /[SM]/.test(flags) || /^(sentinel-|paws-top$)/.test(name);
 
 export const openSlowLogProbe: OpenProbe<readonly SlowCommand[]> = (access, timeoutMs) =>
-  createRedisProbe(access, timeoutMs, async (send) => parseSlowLog((await send([['slowlog', 'get', '128']]))[0]));
+  createRedisCommandProbe(access, timeoutMs, async (send) =>
+    parseSlowLog((await send([['slowlog', 'get', '128']]))[0]),
+  );
 
 /** A SLOWLOG entry holds: ID, time (epoch seconds), duration (microseconds), arguments, client address, client name. */
 export const parseSlowLog = (reply: unknown): readonly SlowCommand[] =>
@@ -66,7 +68,7 @@ export const parseSlowLog = (reply: unknown): readonly SlowCommand[] =>
       at: numberOrZero(at) * 1_000,
       tookMs: numberOrZero(took) / 1_000,
       command: redactRedisCommand(arrayOrEmpty(args).map(stringOrEmpty)),
-      address: hostOf(stringOrEmpty(address)),
+      address: hostOfAddress(stringOrEmpty(address)),
       application: stringOrEmpty(name).slice(0, 200),
     };
   });

@@ -1,8 +1,8 @@
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
-import { unlinkedRedisNodes } from '../../kit/facts-logs.ts';
+import { nonReplicatingRedisNodes } from '../../kit/facts-logs.ts';
 import type { RestartCause } from '../../kit/restart-causes.ts';
-import { diagnoseFromLog } from '../../patroni/doctor/checks-streams.ts';
+import { diagnoseReplicationFromLog } from '../../patroni/doctor/checks-streams.ts';
 
 const replication = 'redis src/replication.c';
 
@@ -90,13 +90,16 @@ const linkRestoredPattern =
   /Successful partial resynchronization|REPLICA sync: (Finished|Master accepted)|MASTER MODE enabled/;
 
 function findBrokenReplicationLinks({ stackState, lastLogLines }: DoctorFacts): readonly CheckProblem[] {
-  return unlinkedRedisNodes(stackState).flatMap((row) => {
+  return nonReplicatingRedisNodes(stackState).flatMap((row) => {
     const lines = lastLogLines[row.container ?? ''] ?? [];
     const resyncs = recentFullResyncs(lines);
     if (resyncs.length < resyncLoopThreshold) {
       const recent = lines.slice(lines.findLastIndex((line) => linkRestoredPattern.test(line)) + 1);
       const since = { [row.container ?? '']: recent };
-      return diagnoseFromLog(row, 'the replication link is down', { lastLogLines: since, causes: linkCauses });
+      return diagnoseReplicationFromLog(row, 'the replication link is down', {
+        lastLogLines: since,
+        causes: linkCauses,
+      });
     }
     const text = 'the replica keeps repeating a full resync and is disconnected before it catches up';
     const how = `logged ${resyncs.length} times: ${resyncs.at(-1)?.trim()}`;

@@ -2,10 +2,10 @@ import { compareByName } from '../../../base/topology.ts';
 import {
   type DrillSupport,
   expectNewLeader,
-  holdFaultFor,
+  holdForDuration,
   holdUntilRecovered,
-  nameToList,
   nothingToUndo,
+  optionalNameToList,
 } from '../../kit/drills/drill-support.ts';
 import { predictRedisDowntime } from './predict.ts';
 
@@ -15,7 +15,7 @@ const splitBrainWindowMs = 12_000;
 export const redisDrills: DrillSupport = {
   roles: {
     master: {
-      membersIn: ({ redis }) => nameToList(redis?.master),
+      membersIn: ({ redis }) => optionalNameToList(redis?.master),
       missingMessage: 'Redis has no master: wait until there is one',
     },
     replica: {
@@ -59,7 +59,7 @@ export const redisDrills: DrillSupport = {
       does: 'Runs a plain SENTINEL FAILOVER; both the old and the new master accept writes for about 10 s (split brain).',
       breaks: [{ fault: { kind: 'sentinel-failover' }, target: 'redis.master' }],
       expects: { redis: expectNewLeader },
-      ...holdFaultFor(splitBrainWindowMs),
+      ...holdForDuration(splitBrainWindowMs),
     },
     {
       id: 'redis-switchover',

@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { formatMemberLabel } from '../../kit/connection.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
   type LedgerStore,
-  ledgerAccessOf,
   ledgerRequestTimeoutMs,
+  requireLedgerMemberAccess,
   type WriteOutcome,
 } from '../../kit/drills/ledger-store.ts';
-import { createProbeError, messageOf, noEndpointError, socketFailure } from '../../kit/failures.ts';
+import { createProbeError, errorMessageOf, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import { openRedisClient, type RedisClient, type RedisCommand, translateRedisError } from '../probes/client.ts';
 
@@ -35,12 +35,12 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
 
   /** Sends commands to a member over a new connection. Returns null if the member is not a master. */
   async function onMaster(target: MemberAccess, commands: readonly RedisCommand[], timeoutMs = ledgerRequestTimeoutMs) {
-    const subject = formatMemberLabel(target.member.name, target.endpoint);
+    const subject = formatMemberWithAddress(target.member.name, target.endpoint);
     const client = openRedisMemberClient(target, timeoutMs);
     try {
       return await withMemberTimeout(sendIfMaster(client, commands), timeoutMs, subject);
     } catch (error) {
-      throw translateRedisError(error, subject) ?? socketFailure(subject, error);
+      throw translateRedisError(error, subject) ?? toSocketError(subject, error);
     } finally {
       client.close();
     }
@@ -84,7 +84,7 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
     system: 'redis',
     isMultiWriter: false,
     maxHungWrites: Number.POSITIVE_INFINITY,
-    connect: (member) => openLedgerConnection(ledgerAccessOf(access, member), key),
+    connect: (member) => openLedgerConnection(requireLedgerMemberAccess(access, member), key),
     async prepare() {
       const [policy] = await onAnyMaster(['config', 'get', 'maxmemory-policy']);
       // Set an expiry only under noeviction: volatile-* policies evict expiring keys, which would look like data loss.
@@ -93,7 +93,7 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
       await onAnyMaster(['sadd', key, placeholderElement], ...mark);
     },
     async read(member) {
-      const target = ledgerAccessOf(access, member);
+      const target = requireLedgerMemberAccess(access, member);
       const replies = await onMaster(target, [['smembers', key]], finalReadTimeoutMs);
       if (replies === null) throw createProbeError('rejected', member, undefined, 'the node is not a master');
       const ids = replies[0];
@@ -135,7 +135,7 @@ export function openRedisMemberClient(target: MemberAccess, timeoutMs: number): 
 }
 
 async function sendIfMaster(client: RedisClient, commands: readonly RedisCommand[]) {
-  if (!(await isMaster(client))) return null;
+  if (!(await isRedisMaster(client))) return null;
   const replies = await client.send(commands);
   const refused = replies.find((reply) => reply instanceof Error && !/^(NOPERM|ERR unknown)/.test(reply.message));
   if (refused !== undefined) throw refused;
@@ -143,7 +143,7 @@ async function sendIfMaster(client: RedisClient, commands: readonly RedisCommand
 }
 
 /** The ROLE reply starts with `master`, `slave` or `sentinel`. Redis answers ROLE even while it is loading data. */
-export async function isMaster(client: RedisClient): Promise<boolean> {
+export async function isRedisMaster(client: RedisClient): Promise<boolean> {
   const [role] = await client.send([['role']]);
   if (role instanceof Error) throw role;
   return Array.isArray(role) && role[0] === 'master';
@@ -159,7 +159,7 @@ const settingOf = (reply: unknown): string | null => (Array.isArray(reply) ? Str
 function openLedgerConnection(target: MemberAccess, key: string): LedgerConnection {
   const client = openRedisMemberClient(target, ledgerRequestTimeoutMs);
   return {
-    check: () => isMaster(client),
+    check: () => isRedisMaster(client),
     async write(id) {
       try {
         const [reply] = await client.send([['sadd', key, id]]);
@@ -174,7 +174,7 @@ function openLedgerConnection(target: MemberAccess, key: string): LedgerConnecti
 }
 
 export function classifyRedisWriteError(reply: unknown): WriteOutcome {
-  const text = messageOf(reply);
+  const text = errorMessageOf(reply);
   if (refusals.test(text)) return { outcome: 'failed', why: text, readOnly: /^READONLY/.test(text) };
   // ioredis reports this error for a command that it never sent because the connection was gone.
   if (/^Stream isn't writeable/.test(text)) return { outcome: 'failed', why: `not sent: ${text}`, readOnly: false };

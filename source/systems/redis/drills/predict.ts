@@ -1,5 +1,5 @@
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
-import { predictNetworkFaults } from '../../kit/drills/prediction-network.ts';
+import { predictDegradedNetworkDowntime } from '../../kit/drills/prediction-network.ts';
 import {
   formatSecondsRange,
   healingPredictionStep,
@@ -9,7 +9,7 @@ import {
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
-import { sentinelSettings } from '../sentinel/settings.ts';
+import { longestSentinelTimeouts } from '../sentinel/settings.ts';
 
 /** Sentinels query each other every second (sentinel.c, SENTINEL_ASK_PERIOD) and ping as often, or every down-after. */
 const sentinelQueryIntervalMs = 1000;
@@ -36,7 +36,7 @@ export function predictRedisDowntime(input: PredictionInput): DowntimePrediction
   }
   const fault = masterFaults.find(triggersFailover);
   if (fault === undefined)
-    return predictNetworkFaults(faulted, 'answers') ?? predictNoDowntime(noDowntimeReason(input));
+    return predictDegradedNetworkDowntime(faulted, 'answers') ?? predictNoDowntime(noDowntimeReason(input));
   if (canElect(input)) return predictFailover(fault, input);
   const noFailover = predictionStep(0, 0, 'too few Sentinels or replicas remain to fail over');
   return sumPredictionSteps([noFailover, healingPredictionStep(input)]);
@@ -48,7 +48,7 @@ const triggersFailover = (fault: Fault): boolean =>
   (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('sentinel'));
 
 function predictFailover(fault: Fault, { stackState }: PredictionInput): DowntimePrediction {
-  const { downAfterMs = 30_000, failoverTimeoutMs = 180_000 } = sentinelSettings(stackState) ?? {};
+  const { downAfterMs = 30_000, failoverTimeoutMs = 180_000 } = longestSentinelTimeouts(stackState) ?? {};
   const down = formatSecondsRange(downAfterMs);
   const ping = Math.min(pingMs, downAfterMs);
   const restart = fault.kind === 'restart';

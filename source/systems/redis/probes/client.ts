@@ -2,7 +2,7 @@ import { Redis } from 'ioredis';
 import { StackError } from '../../../base/errors.ts';
 import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
 import type { ProbeConnection } from '../../kit/connection.ts';
-import { createProbeError, messageOf, missingPasswordError, socketFailure } from '../../kit/failures.ts';
+import { createProbeError, errorMessageOf, missingPasswordError, toSocketError } from '../../kit/failures.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
 export type RedisCommand = readonly [name: string, ...parameters: (string | Buffer)[]];
@@ -98,7 +98,7 @@ const isReply = (error: Error): boolean => error.name === 'ReplyError';
 
 /** Converts Redis error replies and ioredis errors to a `StackError`. */
 export function translateRedisError(error: unknown, subject: string): StackError | null {
-  const text = messageOf(error);
+  const text = errorMessageOf(error);
   if (error instanceof Error && isDenied(error)) {
     const why = 'rejects connections from outside its container: set a password or turn off protected-mode';
     return new StackError('rejected.protected-mode', `${subject} ${why}`, { cause: error });
@@ -113,7 +113,7 @@ export function translateRedisError(error: unknown, subject: string): StackError
   if (/Connection is closed|aborted due to connection close|isn't writeable/.test(text)) {
     return createProbeError('closed', subject, error);
   }
-  return socketFailure(subject, error);
+  return toSocketError(subject, error);
 }
 
 export function parseInfoReply(text: string): ReadonlyMap<string, string> {

@@ -1,6 +1,6 @@
 import type { RedisCluster, RedisProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
 import { numberOrNull, numberOrZero } from '../../kit/fields.ts';
 import {
@@ -17,7 +17,7 @@ const clusterMode = /^(redis|server)_mode:cluster/m;
 
 /** Polls one Redis server with INFO, which Redis answers even while it is loading its data. */
 export function openRedisProbe(access: MemberAccess, timeoutMs: number): Probe<RedisProbeResult> {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   // INFO accepts several sections since Redis 7.0; older versions return either one section or all of them.
   let supportsMultipleSections = true;
 

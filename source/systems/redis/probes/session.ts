@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { formatMemberLabel } from '../../kit/connection.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { noEndpointError } from '../../kit/failures.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import type { RedisClient, RedisCommand } from './client.ts';
@@ -21,7 +21,7 @@ export type RedisSession = {
  * disconnects all clients of a node whose role it changes (redis src/sentinel.c, sentinelSendSlaveOf).
  */
 export function openRedisSession(access: MemberAccess, timeoutMs: number): RedisSession {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   let client: RedisClient | null = null;
   const drop = () => {
     client?.close();

@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
-import { findMemberAccess, respondingMembers } from '../../kit/actions/targets.ts';
+import { findMemberAccess, respondingMemberNames } from '../../kit/actions/targets.ts';
 import { stringOrEmpty } from '../../kit/fields.ts';
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, StackState } from '../../kit/types.ts';
@@ -35,7 +35,7 @@ const reset: Action = {
   },
   async preview({ stackState }) {
     const name = masterNameOf(stackState);
-    const names = respondingMembers('sentinel', stackState);
+    const names = respondingMemberNames('sentinel', stackState);
     return createActionPreview({
       effects: [
         'Sentinels are reset one at a time, so a majority can always fail over. Each needs about 10 s to rediscover the replicas and the other Sentinels.',
@@ -61,14 +61,14 @@ const ckquorum: Action = {
   preview: async ({ stackState }) =>
     createActionPreview({
       effects: ['Nothing is changed.'],
-      commands: respondingMembers('sentinel', stackState).map(
+      commands: respondingMemberNames('sentinel', stackState).map(
         (name) => `SENTINEL CKQUORUM ${masterNameOf(stackState)}   # on ${name}`,
       ),
       choices: [{ id: 'go', label: 'check' }],
     }),
   async run({ dependencies, stackState, log }) {
     const masterName = masterNameOf(stackState) ?? '';
-    const names = respondingMembers('sentinel', stackState);
+    const names = respondingMemberNames('sentinel', stackState);
     const failed: string[] = [];
     for (const name of names) {
       const reply = await checkQuorum(dependencies, name, masterName).catch((error: unknown) => {

@@ -1,7 +1,7 @@
 import type { Fact } from '../../../base/events.ts';
 import type { ChangeEvent } from '../../../stack/differences.ts';
 import type { SentinelReport } from '../../../stack/report.ts';
-import { createDifference, pairRowsByName } from '../../kit/changes.ts';
+import { createChangeEvent, pairRowsByName } from '../../kit/changes.ts';
 import type { FactInterpretation } from '../../system.ts';
 import {
   describeSentinelDisagreement,
@@ -34,9 +34,9 @@ export function diffSentinelReports(old: SentinelReport, now: SentinelReport): C
     if (was.tilt !== is.tilt && was.tilt !== null) events.push(sentinelTiltEvent(is.name, is.tilt === true));
   const lostText = `too few Sentinels to fail over · ${now.quorum.healthy}/${now.quorum.size}`;
   if (old.verdict !== 'down' && now.verdict === 'down')
-    events.push(createDifference('sentinel.quorum-lost', 'bad', lostText));
+    events.push(createChangeEvent('sentinel.quorum-lost', 'bad', lostText));
   if (old.verdict === 'down' && now.verdict !== 'down')
-    events.push(createDifference('sentinel.quorum-restored', 'good', 'Sentinels can fail over again'));
+    events.push(createChangeEvent('sentinel.quorum-restored', 'good', 'Sentinels can fail over again'));
   return events;
 }
 

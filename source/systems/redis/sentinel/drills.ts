@@ -3,7 +3,7 @@ import {
   type DrillSupport,
   expectNoDowntime,
   faultObservationMs,
-  holdFaultFor,
+  holdForDuration,
 } from '../../kit/drills/drill-support.ts';
 import { sentinelTiltMessage } from './event-builders.ts';
 
@@ -26,7 +26,7 @@ export const sentinelDrills: DrillSupport = {
       does: 'Kills a Sentinel; the others keep their majority, and writes continue.',
       breaks: [{ fault: { kind: 'kill' }, target: 'sentinel.any' }],
       expects: { redis: expectNoDowntime },
-      ...holdFaultFor(faultObservationMs),
+      ...holdForDuration(faultObservationMs),
     },
   ],
   blockers: ({ report }) => (report.sentinel?.tilt === true ? [sentinelTiltMessage] : []),

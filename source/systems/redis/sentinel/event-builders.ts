@@ -1,7 +1,7 @@
 import { formatList } from '../../../base/format.ts';
 import { mostFrequent } from '../../../base/members.ts';
 import type { ChangeEvent } from '../../../stack/differences.ts';
-import { createDifference, eventFactFields } from '../../kit/changes.ts';
+import { createChangeEvent, eventFactFields } from '../../kit/changes.ts';
 
 export type SentinelDownFlag = 'sdown' | 'odown';
 
@@ -26,7 +26,7 @@ export function describeSentinelDisagreement(
 }
 
 /** A promotion implies that the new master is no longer flagged as s_down or o_down. */
-export const newMasterEvent = (master: string, previous: string | null): ChangeEvent => ({
+export const masterChangedEvent = (master: string, previous: string | null): ChangeEvent => ({
   source: 'redis',
   code: 'redis.leader-changed',
   level: 'info',
@@ -38,20 +38,24 @@ export const newMasterEvent = (master: string, previous: string | null): ChangeE
 
 export function masterDownFlagEvent(flag: SentinelDownFlag, isSet: boolean, master: string, by: readonly string[]) {
   const text = `${master} ${isSet ? '' : 'no longer '}marked down (${flag[0]}_down) by ${formatList(by)}`;
-  const event = createDifference(`sentinel.${flag}${isSet ? '' : '-cleared'}`, isSet ? 'bad' : 'good', text, master);
+  const event = createChangeEvent(`sentinel.${flag}${isSet ? '' : '-cleared'}`, isSet ? 'bad' : 'good', text, master);
   return { ...event, by: by[0] ?? null, ...eventFactFields(`sentinel.${flag}.${master}`, isSet ? 'yes' : 'no') };
 }
 
 export const sentinelTiltEvent = (name: string, isTilted: boolean): ChangeEvent => ({
   ...(isTilted
-    ? createDifference('sentinel.tilt-entered', 'bad', `${name} entered TILT mode`, name)
-    : createDifference('sentinel.tilt-exited', 'good', `${name} left TILT mode`, name)),
+    ? createChangeEvent('sentinel.tilt-entered', 'bad', `${name} entered TILT mode`, name)
+    : createChangeEvent('sentinel.tilt-exited', 'good', `${name} left TILT mode`, name)),
   ...eventFactFields(`sentinel.tilt.${name}`, isTilted ? 'yes' : 'no'),
 });
 
 export const masterAgreementEvent = (disagreement: string | null, master: string | null): ChangeEvent => ({
   ...(disagreement === null
-    ? createDifference('sentinel.leader-agreed', 'good', `Sentinels agree that ${master} is master`)
-    : createDifference('sentinel.leader-disagreement', 'warning', `Sentinels disagree on the master: ${disagreement}`)),
+    ? createChangeEvent('sentinel.leader-agreed', 'good', `Sentinels agree that ${master} is master`)
+    : createChangeEvent(
+        'sentinel.leader-disagreement',
+        'warning',
+        `Sentinels disagree on the master: ${disagreement}`,
+      )),
   ...eventFactFields('sentinel.agreement', disagreement),
 });

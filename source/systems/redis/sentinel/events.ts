@@ -2,16 +2,16 @@ import { findMemberByAddress } from '../../../base/members.ts';
 import type { SentinelMaster } from '../../../base/probe-results.ts';
 import type { PushNotification } from '../../../base/push-notification.ts';
 import type { Member } from '../../../base/topology.ts';
-import { createDifference } from '../../kit/changes.ts';
+import { createChangeEvent } from '../../kit/changes.ts';
 import {
   describeSentinelDisagreement,
   masterAgreementEvent,
+  masterChangedEvent,
   masterDownFlagEvent,
-  newMasterEvent,
   type SentinelDownFlag,
   sentinelTiltEvent,
 } from './event-builders.ts';
-import { masterEventTexts, splitSentinelMessage } from './messages.ts';
+import { masterEventFormatters, splitSentinelMessage } from './messages.ts';
 
 export type SentinelEvent = NonNullable<PushNotification['event']>;
 
@@ -45,8 +45,8 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
   }
 
   const memberNameAt = (address: string): string | null => findMemberByAddress(redis(), address)?.name ?? null;
-  const eventFrom = (by: string, ...args: Parameters<typeof createDifference>) => ({
-    ...createDifference(...args),
+  const eventFrom = (by: string, ...args: Parameters<typeof createChangeEvent>) => ({
+    ...createChangeEvent(...args),
     by,
   });
 
@@ -66,7 +66,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
       flagged[flag].delete(to);
       reportedFlags.delete(topicOf(flag, to));
     }
-    return { ...newMasterEvent(to, from), by, mark: 'elected' };
+    return { ...masterChangedEvent(to, from), by, mark: 'elected' };
   }
 
   function switched(group: MasterGroup, by: string, from: string, to: string): readonly SentinelEvent[] {
@@ -127,7 +127,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
       }
       if (channel === '+elected-leader')
         return [eventFrom(by, 'sentinel.failover-started', 'info', `${by} is failing over ${subject}`, subject)];
-      const abortText = channel.startsWith('-failover-abort') ? masterEventTexts[channel]?.(subject) : undefined;
+      const abortText = channel.startsWith('-failover-abort') ? masterEventFormatters[channel]?.(subject) : undefined;
       return abortText === undefined ? [] : [eventFrom(by, 'sentinel.failover-aborted', 'warning', abortText, subject)];
     },
     /** Records a Sentinel's state on the first subscription, without emitting events. */
@@ -181,7 +181,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
       if (!monitorsStack) missed.push('it monitors no master in this stack');
       const text = `reconnected to ${by}; ${missed.join(', ') || 'no events were missed'}`;
       const level = missed.length === 0 ? 'info' : 'warning';
-      return [...events, { ...createDifference('sentinel.reconnected', level, text, by), by: null }];
+      return [...events, { ...createChangeEvent('sentinel.reconnected', level, text, by), by: null }];
     },
   };
 }

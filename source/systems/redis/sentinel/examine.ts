@@ -1,7 +1,7 @@
 import type { ContainerDetails } from '../../../engine/types.ts';
 import { arrayOrEmpty, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
-import { nullOnFailure } from '../../kit/timeout.ts';
+import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
 import type { ExaminedMember } from '../../system.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { openRedisSession, type RedisSession } from '../probes/session.ts';
@@ -43,7 +43,7 @@ export async function readSentinelFacts(examined: ExaminedMember, readFailures: 
 async function readHostnames(session: RedisSession) {
   const get = (name: string) => ['sentinel', 'config', 'get', name] as const;
   const request = session.send(get('announce-hostnames'), get('resolve-hostnames'));
-  const [announce, resolve] = (await nullOnFailure(request, doctorQueryTimeoutMs)) ?? [];
+  const [announce, resolve] = (await nullOnFailureOrTimeout(request, doctorQueryTimeoutMs)) ?? [];
   const isOn = (value: unknown) => (typeof value === 'string' ? value === 'yes' : null);
   return {
     announceHostnames: isOn(redisReplyToObject(announce)['announce-hostnames']),

@@ -51,7 +51,7 @@ export function interpretSentinelMessage(
     if (channel === '+sdown') return noteIfForeign({ kind: 'detected', text: `${subject} is not responding` });
     if (channel === '+odown')
       return noteIfForeign({ kind: 'detected', text: `Sentinels agree that ${subject} is down (${votes})` });
-    const describe = masterEventTexts[channel];
+    const describe = masterEventFormatters[channel];
     return describe === undefined ? null : note(describe(subject));
   }
   if (kind === 'slave') {
@@ -71,7 +71,7 @@ export function interpretSentinelMessage(
 
 type DescribeEvent = (subject: string) => string;
 
-export const masterEventTexts: Readonly<Record<string, DescribeEvent>> = {
+export const masterEventFormatters: Readonly<Record<string, DescribeEvent>> = {
   '-sdown': (master) => `${master} is responding again`,
   '-odown': (master) => `Sentinels no longer agree that ${master} is down`,
   '+try-failover': (master) => `failover of ${master} started`,

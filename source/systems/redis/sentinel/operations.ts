@@ -2,7 +2,7 @@ import { formatList, plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import { describeToleratedLoss, type SystemOperations } from '../../kit/actions/operations.ts';
 import type { ScaleDownRules } from '../../kit/actions/scale-down.ts';
-import { redisConsole } from '../console.ts';
+import { createRedisConsole } from '../console.ts';
 import { sentinelActions } from './actions.ts';
 
 /** When Redis nodes or Sentinels are removed, the remaining Sentinels must be reset, or they count them as down forever. */
@@ -42,5 +42,5 @@ export const sentinelOperations: SystemOperations = {
     isRecovering: ({ sentinel }) => sentinel?.tilt === true,
   },
   scaleDown: sentinelScaleDownRules,
-  console: redisConsole(26_379),
+  console: createRedisConsole(26_379),
 };

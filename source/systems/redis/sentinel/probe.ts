@@ -1,6 +1,6 @@
 import type { SentinelMaster, SentinelPeer, SentinelProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { createPersistentProbe, formatMemberLabel, type Probe } from '../../kit/connection.ts';
+import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
 import { arrayOrEmpty, isUnknownRecord, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import {
@@ -23,7 +23,7 @@ type MasterPeers = Pick<SentinelMaster, 'replicas' | 'sentinels'>;
  * poll while it is failing.
  */
 export function openSentinelProbe(access: MemberAccess, timeoutMs: number): Probe<SentinelProbeResult> {
-  const subject = formatMemberLabel(access.member.name, access.endpoint);
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   const usable = new Map<string, QuorumCheck>();
   let known: readonly string[] = [];
   let quorumCheckedAt = 0;

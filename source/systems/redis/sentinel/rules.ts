@@ -1,13 +1,13 @@
 import { formatList, plural } from '../../../base/format.ts';
 import { worstLevelOf } from '../../../base/levels.ts';
-import { createReason, memberReasons } from '../../../base/member-reasons.ts';
+import { createReason, memberProblemReasons } from '../../../base/member-reasons.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import {
+  addMemberAvailability,
+  commonRowFields,
   isKnownDown,
   isStartingOrPending,
-  type MemberWithPresence,
-  rowReading,
-  withPresence,
+  type MemberWithAvailability,
 } from '../../../base/presence.ts';
 import type { RedisProbeResult, SentinelPeer, SentinelProbeResult } from '../../../base/probe-results.ts';
 import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
@@ -15,7 +15,7 @@ import type { Reason, ReasonCode, SentinelReport, SentinelRow } from '../../../s
 import type { ProbedMember, Snapshot } from '../../../stack/snapshot.ts';
 
 type RedisMember = ProbedMember<RedisProbeResult>;
-type SentinelNode = MemberWithPresence<ProbedMember<SentinelProbeResult>>;
+type SentinelNode = MemberWithAvailability<ProbedMember<SentinelProbeResult>>;
 /** One Sentinel's view of this stack's master. */
 type MasterView = ReturnType<typeof viewOf>;
 
@@ -37,7 +37,7 @@ export function assessSentinel(
 ): { report: SentinelReport; consensus: SentinelConsensus; reasons: readonly Reason[] } | null {
   if (snapshot.sentinel === null || snapshot.sentinel.length === 0) return null;
   const redis = snapshot.redis ?? [];
-  const nodes = withPresence(snapshot.sentinel, snapshot);
+  const nodes = addMemberAvailability(snapshot.sentinel, snapshot);
   const masterName = commonMaster(nodes, redis);
   const views = nodes.map((node) => viewOf(node, masterName, redis));
   const current = views.filter((view) => view.node.presence === 'current');
@@ -59,7 +59,7 @@ export function assessSentinel(
     ...(current.length === 0 && !lost && !nodes.every(isStartingOrPending)
       ? [createReason('sentinel.state-unknown', 'unknown', null, 'no Sentinel is responding, so the quorum is unknown')]
       : []),
-    ...memberReasons(nodes, {
+    ...memberProblemReasons(nodes, {
       system: 'sentinel',
       role: () => null,
       isSystemUnknown: current.length === 0,
@@ -188,7 +188,7 @@ function unknownReplicas(current: readonly MasterView[], redis: readonly RedisMe
 
 function row({ node, master, reportedMaster }: MasterView, now: number): SentinelRow {
   return {
-    ...rowReading(node, now),
+    ...commonRowFields(node, now),
     masterSeen: reportedMaster,
     sdown: master?.sdown ?? null,
     odown: master?.odown ?? null,

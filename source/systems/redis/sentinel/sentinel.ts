@@ -2,7 +2,7 @@ import type { SentinelProbeResult } from '../../../base/probe-results.ts';
 import type { SentinelReport } from '../../../stack/report.ts';
 import { latencyMetric } from '../../kit/metrics.ts';
 import type { System } from '../../system.ts';
-import { splitRedisClusters } from '../clusters.ts';
+import { splitRedisByMaster } from '../clusters.ts';
 import { sentinelDiscovery } from '../discovery.ts';
 import { sentinelPeerReports } from '../pane.ts';
 import { diffSentinelReports, interpretSentinelFact } from './changes.ts';
@@ -19,7 +19,7 @@ type Sentinel = {
 export const sentinel: System<Sentinel> = {
   title: 'Sentinel',
   discovery: sentinelDiscovery,
-  clusters: splitRedisClusters,
+  clusters: splitRedisByMaster,
   assess: (snapshot) => {
     const assessment = assessSentinel(snapshot);
     return assessment && { ...assessment, shared: assessment.consensus };

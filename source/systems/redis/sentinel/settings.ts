@@ -1,9 +1,9 @@
 import type { StackState } from '../../kit/drills/types.ts';
 
-export type SentinelSettings = { readonly downAfterMs: number; readonly failoverTimeoutMs: number };
+export type SentinelTimeouts = { readonly downAfterMs: number; readonly failoverTimeoutMs: number };
 
 /** The Sentinels' timeouts for the master, taking the longest where they differ. Null if no Sentinel reports them. */
-export function sentinelSettings({ snapshot, report }: StackState): SentinelSettings | null {
+export function longestSentinelTimeouts({ snapshot, report }: StackState): SentinelTimeouts | null {
   const masters = (snapshot.sentinel ?? []).flatMap((member) =>
     (member.reading.value?.masters ?? []).filter((master) => master.name === report.redis?.masterName).slice(0, 1),
   );

@@ -6,7 +6,7 @@ import { withMemberTimeout } from '../../kit/timeout.ts';
 import { openRedisClient } from '../probes/client.ts';
 import { createSentinelEventReader, type SentinelEvent } from './events.ts';
 import { parseSentinelStatus, sentinelStatusCommands } from './probe.ts';
-import { maintainSubscription } from './watch.ts';
+import { maintainSentinelSubscription } from './watch.ts';
 
 const timeoutMs = 1_000;
 const pingEveryMs = 5_000;
@@ -71,7 +71,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
     if (endpoint === null) return;
     const entry: Subscription = { key: JSON.stringify(sentinel), closing: new AbortController(), since: null };
     open.set(name, entry);
-    void maintainSubscription({
+    void maintainSentinelSubscription({
       name,
       openClient: () => openRedisClient(endpoint, sentinel, timeoutMs),
       sentinels: new Map(),

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/push-notification.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
-import { messageOf } from '../../kit/failures.ts';
+import { errorMessageOf } from '../../kit/failures.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import type { LeaderKeyWatch } from '../../patroni/probes/watch-leader-key.ts';
 import { openRedisClient, type RedisClient } from '../probes/client.ts';
@@ -17,7 +17,7 @@ const retryMs = 1_000;
  * is retried every second, and notes report the outage and its length. Resolves when every subscription has been
  * established or has failed once.
  */
-export async function watchSentinels(
+export async function watchSentinelFailover(
   access: readonly MemberAccess[],
   emit: (push: PushNotification) => void,
 ): Promise<LeaderKeyWatch> {
@@ -42,7 +42,7 @@ export async function watchSentinels(
         note('cannot subscribe to events: no known address');
         return Promise.resolve();
       }
-      return maintainSubscription({
+      return maintainSentinelSubscription({
         name,
         openClient: () => openRedisClient(endpoint, sentinel, requestTimeoutMs),
         onMessage,
@@ -70,13 +70,13 @@ export type SentinelSubscriptionOptions = {
   readonly onSubscribed: (lostAt: number | null) => void;
   /** Pings detect a connection that died silently, for example after a network partition. */
   readonly pingEveryMs: number;
-  /** Maps Sentinel IDs to names. `maintainSubscription` adds the entry for this Sentinel. */
+  /** Maps Sentinel IDs to names. `maintainSentinelSubscription` adds the entry for this Sentinel. */
   readonly sentinels: Map<string, string>;
   readonly signal: AbortSignal;
 };
 
 /** Keeps a subscription open until aborted, reconnecting as needed. Resolves after the first success or failure. */
-export function maintainSubscription(options: SentinelSubscriptionOptions): Promise<void> {
+export function maintainSentinelSubscription(options: SentinelSubscriptionOptions): Promise<void> {
   const { name, openClient, onMessage, sentinels, signal, onLost, onSubscribed } = options;
   return new Promise((settled) => {
     let lostAt: number | null = null;
@@ -102,7 +102,7 @@ export function maintainSubscription(options: SentinelSubscriptionOptions): Prom
         } catch (error) {
           if (!signal.aborted && lostAt === null) {
             lostAt = performance.now();
-            onLost(ended.signal.aborted ? 'the Sentinel closed the connection' : messageOf(error));
+            onLost(ended.signal.aborted ? 'the Sentinel closed the connection' : errorMessageOf(error));
           }
           settled();
         } finally {

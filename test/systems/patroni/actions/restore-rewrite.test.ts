@@ -4,8 +4,8 @@ import { createDumpScanner } from '../../../../source/systems/patroni/actions/du
 import { restoreVersionProblem } from '../../../../source/systems/patroni/actions/restore-file.ts';
 import { createDumpRewriter } from '../../../../source/systems/patroni/actions/restore-rewrite.ts';
 import {
-  prepareRestoreSql,
   type RestorePlan,
+  restoreSetupSql,
   swapDatabasesSql,
 } from '../../../../source/systems/patroni/actions/restore-sql.ts';
 import { sampleDump } from '../../../actions/sample-dump.ts';
@@ -95,7 +95,7 @@ test('creates new roles first, and alters existing ones in the swap without chan
       .toString()
       .replace(/BEGIN;.*ROLLBACK;/s, '')
       .match(/^.*(ROLE|GRANT paws|TABLESPACE).*$/gm);
-  expect(linesOf(prepareRestoreSql(planFor(sampleDump())))).toEqual([
+  expect(linesOf(restoreSetupSql(planFor(sampleDump())))).toEqual([
     'CREATE ROLE "Odd one" IN ROLE paws_top_restore_0123abcd;',
     `ALTER ROLE "Odd one" WITH NOSUPERUSER LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-Odd one';`,
     `CREATE TABLESPACE fast OWNER postgres LOCATION '/fast';`,
@@ -149,7 +149,7 @@ test('a backup taken during a restore does not bring back the temporary objects 
       `CREATE DATABASE ${run}_new1 WITH TEMPLATE = template0;\n\\connect ${run}_new1\nCREATE TABLE partial ();\n$&`,
     );
   const plan = planFor(dump);
-  expect(`${prepareRestoreSql(plan)}${swapDatabasesSql(plan)}${edited(dump)}`).not.toMatch(/ffffffff|partial/);
+  expect(`${restoreSetupSql(plan)}${swapDatabasesSql(plan)}${edited(dump)}`).not.toMatch(/ffffffff|partial/);
 });
 
 test('passes COPY rows through unchanged for any content and chunk size', () => {

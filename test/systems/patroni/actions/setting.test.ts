@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { validateParameterValue } from '../../../../source/systems/patroni/actions/parameter.ts';
 import {
-  parameterNameOf,
-  parseSetting,
+  buildSettingDiff,
+  parseSettingChange,
+  postgresParameterNameOf,
   redactSettingValue,
-  settingDiffOf,
   timingWarnings,
   toConfigPatch,
 } from '../../../../source/systems/patroni/actions/setting.ts';
@@ -31,7 +31,7 @@ test.each([
   ['ttl = 30', { ttl: 30 }],
   ['maximum_lag_on_failover =', { maximum_lag_on_failover: null }],
 ])('%s', (text, patch) => {
-  expect(toConfigPatch(parseSetting(text))).toEqual(patch);
+  expect(toConfigPatch(parseSettingChange(text))).toEqual(patch);
 });
 
 test.each([
@@ -41,25 +41,25 @@ test.each([
   ['cluster_name = other', 'usage.managed-setting'],
   ['drop table x; = 1', 'usage.invalid-setting'],
 ])('rejects "%s" with %s', (text, code) => {
-  expect(() => parseSetting(text)).toThrow(expect.objectContaining({ code }));
+  expect(() => parseSettingChange(text)).toThrow(expect.objectContaining({ code }));
 });
 
 test('the diff shows the changed lines under their parent keys', () => {
-  expect(settingDiffOf(config, parseSetting('max_connections = 60'))).toEqual([
+  expect(buildSettingDiff(config, parseSettingChange('max_connections = 60'))).toEqual([
     { sign: ' ', text: 'postgresql:' },
     { sign: ' ', text: '  parameters:' },
     { sign: '-', text: '    max_connections: 50' },
     { sign: '+', text: '    max_connections: 60' },
   ]);
-  expect(settingDiffOf(config, parseSetting('random_page_cost = 1.1')).at(-1)).toEqual({
+  expect(buildSettingDiff(config, parseSettingChange('random_page_cost = 1.1')).at(-1)).toEqual({
     sign: '+',
     text: '    random_page_cost: 1.1',
   });
-  expect(settingDiffOf(config, parseSetting('work_mem =')).slice(2)).toEqual([
+  expect(buildSettingDiff(config, parseSettingChange('work_mem =')).slice(2)).toEqual([
     { sign: '-', text: '    work_mem: 2MB' },
   ]);
-  expect(settingDiffOf(config, parseSetting('max_connections = 50'))).toEqual([]);
-  expect(settingDiffOf(config, parseSetting('seq_page_cost ='))).toEqual([]);
+  expect(buildSettingDiff(config, parseSettingChange('max_connections = 50'))).toEqual([]);
+  expect(buildSettingDiff(config, parseSettingChange('seq_page_cost ='))).toEqual([]);
 });
 
 test('redacts free text but not numbers, sizes or on/off values', () => {
@@ -68,18 +68,20 @@ test('redacts free text but not numbers, sizes or on/off values', () => {
 });
 
 test('warns about timings that the leader lease does not outlast', () => {
-  expect(timingWarnings(config, parseSetting('retry_timeout = 10'))).toEqual([
+  expect(timingWarnings(config, parseSettingChange('retry_timeout = 10'))).toEqual([
     expect.stringMatching(/retry_timeout .*22 s.* ttl 20 s/),
   ]);
-  expect(timingWarnings(config, parseSetting('ttl =')), 'its default is 30').toEqual([]);
-  expect(timingWarnings(config, parseSetting('ttl = 15'))).toContainEqual(expect.stringMatching(/\b20\b.*minimum/));
-  expect(timingWarnings(config, parseSetting('work_mem = 1MB'))).toEqual([]);
-  expect(timingWarnings(config, parseSetting('loop_wait = 3'))).toEqual([]);
+  expect(timingWarnings(config, parseSettingChange('ttl =')), 'its default is 30').toEqual([]);
+  expect(timingWarnings(config, parseSettingChange('ttl = 15'))).toContainEqual(
+    expect.stringMatching(/\b20\b.*minimum/),
+  );
+  expect(timingWarnings(config, parseSettingChange('work_mem = 1MB'))).toEqual([]);
+  expect(timingWarnings(config, parseSettingChange('loop_wait = 3'))).toEqual([]);
 });
 
 test('distinguishes PostgreSQL parameters from Patroni settings', () => {
-  expect(parameterNameOf(parseSetting('work_mem = 1MB'))).toBe('work_mem');
-  expect(parameterNameOf(parseSetting('ttl = 20'))).toBeNull();
+  expect(postgresParameterNameOf(parseSettingChange('work_mem = 1MB'))).toBe('work_mem');
+  expect(postgresParameterNameOf(parseSettingChange('ttl = 20'))).toBeNull();
 });
 
 const parameter = { name: 'x', displayValue: '', context: 'sighup', type: 'integer', allowed: [], min: 1, max: 100 };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import {
-  findNameInCluster,
+  findPatroniNameInCluster,
   openPatroniProbe,
   parsePatroniCluster,
   parsePatroniHistory,
@@ -284,9 +284,11 @@ test("takes a member's name from the cluster view if it does not report one, as 
     ],
   });
   const member = (name: string) => ({ name, system: 'patroni' as const, container: name, aliases: [name] });
-  expect([findNameInCluster(cluster, member('db2')), findNameInCluster(cluster, member('pg-0'))]).toEqual([
-    'pg-1',
-    'pg-0',
+  expect([findPatroniNameInCluster(cluster, member('db2')), findPatroniNameInCluster(cluster, member('pg-0'))]).toEqual(
+    ['pg-1', 'pg-0'],
+  );
+  expect([findPatroniNameInCluster(cluster, member('other')), findPatroniNameInCluster(null, member('db1'))]).toEqual([
+    '',
+    '',
   ]);
-  expect([findNameInCluster(cluster, member('other')), findNameInCluster(null, member('db1'))]).toEqual(['', '']);
 });

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { cleanLedger, openLedger } from '../../../../source/drills/ledgers.ts';
+import { deleteTestWrites, openLedger } from '../../../../source/drills/ledgers.ts';
 import { tallyWrites } from '../../../../source/drills/report/tally.ts';
 import type { Ledger } from '../../../../source/systems/kit/drills/types.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
@@ -155,7 +155,7 @@ test('polls a replica but does not write to it until it becomes a master', async
 test('cleans up both masters if there are two', async () => {
   const [old, promoted] = [redisWith(), redisWith()];
   for (const { stored } of [old, promoted]) stored.add('r1-1');
-  await cleanLedger('redis', 'r1', [accessTo((await old.start()).port), accessTo((await promoted.start()).port)]);
+  await deleteTestWrites('redis', 'r1', [accessTo((await old.start()).port), accessTo((await promoted.start()).port)]);
   expect([old.stored.size, promoted.stored.size]).toEqual([0, 0]);
 });
 
@@ -164,7 +164,7 @@ test('cleans up a replica that is being promoted once it is a master', async () 
   const old = redisWith();
   const next = redisWith({ role: () => (++roleQueries > 2 ? master : slave) });
   next.stored.add('r1-1');
-  await cleanLedger('redis', 'r1', [accessTo((await old.start()).port), accessTo((await next.start()).port)]);
+  await deleteTestWrites('redis', 'r1', [accessTo((await old.start()).port), accessTo((await next.start()).port)]);
   expect(next.stored.size).toBe(0);
 });
 
@@ -173,7 +173,7 @@ test('cleanup fails while a replica is not connected to its master', async () =>
   const connections = [redisWith(), redisWith({ role: () => disconnected })].map(async ({ start }) =>
     accessTo((await start()).port),
   );
-  await expect(cleanLedger('redis', 'r1', await Promise.all(connections))).rejects.toMatchObject({
+  await expect(deleteTestWrites('redis', 'r1', await Promise.all(connections))).rejects.toMatchObject({
     code: 'precondition.ledger-not-deleted',
   });
 });
@@ -181,9 +181,9 @@ test('cleanup fails while a replica is not connected to its master', async () =>
 test('opening and cleaning up fail with connection refused on a closed port', async () => {
   const port = await closedPort();
   await expect((await ledgerOf(port)).open()).rejects.toMatchObject({ kind: 'refused' });
-  await expect(cleanLedger('redis', 'r1', [accessTo(port)])).rejects.toMatchObject({ kind: 'refused' });
+  await expect(deleteTestWrites('redis', 'r1', [accessTo(port)])).rejects.toMatchObject({ kind: 'refused' });
 });
 
 test.each(['', 'a b', 'x"; drop schema public', 'a'.repeat(49)])('rejects the run name %j', async (run) => {
-  await expect(cleanLedger('redis', run, [accessTo(await closedPort())])).rejects.toThrow('invalid run id');
+  await expect(deleteTestWrites('redis', run, [accessTo(await closedPort())])).rejects.toThrow('invalid run id');
 });

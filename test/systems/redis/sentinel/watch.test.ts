@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { countdown } from '../../../../source/base/countdown.ts';
+import { startCountdown } from '../../../../source/base/countdown.ts';
 import { openFailoverWatches } from '../../../../source/drills/failover-watches.ts';
 import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
@@ -77,7 +77,7 @@ test('a Sentinel that is down or unresponsive does not block startup', async () 
   const server = await startSentinel('aaaa');
   const silent = await startServer(() => undefined);
   let late = false;
-  const stop = countdown(1_500, () => {
+  const stop = startCountdown(1_500, () => {
     late = true;
   });
   const { lines } = await listening(
