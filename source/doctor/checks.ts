@@ -2,8 +2,7 @@ import type { DoctorCheck } from '../systems/kit/check.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { containerChecks } from './checks-containers.ts';
-import { journalChecks } from './checks-journal.ts';
-import { machineChecks } from './checks-machine.ts';
+import { journalChecks, machineChecks } from './checks-machine.ts';
 import { crashLoopChecks } from './checks-restarts.ts';
 import { unverifiedConnectionCheck } from './checks-tls.ts';
 

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
-import { type ComposeProject, createComposeRunner } from '../engine/compose/compose.ts';
-import { findContainersToRecreate } from '../engine/compose/compose-drift.ts';
+import { type ComposeProject, createComposeRunner, findContainersToRecreate } from '../engine/compose/compose.ts';
 import { listComposeProfiles } from '../engine/compose/compose-file.ts';
 import { checkImageFreshness } from '../engine/compose/images.ts';
 import { secretsFilePath } from '../engine/compose/secrets.ts';

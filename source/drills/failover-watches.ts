@@ -1,4 +1,4 @@
-import type { PushNotification } from '../base/push-notification.ts';
+import type { PushNotification } from '../base/events.ts';
 import type { MemberAccess } from '../engine/types.ts';
 import type { FailoverSignal, MeasuredSystem } from '../systems/kit/drills/types.ts';
 import { systemByName } from '../systems/systems.ts';

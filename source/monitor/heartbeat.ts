@@ -7,7 +7,7 @@ import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { TunnelProblemCheck } from './members/tunnel-problem.ts';
+import type { TunnelProblemCheck } from './members/poller.ts';
 
 export type HeartbeatOptions = {
   /** Loads the heartbeat writer once there is a member to write to. null: write only when `sendTestWrites` is called. */

@@ -21,7 +21,7 @@ import { restrictAccessToCluster, selectClusterInSnapshot } from './focus.ts';
 import { createHeartbeatController } from './heartbeat.ts';
 import { createMetricHistory } from './history.ts';
 import { createMemberPollers, isContainerUp } from './members/members.ts';
-import { createTunnelProblemCheck } from './members/tunnel-problem.ts';
+import { createTunnelProblemCheck } from './members/poller.ts';
 import { mergeDiscovery, updateContainerStates } from './merge-discovery.ts';
 import { createPollScheduler } from './poll-scheduler.ts';
 import { createPushReceiver } from './pushes.ts';

@@ -1,5 +1,4 @@
-import type { EventInput } from '../base/events.ts';
-import type { PushNotification } from '../base/push-notification.ts';
+import type { EventInput, PushNotification } from '../base/events.ts';
 import type { MemberAccess } from '../engine/types.ts';
 import type { openSystemSubscriptions } from './subscriptions.ts';
 

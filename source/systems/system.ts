@@ -1,5 +1,4 @@
-import type { EventInput, Fact } from '../base/events.ts';
-import type { PushNotification } from '../base/push-notification.ts';
+import type { EventInput, Fact, PushNotification } from '../base/events.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import type { ChangeEvent } from '../stack/differences.ts';

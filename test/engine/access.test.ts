@@ -5,8 +5,8 @@ import { createPublishedPortResolver, thisMachine } from '../../source/engine/ma
 import type { Engine } from '../../source/engine/types.ts';
 import { collectMemberAliases } from '../../source/systems/find/aliases.ts';
 import { type MemberConfig, readMemberConfig } from '../../source/systems/find/config.ts';
+import { resolveListenConfig } from '../../source/systems/find/discovery.ts';
 import { resolveContainerEndpoint } from '../../source/systems/find/endpoints.ts';
-import { resolveListenConfig } from '../../source/systems/find/listen-config.ts';
 import { parseAddressPort } from '../../source/systems/find/ports.ts';
 import { patroniDiscovery } from '../../source/systems/patroni/discovery.ts';
 import { parseRedisConf, redisDiscovery } from '../../source/systems/redis/discovery.ts';

@@ -12,7 +12,7 @@ import { planProfileChange } from '../../source/actions/profile/plan.ts';
 import { formatDoctorOutput } from '../../source/commands/doctor/doctor.ts';
 import { runDrills } from '../../source/commands/drill/drill.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
-import { formatProfilePlan } from '../../source/commands/stack/profile-text.ts';
+import { formatProfilePlan } from '../../source/commands/stack/profile.ts';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { evaluateChecks } from '../../source/doctor/doctor.ts';
 import { applicableDrills } from '../../source/drills/choose.ts';

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { PushNotification } from '../../source/base/push-notification.ts';
+import type { PushNotification } from '../../source/base/events.ts';
 import type { FailoverSignal } from '../../source/systems/kit/drills/types.ts';
 
 const containing = (values: readonly string[]) =>

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
+import { startComposeContainers } from '../../engine/compose/compose.ts';
 import { servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { startComposeContainers } from '../../engine/compose/compose-start.ts';
 import { undoLeftoverChanges } from '../../systems/kit/actions/rollback.ts';
 import type { ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';

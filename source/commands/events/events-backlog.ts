@@ -1,10 +1,13 @@
 import type { EventInput } from '../../base/events.ts';
 import { isEntryOnEngine, openJournal } from '../../drills/journal/journal.ts';
 import { readDrillReportsSince } from '../../drills/report/history.ts';
+import { connectEngine } from '../../engine/connect.ts';
 import type { Engine } from '../../engine/types.ts';
+import type { Monitor } from '../../monitor/types.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import { reconstructPastEvents } from './events-history.ts';
+import { incidentsFromDrills } from './events-incidents.ts';
 
 export type PastEventsAndReports = {
   /** The past events, sorted by time. */
@@ -39,4 +42,22 @@ export async function loadPastEvents(
   const containers = inspected.filter((details) => details !== null);
   const events = reconstructPastEvents({ snapshot, engineEvents, containers, reports, faults, clockSkewMs }, range);
   return { events, reports };
+}
+
+/** Adds the hour before monitoring began to a monitor's timeline. @throws StackError if the engine is unreachable */
+export async function backfillLastHourOfEvents(
+  monitor: Monitor,
+  { host, env }: { readonly host: string | null; readonly env: NodeJS.ProcessEnv },
+): Promise<void> {
+  const view = monitor.store.get();
+  const first = view?.events[0];
+  if (view === null || first === undefined) return;
+  const engine = await connectEngine({ host, env });
+  try {
+    const range = { since: first.at - defaultLookbackMs, until: first.at };
+    const { events: pastEvents, reports } = await loadPastEvents({ engine, env, snapshot: view.snapshot }, range);
+    monitor.addPastEvents(pastEvents, (events) => incidentsFromDrills(reports, events));
+  } finally {
+    engine.close();
+  }
 }

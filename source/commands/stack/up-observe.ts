@@ -3,9 +3,13 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { type ComposeProject, createComposeRunner, loadComposeProject } from '../../engine/compose/compose.ts';
+import {
+  type ComposeProject,
+  createComposeRunner,
+  loadComposeProject,
+  startComposeContainers,
+} from '../../engine/compose/compose.ts';
 import { servicesInAnyProfile } from '../../engine/compose/compose-file.ts';
-import { startComposeContainers } from '../../engine/compose/compose-start.ts';
 import { checkImageFreshness } from '../../engine/compose/images.ts';
 import { findPortConflicts } from '../../engine/compose/preflight.ts';
 import { secretsFilePath } from '../../engine/compose/secrets.ts';

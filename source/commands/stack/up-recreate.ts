@@ -1,7 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
-import type { RunCompose } from '../../engine/compose/compose.ts';
-import { findContainersToRecreate } from '../../engine/compose/compose-drift.ts';
+import { findContainersToRecreate, type RunCompose } from '../../engine/compose/compose.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { retryOnce } from '../../systems/kit/poll.ts';
 import { type LeadershipMover, listMovableSystems } from './leadership-mover.ts';

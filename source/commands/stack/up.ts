@@ -6,9 +6,9 @@ import {
   loadComposeProject,
   type RunCompose,
   requireZeroExitCode,
+  startComposeContainers,
 } from '../../engine/compose/compose.ts';
 import { type ComposeService, listComposeProfiles, servicesInProfile } from '../../engine/compose/compose-file.ts';
-import { startComposeContainers } from '../../engine/compose/compose-start.ts';
 import { checkImageFreshness, pruneReplacedImages } from '../../engine/compose/images.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import { assignReplicaNames } from '../../engine/replicas.ts';

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import {
   createSubprocessRunner,
@@ -156,4 +157,68 @@ export async function findCompose(run: RunSubprocess): Promise<{ command: readon
       return { command, version };
   }
   return null;
+}
+
+const maxAttempts = 5;
+const retryDelayMs = 1_000;
+
+/**
+ * Starts containers with Compose. Retries on transient conflicts, such as an address still held by a container that was
+ * just killed, or Compose still working for a process that was killed. @throws StackError `rejected`
+ */
+export async function startComposeContainers(
+  compose: RunCompose,
+  argv: readonly string[],
+  options: {
+    readonly project: string;
+    /** Timeout for each attempt. */
+    readonly timeoutMs?: number;
+    readonly signal?: AbortSignal | undefined;
+    readonly onDetail?: ((text: string) => void) | undefined;
+  },
+): Promise<void> {
+  const { project, timeoutMs = 300_000, signal, onDetail = () => {} } = options;
+  const onLine = (line: string) => onDetail(parseComposeProgressLine(line, project) ?? '');
+  for (let tries = 1; ; tries++) {
+    const result = await compose(argv, { signal, timeoutMs, onLine });
+    if (result.exitCode === 0) return;
+    if (tries === maxAttempts || !/conflict|already in use|is not running|no such container/i.test(result.stderr)) {
+      requireZeroExitCode(result, 'starting the containers');
+    }
+    await sleep(retryDelayMs, undefined, signal === undefined ? {} : { signal });
+  }
+}
+
+/**
+ * Returns the containers of these services that the next `up` would recreate, using a Compose dry run. `config --hash`
+ * is unreliable for services with `env_file` or another service's network. @throws StackError `rejected`
+ */
+export async function findContainersToRecreate(
+  compose: RunCompose,
+  services: readonly string[],
+): Promise<readonly string[]> {
+  if (services.length === 0) return [];
+  const steps = await dryRun(compose, ['create', '--no-build', '--pull', 'never', ...services]);
+  return steps.flatMap(({ container, step }) => (step === 'Recreate' ? [container] : []));
+}
+
+/** Whether the command would also start or recreate other containers, such as this container's dependencies. */
+export async function affectsOtherContainers(
+  compose: RunCompose,
+  args: readonly string[],
+  container: string,
+): Promise<boolean> {
+  const steps = await dryRun(compose, args);
+  // While a container is being recreated, it has a temporary name that ends with its real name.
+  return steps.some(
+    (each) => ['Recreate', 'Creating', 'Starting'].includes(each.step) && !each.container.endsWith(container),
+  );
+}
+
+async function dryRun(compose: RunCompose, args: readonly string[]): Promise<{ container: string; step: string }[]> {
+  const result = await compose(['--dry-run', ...args]);
+  if (result.exitCode !== 0)
+    throw new StackError('rejected.command-failed', `the Compose dry run failed: ${lastOutputLines(result, 1)}`);
+  const lines = [...`${result.stdout}\n${result.stderr}`.matchAll(/Container (\S+)\s+(\w+)\s*$/gm)];
+  return lines.map(([, container = '', step = '']) => ({ container, step }));
 }

@@ -1,6 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { matchResult, type RegexSpec, searchFailureMessages } from './finder-jobs.ts';
-import { parseSearchPattern } from './finder-pattern.ts';
+import { matchResult, parseSearchPattern, type RegexSpec, searchFailureMessages } from './finder-jobs.ts';
 import { createSearchThread } from './finder-thread.ts';
 
 /** Approximate number of UTF-16 code units sent per job, because the worker has little memory. */

@@ -1,13 +1,13 @@
 import type { LogBuffer, LogFinder, LogSearchState, SharedLogMemory } from '../types.ts';
 import { createMatchRangeCache } from './finder-highlights.ts';
 import {
+  parseSearchPattern,
   type RegexSpec,
   type SearchFailure,
   type SearchWork,
   type SearchWorkspace,
   searchFailureMessages,
 } from './finder-jobs.ts';
-import { parseSearchPattern } from './finder-pattern.ts';
 import { createSlotQueue } from './finder-queue.ts';
 import { createSlotMatchResults } from './finder-results.ts';
 import { createSearchThread } from './finder-thread.ts';

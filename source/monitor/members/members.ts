@@ -6,8 +6,7 @@ import { probeKeysOf } from '../../systems/by-system.ts';
 import type { Probe } from '../../systems/kit/connection.ts';
 import type { MembersBySystem } from '../../systems/systems.ts';
 import type { openProbe, ProbeKind } from '../probes.ts';
-import { createPoller, type Poller } from './poller.ts';
-import type { TunnelProblemCheck } from './tunnel-problem.ts';
+import { createPoller, type Poller, type TunnelProblemCheck } from './poller.ts';
 
 export type OpenMemberProbe = typeof openProbe;
 

@@ -5,12 +5,13 @@ import {
   type ContainerRole,
   compareByName,
   type Member,
+  type SystemName as Name,
   type SystemName,
   serviceWithHostSuffix,
 } from '../../base/topology.ts';
 import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
 import type { ConfiguredSettings, ProjectFile, SslSettings } from '../../engine/project-file.ts';
-import type { ContainerDetails, DiscoveredStack, Engine, MemberAccess } from '../../engine/types.ts';
+import type { ContainerDetails, DiscoveredStack, Engine, MemberAccess, TlsSetting } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import {
@@ -21,11 +22,16 @@ import {
   type NetworkedContainer,
 } from './aliases.ts';
 import { type ContainerGroup, chooseStack } from './choose-stack.ts';
-import { configWithoutFiles, fallbackOnStackError, pruneConfigCache, readMemberConfig } from './config.ts';
-import { type DiscoveryRules, noCredentials } from './discovery-types.ts';
+import {
+  configWithoutFiles,
+  fallbackOnStackError,
+  type MemberConfig,
+  pruneConfigCache,
+  readMemberConfig,
+} from './config.ts';
+import { type DiscoveryRules, type ListenConfig, noCredentials } from './discovery-types.ts';
 import { resolveContainerEndpoint } from './endpoints.ts';
 import { inheritCredentials } from './inherit-credentials.ts';
-import { resolveListenConfig } from './listen-config.ts';
 import { resolveMemberTlsPolicies } from './member-policies.ts';
 import { applyListenOverrides, listenOverridesOf, serviceConfigOf } from './project-config.ts';
 import { colocatedSystems } from './recognise.ts';
@@ -251,4 +257,23 @@ function assignClusters(
       ...(isSubset ? { keptBy: named.map((store) => store.name) } : {}),
     };
   });
+}
+
+type ResolvedListenConfig = Omit<ListenConfig, 'port' | 'tls'> & { readonly port: number; readonly tls: TlsSetting };
+
+/**
+ * Determines the port on which a member is queried: the configured port, else the default port, else the only listening
+ * port. Null if it has no endpoint. Exposed ports are ignored because they may belong to another program, and so are
+ * listening ports in a shared network namespace, such as the host's.
+ */
+export function resolveListenConfig(system: Name, config: MemberConfig, shared = false): ResolvedListenConfig | null {
+  const { listenConfig, port, postgres }: System['discovery'] = systems[system].discovery;
+  const configured = listenConfig(config);
+  if (configured === null) return null;
+  const found = { ...configured, tls: configured.tls && (config.certificates?.own ?? true) };
+  const { listening = [] } = config;
+  if (found.port !== null || shared || listening.includes(port)) return { ...found, port: found.port ?? port };
+  const taken = [postgres?.(config).port, ...Object.values<System>(systems).map(({ discovery }) => discovery.port)];
+  const [only = port, ...more] = listening.filter((candidate) => !taken.includes(candidate));
+  return { ...found, port: more.length === 0 ? only : port };
 }

@@ -4,7 +4,7 @@ import type { RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import type { PatroniConfigUndo } from '../patroni/actions/config-undo.ts';
+import type { PatroniConfigUndo } from '../patroni/actions/sync.ts';
 import type { RedisSwitchoverUndo } from '../redis/actions/switchover-cleanup.ts';
 
 /** The observed state of the stack at one moment. */

@@ -9,8 +9,8 @@ import {
 import { takeoverTimeoutMs } from '../kit/actions/switchover.ts';
 import type { StackState } from '../kit/types.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
-import { effectivePatroniSettings } from './drills/settings.ts';
 import { hasNofailoverTag } from './failover-candidates.ts';
+import { effectivePatroniSettings } from './probes/settings.ts';
 import { isSyncRole } from './rows.ts';
 
 /** Returns the streaming replicas that may be promoted, except those in `excluded`. */

@@ -10,8 +10,8 @@ import { checkDumpRestorable, createRestoreAction, restoreAction } from './actio
 import { patroniSwitchoverAction } from './actions/switchover-action.ts';
 import { postgresConnectionStrings } from './connections.ts';
 import { patronictlConsole, psqlConsole } from './console.ts';
-import { effectivePatroniSettings } from './drills/settings.ts';
 import { describeReplicaImpact, isReplicationRestored, patroniLeadership } from './leadership.ts';
+import { effectivePatroniSettings } from './probes/settings.ts';
 import { patroniScaleDown } from './scale-down.ts';
 import { patroniRestartRequirements } from './stored-state.ts';
 

@@ -1,7 +1,7 @@
 import type { PatroniProbeResult, PostgresProbeResult } from '../../base/probe-results.ts';
 import type { PatroniReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
-import type { PatroniConfigUndo } from './actions/config-undo.ts';
+import type { PatroniConfigUndo } from './actions/sync.ts';
 import { interpretPatroniFact, patroniChanges, patroniPastEvents } from './changes.ts';
 import { splitPatroniClusters } from './clusters.ts';
 import { patroniDiscovery } from './discovery.ts';
@@ -81,7 +81,7 @@ export const patroni: System<Patroni> = {
     },
   },
   cleanUp: async (undo: PatroniConfigUndo, connections) =>
-    (await import('./actions/config-undo.ts')).undoPatroniConfigChange(undo, connections),
+    (await import('./actions/sync.ts')).undoPatroniConfigChange(undo, connections),
   undo: { restore: async () => (await import('./actions/restore-undo.ts')).cleanUpInterruptedRestore },
   drills: async () => (await import('./drills/drills.ts')).patroniDrills,
 };

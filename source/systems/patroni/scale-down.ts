@@ -12,10 +12,16 @@ import {
   type SwitchoverDependencies,
 } from '../kit/actions/scale-down.ts';
 import { takeoverTimeoutMs } from '../kit/actions/switchover.ts';
-import { createPatroniConfigUndo, undoPatroniConfigChange } from './actions/config-undo.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
 import { switchOverWithRetry } from './actions/switchover.ts';
-import { readSyncSettings, setSyncNodeCount, syncNodeCountSetting, waitForSyncStandby } from './actions/sync.ts';
+import {
+  createPatroniConfigUndo,
+  readSyncSettings,
+  setSyncNodeCount,
+  syncNodeCountSetting,
+  undoPatroniConfigChange,
+  waitForSyncStandby,
+} from './actions/sync.ts';
 import { isSyncRole } from './rows.ts';
 
 export const patroniScaleDown: ScaleDownRules = {

@@ -1,7 +1,7 @@
 import { formatDuration } from '../../base/format.ts';
 import { describeDowntimeEnd, type LeadershipOperations } from '../kit/actions/operations.ts';
 import { undoLeftoverChanges, withTemporaryChanges } from '../kit/actions/rollback.ts';
-import { longestSentinelTimeouts } from './sentinel/settings.ts';
+import { longestSentinelTimeouts } from './sentinel/rules.ts';
 
 /** Assumed when no Sentinel reports down-after-milliseconds. Sentinel's own default is 30 s. */
 const defaultDownAfterMs = 2_000;

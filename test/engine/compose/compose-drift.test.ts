@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
-import type { RunCompose } from '../../../source/engine/compose/compose.ts';
-import { affectsOtherContainers, findContainersToRecreate } from '../../../source/engine/compose/compose-drift.ts';
+import {
+  affectsOtherContainers,
+  findContainersToRecreate,
+  type RunCompose,
+} from '../../../source/engine/compose/compose.ts';
 import { errorWith } from '../error-with.ts';
 
 /** A fake Compose that prints dry-run lines in the format of Compose 2.26. */

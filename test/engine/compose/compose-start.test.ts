@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RunCompose } from '../../../source/engine/compose/compose.ts';
-import { startComposeContainers } from '../../../source/engine/compose/compose-start.ts';
+import { type RunCompose, startComposeContainers } from '../../../source/engine/compose/compose.ts';
 
 /** A fake Compose that fails with each of these errors in turn and then succeeds. */
 function composeWith(...errors: string[]) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseSearchPattern } from '../../../source/logs/finder/finder-pattern.ts';
+import { parseSearchPattern } from '../../../source/logs/finder/finder-jobs.ts';
 
 const flagsOf = (pattern: string) => {
   const parsed = parseSearchPattern(pattern);

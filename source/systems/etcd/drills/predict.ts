@@ -1,10 +1,10 @@
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
-import { predictDegradedNetworkDowntime } from '../../kit/drills/prediction-network.ts';
 import {
   formatSecondsRange,
   healingPredictionStep,
   type PredictionInput,
   type PredictionStep,
+  predictDegradedNetworkDowntime,
   predictionStep,
   predictNoDowntime,
   sumPredictionSteps,

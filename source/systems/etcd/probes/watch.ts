@@ -1,5 +1,5 @@
+import type { PushNotification } from '../../../base/events.ts';
 import { mostFrequent } from '../../../base/members.ts';
-import type { PushNotification } from '../../../base/push-notification.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import type { LeaderKeyWatch } from '../../patroni/probes/watch-leader-key.ts';
 import { type EtcdGateway, openEtcdGateway } from './gateway.ts';

@@ -1,5 +1,4 @@
-import { requireZeroExitCode } from '../../../engine/compose/compose.ts';
-import { affectsOtherContainers } from '../../../engine/compose/compose-drift.ts';
+import { affectsOtherContainers, requireZeroExitCode } from '../../../engine/compose/compose.ts';
 import { listComposeProfiles } from '../../../engine/compose/compose-file.ts';
 import { fallbackOnStackError } from '../../find/config.ts';
 import type { ActionDependencies } from '../types.ts';

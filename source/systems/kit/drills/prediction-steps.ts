@@ -1,4 +1,5 @@
 import type { SystemName } from '../../../base/topology.ts';
+import { isNetworkDegradation } from './fault-kinds.ts';
 import type { DowntimePrediction, Drill, DrillFacts, Fault, StackState } from './types.ts';
 
 /** One step that must finish before writes resume. Steps are sequential, so their times (ms) add up. */
@@ -52,3 +53,27 @@ export function healingPredictionStep({ hold, faultedMembers }: PredictionInput)
   const text = `${held}, then ${needsStart ? 'the restart takes up to 5 s' : 'undoing it takes up to 1.5 s'}`;
   return { ...predictionStep(holdMs, holdMs + (needsStart ? 5000 : 1500), text), isHealing: true };
 }
+
+/** Delay in ms for four lost segments in a row: TCP retransmits after 0.2 s, then doubles (RFC 6298; Linux TCP_RTO_MIN). */
+const fourRetransmitsMs = 3000;
+/** A longer delay than this counts as downtime, in ms. */
+const maxTolerableDelayMs = 1000;
+
+/** Predicts the effect of delay, loss and rate faults; null if there are none. `traffic` names what a write waits for. */
+export function predictDegradedNetworkDowntime(
+  members: readonly FaultedMember[],
+  traffic: string,
+): DowntimePrediction | null {
+  const faults = members.map(({ fault }) => fault).filter(isNetworkDegradation);
+  if (faults.length === 0) return null;
+  if (faults.some(({ kind }) => kind === 'loss')) {
+    const text = `lost ${traffic} are retransmitted after 0.2 s, doubling each time; four losses in a row take 3 s`;
+    return sumPredictionSteps([predictionStep(0, fourRetransmitsMs, text)]);
+  }
+  const worst = Math.max(...faults.map(connectDelayMs));
+  const why = `no failover is expected; ${traffic} are only delayed`;
+  return worst <= maxTolerableDelayMs ? predictNoDowntime(why) : sumPredictionSteps([predictionStep(0, worst, why)]);
+}
+
+/** The added delay for a new connection, which takes a few round trips. */
+const connectDelayMs = (fault: Fault): number => (fault.kind === 'delay' ? 4 * (fault.ms + fault.jitterMs) : 0);

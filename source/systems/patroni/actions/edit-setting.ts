@@ -5,7 +5,7 @@ import type { UnknownRecord } from '../../kit/fields.ts';
 import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../../kit/types.ts';
-import { effectivePatroniSettings } from '../drills/settings.ts';
+import { effectivePatroniSettings } from '../probes/settings.ts';
 import { type PostgresParameter, readPostgresParameter, validateParameterValue } from './parameter.ts';
 import { fetchPatroniJson, formatPatroniRequest, patroniAccessList, sendPatroniChange } from './rest.ts';
 import {

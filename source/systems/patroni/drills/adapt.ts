@@ -1,6 +1,6 @@
 import type { Drill, DrillExpectation, DrillFacts, StackState } from '../../kit/drills/types.ts';
+import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
-import { effectivePatroniSettings } from './settings.ts';
 
 /** Adapts a drill to the cluster's durability settings, its sync standby (if any) and the kernel's capabilities. */
 export function adaptPatroniDrill(drill: Drill, state: StackState, facts: DrillFacts): Drill {

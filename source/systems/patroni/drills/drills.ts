@@ -12,10 +12,10 @@ import {
   optionalNameToList,
 } from '../../kit/drills/drill-support.ts';
 import type { StackState } from '../../kit/drills/types.ts';
+import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
 import { adaptPatroniDrill } from './adapt.ts';
 import { maxLeaderDemotionMs, predictPatroniDowntime } from './predict.ts';
-import { effectivePatroniSettings } from './settings.ts';
 
 /** Network faults are held longer than the default, so that the slowdown of writes becomes visible. */
 const networkFaultMs = 20_000;

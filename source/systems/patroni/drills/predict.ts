@@ -5,19 +5,19 @@ import {
   etcdReelectionStep,
 } from '../../etcd/drills/predict.ts';
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
-import { predictDegradedNetworkDowntime } from '../../kit/drills/prediction-network.ts';
 import {
   formatSecondsRange,
   healingPredictionStep,
   type PredictionInput,
   type PredictionStep,
+  predictDegradedNetworkDowntime,
   predictionStep,
   predictNoDowntime,
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
+import { effectivePatroniSettings } from '../probes/settings.ts';
 import { predictSyncStandbyLoss } from './predict-standby.ts';
-import { effectivePatroniSettings } from './settings.ts';
 
 type PredictionSettings = ReturnType<typeof effectivePatroniSettings>;
 

@@ -1,4 +1,4 @@
-import type { PushNotification } from '../../../base/push-notification.ts';
+import type { PushNotification } from '../../../base/events.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { etcdKeyRange } from '../../etcd/probes/gateway.ts';
 import { createPatroniKeyWatcher } from './watch-leader-key.ts';

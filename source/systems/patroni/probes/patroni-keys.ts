@@ -1,5 +1,5 @@
+import type { PushNotification } from '../../../base/events.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { PushNotification } from '../../../base/push-notification.ts';
 import { compareByName, type Member } from '../../../base/topology.ts';
 import { fromBase64 } from '../../etcd/probes/gateway.ts';
 import {

@@ -1,4 +1,5 @@
 import type { PatroniSettings } from '../../../base/probe-results.ts';
+import type { StackState } from '../../kit/drills/types.ts';
 import { isUnknownRecord, numberOrNull, recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { isOlderVersion } from '../../kit/version.ts';
 
@@ -45,3 +46,21 @@ function adjustTimings(configured: Timings): Timings {
 
 /** Matches the values that Patroni parses as true (patroni/utils.py, parse_bool). */
 const isOn = (value: unknown): boolean => /^(true|yes|on|1)$/i.test(String(value));
+
+/** Used when no member reports its settings. */
+const defaults = parsePatroniSettings({}) as PatroniSettings;
+
+/** Returns the settings reported by the leader, or else by any member. The synchronous mode is the observed one. */
+export function effectivePatroniSettings({
+  snapshot,
+  report,
+}: StackState): PatroniSettings & { readonly assumed: boolean } {
+  const members = snapshot.patroni ?? [];
+  const reported = members
+    .toSorted((a, b) => Number(b.name === report.patroni?.leader) - Number(a.name === report.patroni?.leader))
+    .map((member) => member.reading.value?.settings ?? null)
+    .find((settings) => settings !== null);
+  const settings = reported ?? defaults;
+  const synchronousMode = report.patroni?.syncMode ?? settings.synchronousMode;
+  return { ...settings, synchronousMode, assumed: reported === undefined };
+}

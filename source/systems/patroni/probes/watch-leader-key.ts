@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PushNotification } from '../../../base/push-notification.ts';
+import type { PushNotification } from '../../../base/events.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { type EtcdGateway, type EtcdRange, etcdPrefixRange, openEtcdGateway } from '../../etcd/probes/gateway.ts';
 import { etcdResponseRevision, type WatchedRange, watchRangeWithRetry } from '../../etcd/probes/stream.ts';

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { arrayOrEmpty, numberOrZero } from '../../kit/fields.ts';
 import type { KeyScanResult, LargeKey } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
-import { createRedisCommandProbe, type SendRedisCommands } from './probe.ts';
+import { createRedisCommandProbe, type SendRedisCommands } from '../probes/client.ts';
 
 /** Keys per SCAN call. Redis blocks other clients during the call, and this many keys take less than a millisecond. */
 const batch = '100';

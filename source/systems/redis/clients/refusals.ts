@@ -2,8 +2,7 @@ import { formatBytes } from '../../../base/format.ts';
 import { numberOrZero } from '../../kit/fields.ts';
 import type { RefusalCounter } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
-import { parseInfoReply } from '../probes/client.ts';
-import { createRedisCommandProbe } from './probe.ts';
+import { createRedisCommandProbe, parseInfoReply } from '../probes/client.ts';
 
 /** Counts refusals and evictions since the server started or its statistics were reset. Error counts need Redis 6.2. */
 export const openRejectionCountersProbe: OpenProbe<readonly RefusalCounter[]> = (access, timeoutMs) => {

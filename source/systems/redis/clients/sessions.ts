@@ -4,8 +4,7 @@ import { redactRedisCommand } from '../../../base/redact/arguments.ts';
 import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
 import type { Session, SlowCommand } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
-import { parseInfoReply, parseKeyValuePairs } from '../probes/client.ts';
-import { createRedisCommandProbe } from './probe.ts';
+import { createRedisCommandProbe, parseInfoReply, parseKeyValuePairs } from '../probes/client.ts';
 
 /** CLIENT LIST blocks the server while it builds the list, which takes about 1 ms for this many clients. */
 const maxClients = 1_000;

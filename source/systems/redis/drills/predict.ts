@@ -1,15 +1,15 @@
 import { causesPeerTimeouts, makesMemberUnavailable } from '../../kit/drills/fault-kinds.ts';
-import { predictDegradedNetworkDowntime } from '../../kit/drills/prediction-network.ts';
 import {
   formatSecondsRange,
   healingPredictionStep,
   type PredictionInput,
+  predictDegradedNetworkDowntime,
   predictionStep,
   predictNoDowntime,
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
-import { longestSentinelTimeouts } from '../sentinel/settings.ts';
+import { longestSentinelTimeouts } from '../sentinel/rules.ts';
 
 /** Sentinels query each other every second (sentinel.c, SENTINEL_ASK_PERIOD) and ping as often, or every down-after. */
 const sentinelQueryIntervalMs = 1000;

@@ -1,7 +1,12 @@
 import { Redis } from 'ioredis';
 import { StackError } from '../../../base/errors.ts';
 import type { Endpoint, MemberAccess } from '../../../engine/types.ts';
-import type { ProbeConnection } from '../../kit/connection.ts';
+import {
+  createPersistentProbe,
+  formatMemberWithAddress,
+  type Probe,
+  type ProbeConnection,
+} from '../../kit/connection.ts';
 import { createProbeError, errorMessageOf, missingPasswordError, toSocketError } from '../../kit/failures.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
@@ -124,3 +129,28 @@ export function parseInfoReply(text: string): ReadonlyMap<string, string> {
 /** Splits each item into a name and a value at the first separator. */
 export const parseKeyValuePairs = (items: readonly string[], separator: string): ReadonlyMap<string, string> =>
   new Map(items.map((item) => [item.slice(0, item.indexOf(separator)), item.slice(item.indexOf(separator) + 1)]));
+
+/** Sends the commands in one write and resolves with their replies. Rejects if any reply is an error. */
+export type SendRedisCommands = (commands: readonly RedisCommand[]) => Promise<readonly unknown[]>;
+
+/** Creates a probe that queries one Redis server over a persistent connection. */
+export function createRedisCommandProbe<T>(
+  access: MemberAccess,
+  timeoutMs: number,
+  query: (send: SendRedisCommands, subject: string) => Promise<T>,
+): Probe<T> {
+  const subject = formatMemberWithAddress(access.member.name, access.endpoint);
+  return createPersistentProbe({
+    subject,
+    endpoint: access.endpoint,
+    timeoutMs,
+    open: (endpoint) => openRedisClient(endpoint, access, timeoutMs),
+    query: (client) =>
+      query(async (commands) => {
+        const replies = await client.send(commands);
+        for (const reply of replies) if (reply instanceof Error) throw reply;
+        return replies;
+      }, subject),
+    classifyError: (error) => translateRedisError(error, subject),
+  });
+}

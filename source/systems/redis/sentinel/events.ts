@@ -1,6 +1,6 @@
+import type { PushNotification } from '../../../base/events.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type { SentinelMaster } from '../../../base/probe-results.ts';
-import type { PushNotification } from '../../../base/push-notification.ts';
 import type { Member } from '../../../base/topology.ts';
 import { createChangeEvent } from '../../kit/changes.ts';
 import {

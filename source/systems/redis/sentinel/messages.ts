@@ -1,5 +1,5 @@
+import type { PushNotification } from '../../../base/events.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
-import type { PushNotification } from '../../../base/push-notification.ts';
 import type { Member } from '../../../base/topology.ts';
 
 export type SentinelMessage = { readonly channel: string; readonly message: string };

@@ -13,6 +13,7 @@ import type { RedisProbeResult, SentinelPeer, SentinelProbeResult } from '../../
 import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
 import type { Reason, ReasonCode, SentinelReport, SentinelRow } from '../../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../../stack/snapshot.ts';
+import type { StackState } from '../../kit/drills/types.ts';
 
 type RedisMember = ProbedMember<RedisProbeResult>;
 type SentinelNode = MemberWithAvailability<ProbedMember<SentinelProbeResult>>;
@@ -195,5 +196,19 @@ function row({ node, master, reportedMaster }: MasterView, now: number): Sentine
     epoch: master?.configEpoch ?? null,
     tilt: node.reading.value?.tilt ?? null,
     latencyMs: node.reading.tookMs,
+  };
+}
+
+export type SentinelTimeouts = { readonly downAfterMs: number; readonly failoverTimeoutMs: number };
+
+/** The Sentinels' timeouts for the master, taking the longest where they differ. Null if no Sentinel reports them. */
+export function longestSentinelTimeouts({ snapshot, report }: StackState): SentinelTimeouts | null {
+  const masters = (snapshot.sentinel ?? []).flatMap((member) =>
+    (member.reading.value?.masters ?? []).filter((master) => master.name === report.redis?.masterName).slice(0, 1),
+  );
+  if (masters.length === 0) return null;
+  return {
+    downAfterMs: Math.max(...masters.map((master) => master.downAfterMs)),
+    failoverTimeoutMs: Math.max(...masters.map((master) => master.failoverTimeoutMs)),
   };
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { PushNotification } from '../../../base/events.ts';
 import type { SentinelMaster } from '../../../base/probe-results.ts';
-import type { PushNotification } from '../../../base/push-notification.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';
 import { openRedisClient } from '../probes/client.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { PushNotification } from '../../../base/push-notification.ts';
+import type { PushNotification } from '../../../base/events.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { errorMessageOf } from '../../kit/failures.ts';
 import { withMemberTimeout } from '../../kit/timeout.ts';

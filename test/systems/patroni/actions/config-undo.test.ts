@@ -1,9 +1,6 @@
 import { expect, test } from 'vitest';
 import type { MemberAccess } from '../../../../source/engine/types.ts';
-import {
-  createPatroniConfigUndo,
-  undoPatroniConfigChange,
-} from '../../../../source/systems/patroni/actions/config-undo.ts';
+import { createPatroniConfigUndo, undoPatroniConfigChange } from '../../../../source/systems/patroni/actions/sync.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { PushNotification } from '../../../../source/base/push-notification.ts';
+import type { PushNotification } from '../../../../source/base/events.ts';
 import type { MemberAccess } from '../../../../source/engine/types.ts';
 import { maintainPatroniKeyWatches } from '../../../../source/systems/patroni/probes/maintain-key-watches.ts';
 import { createEtcdStore, startEtcd, startHttp } from '../../../drills/fake-etcd.ts';
