@@ -61,6 +61,14 @@ export type ErrorFields = { readonly error?: string; readonly code?: ErrorCode }
 export const errorFieldsOf = (problem: Problem | null): ErrorFields =>
   problem === null ? {} : { error: problem.message, code: errorCodeOf(problem) };
 
+/** Creates a catch handler that returns a fallback for a `StackError` and rethrows anything else, which is a bug. */
+export const fallbackOnStackError =
+  <T>(fallback: T) =>
+  (error: unknown): T => {
+    if (error instanceof StackError) return fallback;
+    throw error;
+  };
+
 function firstLine(error: unknown): string {
   const text = error instanceof Error ? error.message || error.name : String(error);
   return text.split('\n', 1)[0] ?? '';

@@ -1,5 +1,5 @@
 import { StackError } from '../base/errors.ts';
-import { formatTopic, listTopics, wrapWords } from '../manual/manual.ts';
+import { fillLines, formatTopic, listTopics } from '../manual/manual.ts';
 import { type CommandSpec, commands, findCommand } from './command-table.ts';
 import { type FlagHelpLine, flagHelpLine, formatFlagName } from './flag-line.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
@@ -35,7 +35,7 @@ export function helpText(): string {
     '',
     ...all.flatMap(({ left, description, flags, name }) => [
       `  ${left.padEnd(width)}  ${description}`,
-      ...wrapWords(typed(flags, name), 76 - width).map((line) => `  ${' '.repeat(width)}  ${line}`),
+      ...fillLines(typed(flags, name), 76 - width).map((line) => `  ${' '.repeat(width)}  ${line}`),
     ]),
     '',
     ...table([...globalFlags, 'version' as const, 'help' as const].map((flag) => flagHelpLine(flag, null))),
@@ -54,12 +54,12 @@ export function commandHelp(name: string | null): string | null {
   return [
     `${usageOf(name, command)}${command.flags.length > 0 ? ' [FLAG…]' : ''}`,
     '',
-    ...wrapWords(aboutText(command).split(' '), columns),
+    ...fillLines(aboutText(command).split(' '), columns),
     '',
     ...table(command.flags.map((flag) => flagHelpLine(flag, name))),
     ...(command.flags.length > 0 ? [''] : []),
-    ...wrapWords(`Global flags:${globalFlags.map((flag) => formatFlagName(flag, null)).join(' ')}`.split(' '), columns),
-    ...wrapWords(`Exits: ${exitsText(command.exitCodes)}, 64 wrong usage`.split(' '), columns),
+    ...fillLines(`Global flags:${globalFlags.map((flag) => formatFlagName(flag, null)).join(' ')}`.split(' '), columns),
+    ...fillLines(`Exits: ${exitsText(command.exitCodes)}, 64 wrong usage`.split(' '), columns),
     '',
     ...command.examples.map((example) => `  ${example}`),
   ].join('\n');
@@ -79,7 +79,7 @@ const columns = 100;
 function table(lines: readonly FlagHelpLine[]): readonly string[] {
   const width = Math.max(0, ...lines.map(({ usage }) => usage.length));
   return lines.flatMap(({ usage, description }) =>
-    wrapWords(description.split(' '), columns - width - 4).map(
+    fillLines(description.split(' '), columns - width - 4).map(
       (line, index) => `  ${(index === 0 ? usage : '').padEnd(width)}  ${line}`,
     ),
   );

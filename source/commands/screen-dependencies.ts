@@ -95,10 +95,7 @@ function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptio
     if ((monitor.store.get()?.events.length ?? 0) === 0) return;
     unsubscribe();
     const loadPastEvents = async () =>
-      (await import('./events/events-backlog.ts')).backfillLastHourOfEvents(monitor, {
-        host: flags.host ?? null,
-        env,
-      });
+      (await import('./events/events-backlog.ts')).backfillLastHourOfEvents(monitor, { host: flags.host ?? null, env });
     setTimeout(() => void loadPastEvents().catch(() => {}), firstRenderMs).unref();
   });
 }

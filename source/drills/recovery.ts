@@ -41,7 +41,7 @@ const isRedundant = ({ report }: StackState, system: MeasuredSystem): boolean =>
   });
 
 /** Whether the system accepts writes, even if it is degraded. */
-export function isWritable({ report }: StackState, system: MeasuredSystem): boolean {
+export function isSystemWritable({ report }: StackState, system: MeasuredSystem): boolean {
   const part = systemReportOf(report, backendSystemOf(system));
   if (part?.writable !== undefined) return part.writable === true;
   return leaderOf(report, system) !== null && part?.verdict !== 'down';
@@ -159,7 +159,7 @@ export async function readBackWrites(
   recorder: DrillRecorder,
 ): Promise<ReadonlySet<string> | null> {
   const { system } = ledger;
-  const primary = state === null || !isWritable(state, system) ? null : leaderOf(state.report, system);
+  const primary = state === null || !isSystemWritable(state, system) ? null : leaderOf(state.report, system);
   if (primary === null) {
     recorder.note('paws-top', `${system}: cannot read the test writes back: no writable leader`);
     return null;

@@ -24,7 +24,7 @@ export function formatTopic(topic: string, width: number): string | null {
 }
 
 /** Breaks words into lines. A word that is longer than `width` gets a line of its own. */
-export function wrapWords(words: readonly string[], width: number): readonly string[] {
+export function fillLines(words: readonly string[], width: number): readonly string[] {
   const lines: string[] = [];
   for (const word of words) {
     const last = lines.at(-1);
@@ -52,7 +52,7 @@ function formatProse(text: string, width: number): readonly string[] {
     if (block.startsWith('|')) return formatTable(block, width);
     const items = block.split(/\n(?=- |\d+\. )/).map((item) => {
       const indent = /^(- |\d+\. )?/.exec(item)?.[0].length ?? 0;
-      return wrapWords(item.split(/\s+/), width - indent).join(`\n${' '.repeat(indent)}`);
+      return fillLines(item.split(/\s+/), width - indent).join(`\n${' '.repeat(indent)}`);
     });
     return items.join('\n');
   });
@@ -73,7 +73,7 @@ function formatTable(markdown: string, width: number): string {
   }
   const rule = widths.map((each) => ['-'.repeat(each)]);
   const lines = [heading, rule, ...body].flatMap((row) => {
-    const cells = widths.map((each, column) => wrapWords(row[column] ?? [], each));
+    const cells = widths.map((each, column) => fillLines(row[column] ?? [], each));
     return Array.from({ length: Math.max(...cells.map(({ length }) => length)) }, (_, line) =>
       widths.map((each, column) => (cells[column]?.[line] ?? '').padEnd(each)).join(columnGap),
     );

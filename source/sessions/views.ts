@@ -24,10 +24,7 @@ type Origin = Omit<RowMember, 'key'>;
 export type MemberSessionData = Omit<SessionsState, 'readFailures' | 'rows'> & {
   readonly rows?: readonly SessionRow[];
 };
-export type SessionSource = {
-  poll(at: Origin, context: SessionContext): Promise<MemberSessionData>;
-  close(): void;
-};
+export type SessionSource = { poll(at: Origin, context: SessionContext): Promise<MemberSessionData>; close(): void };
 
 const addOrigin = <T extends { readonly id: string }>(at: Origin, rows: readonly T[]): readonly (T & RowMember)[] =>
   rows.map((row) => ({ ...row, ...at, key: sessionKeyOf(at, row.id) }));

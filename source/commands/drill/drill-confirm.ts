@@ -11,7 +11,7 @@ export type TerminalPrompt = ((question: string) => Promise<string>) | null;
  * Requires the user to type the target's name, or `--yes`; for a remote engine, the host name, or `--yes-remote`.
  * @throws StackError `usage` without a terminal, `precondition` if the user types something else
  */
-export async function confirmDrill(
+export async function promptForDrill(
   { flags, confirm, signal }: { readonly flags: Flags; readonly confirm: TerminalPrompt; readonly signal: AbortSignal },
   remote: string | null,
   run: DrillPlan | { readonly name: string; readonly plan: DrillPlan },

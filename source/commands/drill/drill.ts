@@ -7,7 +7,7 @@ import { applicableDrills, findDrill } from '../../drills/choose.ts';
 import type { DrillFileResolver, DrillSequenceStep, WaitCondition } from '../../drills/drill-file.ts';
 import { formatDrillDuration } from '../../drills/format-durations.ts';
 import { pickRandomDrills } from '../../drills/random.ts';
-import { isWritable } from '../../drills/recovery.ts';
+import { isSystemWritable } from '../../drills/recovery.ts';
 import type { DrillRunner } from '../../drills/runner.ts';
 import { assertValidProjectFiles } from '../../stack/snapshot.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
@@ -20,7 +20,7 @@ import type {
   StackState,
 } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
-import { confirmDrill, type TerminalPrompt } from './drill-confirm.ts';
+import { promptForDrill, type TerminalPrompt } from './drill-confirm.ts';
 import type { DrillRunResults } from './drill-results.ts';
 import { formatDrillPlan } from './drill-text.ts';
 
@@ -90,7 +90,7 @@ export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResu
       runnable &&= plan.missing.length === 0;
       continue;
     }
-    if (!isConfirmed) await confirmDrill(options, runner.facts().remote, steps.length === 1 ? plan : { name, plan });
+    if (!isConfirmed) await promptForDrill(options, runner.facts().remote, steps.length === 1 ? plan : { name, plan });
     isConfirmed = true;
     stderr.write(formatDrillPlan(plan));
     const onProgress = createProgressPrinter(stderr);
@@ -205,7 +205,9 @@ async function waitForCondition(monitor: DrillMonitor, { condition, withinMs }: 
 }
 
 const isConditionMet = (condition: WaitCondition, state: StackState): boolean =>
-  condition === 'ok' ? state.report.verdict.level === 'ok' : isWritable(state, condition.slice(0, -'.writable'.length));
+  condition === 'ok'
+    ? state.report.verdict.level === 'ok'
+    : isSystemWritable(state, condition.slice(0, -'.writable'.length));
 
 /** Returns a progress callback that prints each stage and each timeline entry once. */
 export function createProgressPrinter(stderr: { write(text: string): unknown }): (progress: DrillProgress) => void {

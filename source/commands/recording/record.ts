@@ -5,7 +5,7 @@ import { startRecorder } from '../../monitor/recording/recorder.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-sources.ts';
 import { validateNewRecordingName } from '../recording-path.ts';
-import { formatElapsed } from '../stack/progress.ts';
+import { formatStepDuration } from '../stack/progress.ts';
 import { watchDrillReports } from './recording-drills.ts';
 
 const progressIntervalMs = 1_000;
@@ -40,7 +40,7 @@ export async function recordCommand(dependencies: CommandDependencies): Promise<
 
   const isInPlace = stderr.isTTY === true && env.TERM !== 'dumb';
   const summary = () =>
-    `recorded ${formatElapsed(Date.now() - recorder.since)} to ${path} (${formatBytes(recorder.bytes)})`;
+    `recorded ${formatStepDuration(Date.now() - recorder.since)} to ${path} (${formatBytes(recorder.bytes)})`;
   let printedLevel: string | null = null;
   const printProgress = (): void => {
     const level = store.get()?.report.verdict.level ?? 'unknown';

@@ -1,5 +1,5 @@
 import { isUtf8Locale } from '../../base/locale.ts';
-import { formatElapsed, type Progress, type ProgressOptions, type ProgressRow } from './progress-plain.ts';
+import { formatStepDuration, type Progress, type ProgressOptions, type ProgressRow } from './progress-plain.ts';
 
 const nameWidth = 8;
 
@@ -17,7 +17,7 @@ export function createLiveProgress({ output, env, color, now = () => performance
   timer.unref();
 
   const stepLine = (mark: string, name: string, text: string, tookMs: number) => {
-    const time = formatElapsed(tookMs);
+    const time = formatStepDuration(tookMs);
     const room = width() - nameWidth - 3 - time.length - 1;
     return `${mark} ${name.padEnd(nameWidth)} ${truncate(text, room).padEnd(room)} ${paint('dim', time)}`;
   };

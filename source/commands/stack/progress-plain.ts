@@ -54,7 +54,7 @@ export function createPlainProgress({ output, now = () => performance.now() }: P
       },
       note: (text) => line(`${name}: ${text}`),
       done: (text) => {
-        if (text !== '') line(`${name}: ${text} (${formatElapsed(now() - since)})`);
+        if (text !== '') line(`${name}: ${text} (${formatStepDuration(now() - since)})`);
       },
     };
   };
@@ -81,7 +81,7 @@ export function createPlainProgress({ output, now = () => performance.now() }: P
   };
 }
 
-export function formatElapsed(ms: number): string {
+export function formatStepDuration(ms: number): string {
   if (ms < 60_000) return `${(ms / 1000).toFixed(1)} s`;
   return `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;
 }

@@ -18,7 +18,7 @@ import { observabilityProjectName } from '../../systems/find/dashboards.ts';
 import { retryOnce } from '../../systems/kit/poll.ts';
 import { startMetricsProcess } from '../metrics/metrics-process.ts';
 import { buildStackImages, type UpContext } from './up-prepare.ts';
-import { waitUntilHealthy } from './up-wait.ts';
+import { waitForHealthyServices } from './up-wait.ts';
 
 const pullTimeoutMs = 300_000;
 
@@ -52,7 +52,7 @@ export async function startObservability(context: UpContext): Promise<boolean> {
   const address = isLocalGateway ? gateway : '127.0.0.1';
   const pid = await startMetricsProcess({ env, project: stack.name, host: engine.address, address });
   progress.done(`${services.length} containers, and paws-top metrics as process ${pid}`);
-  if (!(await waitUntilHealthy({ engine, cli, project, services, progress, stderr: context.stderr, signal })))
+  if (!(await waitForHealthyServices({ engine, cli, project, services, progress, stderr: context.stderr, signal })))
     return false;
 
   const own = (await retryOnce(engine.list)).filter(({ container }) => container.project === project.name);

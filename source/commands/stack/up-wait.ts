@@ -10,7 +10,7 @@ import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { assertValidProjectFiles } from '../../stack/snapshot.ts';
-import { formatElapsed, type Progress, type ProgressOutput, type ProgressRow } from './progress.ts';
+import { formatStepDuration, type Progress, type ProgressOutput, type ProgressRow } from './progress.ts';
 
 /** A readiness check that goes beyond container health. `lines` lists what is still missing. */
 export type ReadinessCheck = () => Promise<{ readonly done: boolean; readonly lines: readonly string[] }>;
@@ -42,7 +42,7 @@ export type HealthWaitOptions = {
 };
 
 /** Waits until the stack is ready, showing each service's state. On timeout, prints the reasons and returns false. */
-export async function waitUntilHealthy(options: HealthWaitOptions): Promise<boolean> {
+export async function waitForHealthyServices(options: HealthWaitOptions): Promise<boolean> {
   const { engine, project, services, progress, ready, signal, timeoutMs = 180_000, intervalMs = 400 } = options;
   const startedAt = performance.now();
   const hasTimedOut = () => performance.now() - startedAt > timeoutMs;
@@ -70,7 +70,7 @@ export async function waitUntilHealthy(options: HealthWaitOptions): Promise<bool
     if (hasTimedOut()) {
       progress.close('failed');
       const reasons = lines.map((line) => `  ${line}\n`).join('');
-      options.stderr.write(`the stack is not healthy after ${formatElapsed(timeoutMs)}\n${reasons}`);
+      options.stderr.write(`the stack is not healthy after ${formatStepDuration(timeoutMs)}\n${reasons}`);
       await printUnhealthyLogs(options, rows, containers);
       return false;
     }

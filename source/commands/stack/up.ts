@@ -23,7 +23,7 @@ import { createExtraServiceFinder } from './up-extra-services.ts';
 import { buildStackImages, planRootfsBuildDuringInstall, runUpPreflight, type UpContext } from './up-prepare.ts';
 import { moveLeadersBeforeRecreate } from './up-recreate.ts';
 import { findContainersOutsideProfile, removeContainersOutsideProfile } from './up-remove.ts';
-import { filterProjectContainers, type ReadinessCheck, waitUntilHealthy } from './up-wait.ts';
+import { filterProjectContainers, type ReadinessCheck, waitForHealthyServices } from './up-wait.ts';
 
 /** The options that `up` and `down` share. */
 export type StackCommandOptions = {
@@ -125,10 +125,10 @@ async function bringUp(context: BringUpContext): Promise<number> {
   const leaving = findContainersOutsideProfile(project, services, await retryOnce(setup.engine.list));
   if (leaving.length > 0) {
     // `ready` checks all containers, so skip it until the extra ones are removed: an unhealthy stack can shrink too.
-    if (!(await waitUntilHealthy({ ...waitOptions, ready: undefined }))) return 1;
+    if (!(await waitForHealthyServices({ ...waitOptions, ready: undefined }))) return 1;
     await removeContainersOutsideProfile({ ...context, leaving });
   }
-  if (!(await waitUntilHealthy(waitOptions))) return 1;
+  if (!(await waitForHealthyServices(waitOptions))) return 1;
   if (outdated.length > 0) await pruneReplacedImages(setup.cli, signal);
   const names = services.map(({ name }) => name);
   const amount = await countContainers(context, names);

@@ -15,7 +15,7 @@ import { nodeName } from '../../engine/swarm/task.ts';
 import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { buildStackImages } from '../stack/up-prepare.ts';
-import { waitUntilHealthy } from '../stack/up-wait.ts';
+import { waitForHealthyServices } from '../stack/up-wait.ts';
 import { hasNodeLabel, listStackResourcesArgs, placementLabels, runSwarmCommand, type SwarmContext } from './nodes.ts';
 
 const profile = 'full';
@@ -40,7 +40,7 @@ export function up(options: UpOptions): Promise<number> {
     requireZeroExitCode(result, 'docker stack deploy');
     const services = servicesInProfile(project.file, profile);
     progress.done(plural(services.length, 'service'));
-    if (!(await waitUntilHealthy({ ...options, ...context, cli: manager.cli, services }))) return 1;
+    if (!(await waitForHealthyServices({ ...options, ...context, cli: manager.cli, services }))) return 1;
     options.stderr.write(`${project.name} is up: ${services.length} tasks\n`);
     return 0;
   });

@@ -1,5 +1,5 @@
 import { uptime } from 'node:os';
-import { StackError } from '../../base/errors.ts';
+import { fallbackOnStackError } from '../../base/errors.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { SystemName as Name } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
@@ -28,14 +28,6 @@ export type LocatedClients = {
 };
 
 const timeoutMs = 500;
-
-/** A catch handler that returns a fallback if a member or the engine fails (StackError), and rethrows other errors. */
-export const fallbackOnStackError =
-  <T>(fallback: T) =>
-  (error: unknown): T => {
-    if (error instanceof StackError) return fallback;
-    throw error;
-  };
 
 export function createStrandedClientFinder() {
   const programs = createLocalProgramFinder({ catchesBrief: true });

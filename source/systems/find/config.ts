@@ -54,14 +54,6 @@ export function configWithoutFiles(details: LaunchDetails, discovery: DiscoveryR
   return { args: argsOf(discovery, details), env: details.env, file: null };
 }
 
-/** Creates a catch handler that returns a fallback for a `StackError` and rethrows anything else, which is a bug. */
-export const fallbackOnStackError =
-  <T>(fallback: T) =>
-  (error: unknown): T => {
-    if (error instanceof StackError) return fallback;
-    throw error;
-  };
-
 async function load(engine: Engine, details: ContainerDetails, discovery: DiscoveryRules): Promise<MemberConfig> {
   const launchText = JSON.stringify([details.argv, details.env, details.processes]);
   // A file on tmpfs, such as one generated at startup, can only be read from inside the container.

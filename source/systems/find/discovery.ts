@@ -1,3 +1,4 @@
+import { fallbackOnStackError } from '../../base/errors.ts';
 import { findMemberByAddress, hostOfAddress } from '../../base/members.ts';
 import { createReplicaNamer, displayName } from '../../base/replicas.ts';
 import {
@@ -22,13 +23,7 @@ import {
   type NetworkedContainer,
 } from './aliases.ts';
 import { type ContainerGroup, chooseStack } from './choose-stack.ts';
-import {
-  configWithoutFiles,
-  fallbackOnStackError,
-  type MemberConfig,
-  pruneConfigCache,
-  readMemberConfig,
-} from './config.ts';
+import { configWithoutFiles, type MemberConfig, pruneConfigCache, readMemberConfig } from './config.ts';
 import { type DiscoveryRules, type ListenConfig, noCredentials } from './discovery-types.ts';
 import { resolveContainerEndpoint } from './endpoints.ts';
 import { inheritCredentials } from './inherit-credentials.ts';

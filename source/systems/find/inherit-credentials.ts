@@ -1,8 +1,9 @@
+import { fallbackOnStackError } from '../../base/errors.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { fallbackOnStackError, readMemberConfig } from './config.ts';
+import { readMemberConfig } from './config.ts';
 
 type DiscoveredMember = { readonly details: ContainerDetails; readonly access: MemberAccess };
 

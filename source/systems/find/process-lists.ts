@@ -1,5 +1,5 @@
+import { fallbackOnStackError } from '../../base/errors.ts';
 import type { ContainerDetails, ContainerProcess, Engine } from '../../engine/types.ts';
-import { fallbackOnStackError } from './config.ts';
 import { conclusiveContainerRole } from './recognise.ts';
 import { cachePerContainerStart } from './start-cache.ts';
 

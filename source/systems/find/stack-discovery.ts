@@ -1,3 +1,4 @@
+import { fallbackOnStackError } from '../../base/errors.ts';
 import { type ContainerRole, systemLabel } from '../../base/topology.ts';
 import { inferActiveProfile } from '../../engine/compose/active-profile.ts';
 import {
@@ -11,7 +12,6 @@ import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
 import type { ContainerDetails, DiscoveredStack, Engine } from '../../engine/types.ts';
 import { chooseStack } from './choose-stack.ts';
-import { fallbackOnStackError } from './config.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { discoverTopology, type ExpectedServices } from './discovery.ts';
 import { attachProcessLists, mayStillStartMembers, processRecheckMs } from './process-lists.ts';

@@ -29,7 +29,7 @@ type AdminActionSpec = {
 const adminActionSpecs: readonly AdminActionSpec[] = [
   {
     id: 'haproxy.drain',
-    label: 'Drain a server',
+    label: 'Drain server',
     description: 'Stops sending new sessions to a server; its open sessions continue.',
     action: 'drain',
     effect: (server, sessions) =>

@@ -3,12 +3,7 @@ import type { ActionChoice, ActionPreview } from './types.ts';
 /** Creates a preview with defaults: no diff and a single choice to continue. */
 export const createActionPreview = (
   parts: Partial<ActionPreview> & Pick<ActionPreview, 'effects' | 'commands'>,
-): ActionPreview => ({
-  diff: [],
-  choices: [{ id: 'go', label: 'continue' }],
-  refused: null,
-  ...parts,
-});
+): ActionPreview => ({ diff: [], choices: [{ id: 'go', label: 'continue' }], refused: null, ...parts });
 
 export const refusedPreview = (why: string): ActionPreview =>
   createActionPreview({ effects: [], commands: [], refused: why });

@@ -1,7 +1,7 @@
-import { StackError, toProblem } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { Credentials, MemberAccess } from '../../engine/types.ts';
-import { fallbackOnStackError, readMemberConfig } from '../find/config.ts';
+import { readMemberConfig } from '../find/config.ts';
 import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';

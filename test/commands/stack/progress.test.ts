@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createProgress, formatElapsed } from '../../../source/commands/stack/progress.ts';
+import { createProgress, formatStepDuration } from '../../../source/commands/stack/progress.ts';
 import { createTerminalEmulator } from '../../helpers/emulator.ts';
 
 function plain(env: NodeJS.ProcessEnv = {}, isTTY = false) {
@@ -157,5 +157,9 @@ test('no line is longer than the terminal, and without UTF-8 and colour it is pl
 });
 
 test('durations are formatted in seconds or minutes', () => {
-  expect([formatElapsed(340), formatElapsed(12_340), formatElapsed(83_000)]).toEqual(['0.3 s', '12.3 s', '1 min 23 s']);
+  expect([formatStepDuration(340), formatStepDuration(12_340), formatStepDuration(83_000)]).toEqual([
+    '0.3 s',
+    '12.3 s',
+    '1 min 23 s',
+  ]);
 });

@@ -7,7 +7,7 @@ import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
 import { createProgress } from '../../../source/commands/stack/progress.ts';
 import { type UpOptions, up } from '../../../source/commands/stack/up.ts';
 import { findContainersOutsideProfile } from '../../../source/commands/stack/up-remove.ts';
-import { serviceProgressRow, waitUntilHealthy } from '../../../source/commands/stack/up-wait.ts';
+import { serviceProgressRow, waitForHealthyServices } from '../../../source/commands/stack/up-wait.ts';
 import { loadComposeProject } from '../../../source/engine/compose/compose.ts';
 import { parseComposeFile, servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
@@ -379,7 +379,7 @@ function awaiting(list: Engine['list'], timeoutMs?: number, log = ''): Promise<b
       stderr += text;
     },
   };
-  return waitUntilHealthy({
+  return waitForHealthyServices({
     engine: { list },
     timeoutMs,
     cli: async () => ({ exitCode: 0, stdout: log, stderr: '' }),

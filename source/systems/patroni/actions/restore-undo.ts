@@ -26,7 +26,7 @@ export const listPartlyRestoredDatabases = (server: RestoreServer, runId: string
 
 export const incompleteRestoreMessage = (databases: readonly string[]): string =>
   `the old data is gone and the restore of ${formatList(databases)} is incomplete; ` +
-  'these databases, except postgres, are closed to clients (CONNECTION LIMIT 0); run restore again';
+  'each incomplete database except postgres is closed to clients (CONNECTION LIMIT 0); run restore again';
 
 const identityQuery = `select json_build_object('systemId', system_identifier::text, 'isPrimary', not pg_is_in_recovery())
   from pg_control_system()`;
