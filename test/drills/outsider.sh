@@ -1,7 +1,7 @@
 #!/bin/bash
-# An outsider's view of an outage: psql at each of the given hosts, fed an insert every 50 ms, knowing nothing of who leads.
-# Prints the time (epoch ms) of each insert that was acknowledged. Where a session ends, the next one is tried. On SIGTERM
-# it drops its table and ends. Runs inside a container with psql, on the stack's network.
+# Measures downtime independently: sends an insert every 50 ms through psql to each given host, without finding the leader.
+# Prints the time (epoch ms) of each acknowledged insert, and reconnects when a session ends. On SIGTERM it drops its
+# table and exits. Runs inside a container with psql, on the stack's network.
 #   PGUSER PGPASSWORD  outsider.sh HOST…
 set -u
 export PGDATABASE=postgres PGCONNECT_TIMEOUT=2

@@ -65,7 +65,7 @@ export function eventsFromSnapshots(snapshots: readonly Snapshot[]) {
 }
 
 const runner: DrillRunner = {
-  plan: (drill, seen) => planDrill(drill, seen, { ...emptyDrillFacts, netem: true }),
+  plan: (drill, stackState) => planDrill(drill, stackState, { ...emptyDrillFacts, netem: true }),
   facts: () => emptyDrillFacts,
   refresh: async () => {},
   run: () => Promise.reject(new Error('the golden tests do not run drills')),
@@ -76,10 +76,10 @@ export async function plansOn(
   snapshot: Snapshot,
   options: { readonly json: boolean; readonly ids?: readonly string[] },
 ) {
-  const seen = { snapshot, report: assessSnapshot(snapshot) };
-  const monitor = { latest: () => seen, until: async () => seen, refresh: async () => {}, stop: async () => {} };
+  const stackState = { snapshot, report: assessSnapshot(snapshot) };
+  const monitor = { latest: () => stackState, until: async () => stackState, refresh: async () => {}, stop: async () => {} };
   const written: string[] = [];
-  for (const id of options.ids ?? applicableDrills(seen).map((drill) => drill.id)) {
+  for (const id of options.ids ?? applicableDrills(stackState).map((drill) => drill.id)) {
     await runDrills({
       flags: { ...defaultFlags, dryRun: true, json: options.json },
       args: [id],
@@ -100,9 +100,9 @@ export function drillBlockersIn(snapshots: readonly Snapshot[]): string {
   const busy = { ...emptyDrillFacts, netem: false, journal: [left], running: { pid: 1, drill: 'cascade' } };
   const entries = new Map<string, string>();
   for (const [index, snapshot] of snapshots.entries()) {
-    const seen = { snapshot, report: assessSnapshot(snapshot) };
-    for (const drill of applicableDrills(seen)) {
-      const { missing } = planDrill(drill, seen, index === 0 ? busy : emptyDrillFacts);
+    const stackState = { snapshot, report: assessSnapshot(snapshot) };
+    for (const drill of applicableDrills(stackState)) {
+      const { missing } = planDrill(drill, stackState, index === 0 ? busy : emptyDrillFacts);
       for (const text of missing) if (!entries.has(text)) entries.set(text, drill.id);
     }
   }
@@ -151,7 +151,7 @@ export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promi
     logEvent: () => {},
     now: () => snapshot.at,
   });
-  const plans = (seen: StackState) => applicableDrills(seen).map((drill) => runner.plan(drill, seen));
+  const plans = (stackState: StackState) => applicableDrills(stackState).map((drill) => runner.plan(drill, stackState));
   const drills = createDrillController({
     open: async () => ({ runner, plans, apps: async () => [], heal: async () => [], abandonedEntries: async () => [] }),
     abandonedEntries: [],

@@ -53,7 +53,7 @@ const failingWith =
 const replication = [
   { name: 'patroni1', address: null, state: 'streaming', syncState: 'sync', sentLagBytes: 0, replayLagBytes: 0 },
 ];
-const elsewhere = { address: '10.9.8.7:6379' };
+const unknownNode = { address: '10.9.8.7:6379' };
 
 /** The first 18 have one problem each. The rest have one per system, so that every rule's message is covered. */
 const situations: readonly Snapshot[] = [
@@ -183,7 +183,7 @@ const situations: readonly Snapshot[] = [
         cluster: cluster && {
           ...cluster,
           members: cluster.members.map((one) =>
-            one.role === 'leader' ? { ...one, name: 'elsewhere', host: '10.9.8.7' } : one,
+            one.role === 'leader' ? { ...one, name: 'unknownNode', host: '10.9.8.7' } : one,
           ),
         },
       })),
@@ -192,12 +192,12 @@ const situations: readonly Snapshot[] = [
       s.withMemberStatus('redis', name, () => ({
         role: 'slave' as const,
         link: 'up',
-        masterAddress: elsewhere.address,
+        masterAddress: unknownNode.address,
       })),
     ),
     ...['sentinel1', 'sentinel2', 'sentinel3'].map((name) =>
       s.withMemberStatus('sentinel', name, ({ masters }) => ({
-        masters: masters.map((one) => ({ ...one, ...elsewhere })),
+        masters: masters.map((one) => ({ ...one, ...unknownNode })),
       })),
     ),
   ),

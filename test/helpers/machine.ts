@@ -71,7 +71,7 @@ async function spawnUntilStdinCloses(
 export async function createMachine(name: string): Promise<Machine> {
   const machineDir = mkdtempSync(join(tmpdir(), `paws-machine-${name}-`));
   chmodSync(machineDir, 0o755);
-  const [, end] = await spawnUntilStdinCloses('bash', [script, 'live', machineDir, name, project, process.execPath]);
+  const [, end] = await spawnUntilStdinCloses('bash', [script, 'run', machineDir, name, project, process.execPath]);
   const inside: Machine['inside'] = (...argv) => ['bash', script, 'in', machineDir, ...argv];
   const run: Machine['run'] = (...argv) => output(inside(...argv));
   const machine: Machine = {
@@ -110,7 +110,7 @@ export async function createMachine(name: string): Promise<Machine> {
       // Copying layers is much faster than `docker save` and `load`, which archive and hash them.
       const canCopyLayers =
         images.length > 0 && (await output(['docker', 'info', '--format', '{{.Driver}}'])) === 'overlay2';
-      if (canCopyLayers) await output(['bash', script, 'lend', machineDir, ...images]);
+      if (canCopyLayers) await output(['bash', script, 'copy-images', machineDir, ...images]);
       await machine.start('dockerd', ...flags);
       await machine.until('docker version');
       if (!canCopyLayers) return loadImages(inside('docker', 'load'), images);

@@ -1,6 +1,6 @@
-// A plain client, as somebody outside would write it: 20 rows a second to Postgres and 20 elements to Redis, each with its
-// own id, connected anew whenever a write fails. It knows published ports and passwords, by its environment, and appends
-// what was acknowledged to a file: `p|r ID EPOCH_MS`. An id is never written twice, so what is acknowledged was written once.
+// An independent client. It writes 20 unique ids a second to PostgreSQL and to Redis, reconnects after each failed write
+// and never retries an id. Ports and passwords come from its environment. Each acknowledged write is appended to a file
+// as `p|r ID EPOCH_MS`.
 import { appendFileSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,23 +9,23 @@ import pg from 'pg';
 
 const { postgresPorts, redisPorts, sentinelPorts, redisAt, name, ledger } = JSON.parse(process.env.WRITER);
 const pauseMs = 50;
-const patienceMs = 5_000;
+const timeoutMs = 5_000;
 let stopped = false;
 process.on('SIGTERM', () => {
   stopped = true;
 });
 
-const late = (work, ms) =>
+const withTimeout = (work, ms) =>
   Promise.race([
     work,
     sleep(ms, undefined, { ref: false }).then(() => {
-      throw new Error('late');
+      throw new Error('timed out');
     }),
   ]);
 
-/** Whoever is primary, of all that are asked at once; like `target_session_attrs=read-write`. */
-async function primary() {
-  const tries = postgresPorts.map(async (port) => {
+/** Tries all members at once and returns the primary's client, like `target_session_attrs=read-write`. */
+async function connectToPrimary() {
+  const attempts = postgresPorts.map(async (port) => {
     const client = new pg.Client({
       host: '127.0.0.1',
       port,
@@ -37,7 +37,7 @@ async function primary() {
     client.on('error', () => {});
     try {
       await client.connect();
-      const { rows } = await late(client.query('show transaction_read_only'), 1_000);
+      const { rows } = await withTimeout(client.query('show transaction_read_only'), 1_000);
       if (rows[0].transaction_read_only === 'off') return client;
       throw new Error('read only');
     } catch (error) {
@@ -45,10 +45,10 @@ async function primary() {
       throw error;
     }
   });
-  return Promise.any(tries);
+  return Promise.any(attempts);
 }
 
-function redisOn(port) {
+function createRedisClient(port) {
   const client = new Redis({
     host: '127.0.0.1',
     port,
@@ -58,51 +58,51 @@ function redisOn(port) {
     retryStrategy: null,
     maxRetriesPerRequest: 0,
     connectTimeout: 1_000,
-    commandTimeout: patienceMs,
+    commandTimeout: timeoutMs,
   });
   client.on('error', () => {});
   return client;
 }
 
-/** Connected for as long as it takes. */
-async function asked(port, ask) {
-  const client = redisOn(port);
+/** Runs one query on a new connection. */
+async function queryRedis(port, query) {
+  const client = createRedisClient(port);
   try {
     await client.connect();
-    return await late(ask(client), 1_000);
+    return await withTimeout(query(client), 1_000);
   } finally {
     client.disconnect();
   }
 }
 
-/** Where the Sentinels say, else whoever says so itself. */
-async function master() {
+/** Connects to the master that the Sentinels report, or else to the node that reports being master. */
+async function connectToMaster() {
   const named = await Promise.any(
-    sentinelPorts.map((port) => asked(port, (client) => client.call('sentinel', 'get-master-addr-by-name', 'paws'))),
+    sentinelPorts.map((port) => queryRedis(port, (client) => client.call('sentinel', 'get-master-addr-by-name', 'paws'))),
   ).catch(() => null);
   const port =
     named === null
       ? await Promise.any(
           redisPorts.map((own) =>
-            asked(own, async (client) => {
+            queryRedis(own, async (client) => {
               if ((await client.call('role'))[0] === 'master') return own;
               throw new Error('a replica');
             }),
           ),
         )
       : redisAt[named[0]];
-  const client = redisOn(port);
+  const client = createRedisClient(port);
   await client.connect();
   return client;
 }
 
-async function writes(mark, connect, write, end) {
+async function writeInLoop(mark, connect, write, end) {
   let client = null;
   for (let id = 1; !stopped; id++) {
     const begun = performance.now();
     try {
       client ??= await connect();
-      await late(write(client, id), patienceMs);
+      await withTimeout(write(client, id), timeoutMs);
       appendFileSync(ledger, `${mark} ${id} ${Date.now()}\n`);
     } catch {
       if (client !== null) end(client);
@@ -114,15 +114,15 @@ async function writes(mark, connect, write, end) {
 }
 
 await Promise.all([
-  writes(
+  writeInLoop(
     'p',
-    primary,
+    connectToPrimary,
     (client, id) => client.query(`insert into ${name} values ($1)`, [id]),
     (client) => client.end().catch(() => {}),
   ),
-  writes(
+  writeInLoop(
     'r',
-    master,
+    connectToMaster,
     (client, id) => client.rpush(name, id),
     (client) => client.disconnect(),
   ),

@@ -1,4 +1,4 @@
-# The Patroni of Debian 12 in the image of the stack: it is pure Python, and all that it needs is there.
+# Adds Debian 12's Patroni to the stack's image. It is pure Python, and its dependencies are already installed.
 ARG BASE_IMAGE=debian:trixie-slim
 FROM ${BASE_IMAGE} AS files
 COPY image/apt.conf /etc/apt/apt.conf.d/zz-paws

@@ -1,4 +1,4 @@
-# Redis of Debian 12, and Valkey, in the image of the stack.
+# Adds Debian 12's Redis, and Valkey, to the stack's image.
 ARG BASE_IMAGE=debian:trixie-slim
 FROM ${BASE_IMAGE} AS files
 ENV DEBIAN_FRONTEND=noninteractive
