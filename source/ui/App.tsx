@@ -1,18 +1,20 @@
 import { useInput, usePaste } from 'ink';
-import { useEffect, useState } from 'react';
+import { useEffect, useEffectEvent, useState } from 'react';
 import { toProblem } from '../base/errors.ts';
 import { parseChords } from '../keys/chord.ts';
-import type { MouseEmitter } from '../keys/mouse.ts';
+import type { MouseEmitter, TerminalMouseEvent } from '../keys/mouse.ts';
 import { resolveChord } from '../keys/resolve.ts';
 import type { KeyIntent } from '../keys/types.ts';
 import { sanitizeText } from '../text/text.ts';
-import { withStatusMessage } from './connections/state-connections.ts';
+import { withoutStatusMessage, withStatusMessage } from './connections/state-connections.ts';
+import type { FeatureContext } from './feature.ts';
 import { Rows } from './frame/Rows.tsx';
-import { useMouse } from './frame/use-mouse.ts';
 import { type ScreenProps, useScreen } from './frame/use-screen.ts';
-import { createInputQueue } from './input-queue.ts';
+import { createInputQueue, type InputQueue } from './input-queue.ts';
+import { withoutLogMessage } from './logs/state-logs.ts';
 import { insertText, reduceUiState } from './state.ts';
 import { activeKeyScopes, isIntentEnabled } from './state-keys.ts';
+import { focusMouseTarget, reduceClick, reduceWheel } from './state-mouse.ts';
 
 type AppProps = ScreenProps & {
   /** null leaves mouse handling to the terminal. */
@@ -78,4 +80,25 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
 function isQuitNowKey(chord: string): boolean {
   const resolved = resolveChord(chord, ['global']);
   return resolved !== null && 'binding' in resolved && resolved.binding.intent.ui === 'quit-now';
+}
+
+/** Lets the mouse select and scroll. It never triggers an action; only keys do. */
+export function useMouse(mouse: MouseEmitter | null, context: FeatureContext, enqueue: InputQueue['enqueue']): void {
+  const { state, setState, layout } = context;
+  const handleMouse = useEffectEvent(({ row, column, wheelSteps }: TerminalMouseEvent) => {
+    const current = layout();
+    const target = current.mouseTargetAt(row, column);
+    if (target === null) return;
+    const before = withoutStatusMessage(withoutLogMessage(state()));
+    if (wheelSteps === 0) {
+      setState(reduceClick(before, target, current));
+      return;
+    }
+    const next = focusMouseTarget(before, target, current);
+    // A pane that is collapsed to one line has nothing to scroll.
+    if (next !== before && target.pane !== null && target.summary) return;
+    setState(next);
+    setState(reduceWheel(next, wheelSteps, layout()));
+  });
+  useEffect(() => mouse?.subscribe((event) => enqueue(() => handleMouse(event))), [mouse, enqueue]);
 }

@@ -1,11 +1,11 @@
 import { StackError } from '../../base/errors.ts';
-import { listLogArchive } from '../../logs/archive/archive-read.ts';
+import { type LogArchive, listLogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
+import { createMultilineEntryTracker } from '../../logs/entries.ts';
 import { createRegexMatcher } from '../../logs/finder/finder-matcher.ts';
-import { nameLogSourceReplicas } from '../../logs/source-names.ts';
-import { streamArchivedLogs } from './logs-archived.ts';
+import { isLogSourceSelected, nameLogSourceReplicas } from '../../logs/source-names.ts';
 import { createLevelTracker, createLogFilter } from './logs-filter.ts';
 import { parseSince } from './logs-flags.ts';
-import { readLiveLogs } from './logs-live.ts';
+import { type LiveLogOptions, type LogReadHandle, readLiveLogs } from './logs-live.ts';
 import { openPipeOutput } from './logs-output.ts';
 import { createLogPrinter } from './logs-printer.ts';
 import {
@@ -83,4 +83,43 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
 function formatFirstNames(names: readonly string[]): string {
   const few = names.slice(0, 5).join(', ');
   return names.length > 5 ? `${few} and ${names.length - 5} more` : few;
+}
+
+type ArchivedLogOptions = Omit<LiveLogOptions, 'connect' | 'project' | 'follow'> & { readonly archive: LogArchive };
+
+/** Reads log lines from an archive; the counterpart of `readLiveLogs`, which reads from an engine. */
+export function streamArchivedLogs(options: ArchivedLogOptions): LogReadHandle {
+  const { archive, services, printer, sourceOf } = options;
+  const held = new Map<number, PromiseWithResolvers<void>>();
+  const chosen = nameLogSourceReplicas(archive.sources).filter((source) => isLogSourceSelected(source, services));
+  const numbered = chosen.map(({ files, ...origin }) => ({ files, number: sourceOf(origin) }));
+  for (const { number } of numbered) printer.open(number);
+
+  const done = Promise.all(
+    numbered.map(async ({ files, number }) => {
+      const trackers = { out: createMultilineEntryTracker(), err: createMultilineEntryTracker() };
+      await readArchivedLines({
+        ...options,
+        dir: archive.dir,
+        files,
+        line(at, kind, text) {
+          const entry = kind === 'note' ? at : trackers[kind](text, at);
+          printer.sink({ source: number, kind, at, entry, text, cut: 0 });
+        },
+        ready: async () => held.get(number)?.promise,
+      });
+      printer.end(number);
+    }),
+  ).then(() => true);
+
+  return {
+    done,
+    setPaused(source, on) {
+      if (on) held.set(source, held.get(source) ?? Promise.withResolvers());
+      else {
+        held.get(source)?.resolve();
+        held.delete(source);
+      }
+    },
+  };
 }

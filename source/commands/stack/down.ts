@@ -1,3 +1,4 @@
+import { nonCoreContainers, servicesInEveryProfile } from '../../actions/stack-core.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import {
@@ -15,12 +16,12 @@ import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
 import { createEngineCliRunners } from '../../engine/setup/setup.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import { observabilityProjectLabel, observabilityProjectName } from '../../systems/find/dashboards.ts';
+import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { resolveComposeProject } from '../action-dependencies.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { rejectSwarmStack } from '../swarm/down.ts';
 import { runStackCommand } from '../until-aborted.ts';
-import { moveLeadersToCoreMembers } from './down-switchover.ts';
-import { createLeadershipMover, type LeadershipMover } from './leadership-mover.ts';
+import { createLeadershipMover, type LeadershipMover, listMovableSystems } from './leadership-mover.ts';
 import { createProgress, type Progress } from './progress.ts';
 import type { StackCommandOptions } from './up.ts';
 
@@ -176,4 +177,39 @@ async function removeByLabels(
     if (result.exitCode !== 0)
       throw new StackError('rejected.command-failed', `${argv.join(' ')} failed: ${lastOutputLines(result, 5)}`);
   }
+}
+
+/**
+ * Before shutdown, moves leadership to the core members (those in every profile) and stops the others, so that any
+ * profile can start from the data. If the move fails, prints a note; `up` then starts the extra members it needs.
+ */
+export async function moveLeadersToCoreMembers(options: {
+  readonly project: Pick<ComposeProject, 'name' | 'file'>;
+  readonly containers: readonly ContainerDetails[];
+  readonly mover: LeadershipMover;
+  readonly progress: Progress;
+  readonly cli: RunSubprocess;
+  readonly signal?: AbortSignal | undefined;
+}): Promise<void> {
+  const { project, containers, mover, progress, cli, signal } = options;
+  const core = servicesInEveryProfile(project);
+  const nonCore = nonCoreContainers(containers, core);
+  const nonCoreRoles = nonCore.map(recogniseContainerRole);
+  if (!(await listMovableSystems()).some((system) => nonCoreRoles.includes(system))) return;
+  progress.step('leaders');
+  try {
+    const count = await mover.move(project.name, core);
+    progress.done(`${count === 0 ? 'already on' : `moved ${count} to`} members that are in every profile`);
+  } catch (error) {
+    signal?.throwIfAborted();
+    if (!(error instanceof StackError)) throw error;
+    const consequence = '`up` with a smaller profile will temporarily start extra members';
+    progress.note(`cannot move the leaders (${error.message}); ${consequence}`);
+    return;
+  }
+  progress.step('stop');
+  const stopping = `${plural(nonCore.length, 'container')} outside the smallest profile`;
+  progress.detail(stopping);
+  await cli(['stop', ...nonCore.map(({ container }) => container.id)], { signal });
+  progress.done(stopping);
 }

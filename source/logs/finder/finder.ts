@@ -1,6 +1,6 @@
 import type { LogBuffer, LogFinder, LogSearchState, SharedLogMemory } from '../types.ts';
-import { createMatchRangeCache } from './finder-highlights.ts';
 import {
+  type MatchRanges,
   parseSearchPattern,
   type RegexSpec,
   type SearchFailure,
@@ -181,4 +181,49 @@ function createWorkspace({ chunk, offset, length, seq }: SharedLogMemory): Searc
   const slots = new Int32Array(new SharedArrayBuffer(maxLinesPerJob * 4));
   const results = new Uint8Array(new SharedArrayBuffer(maxLinesPerJob));
   return { lines: { chunk, offset, length, seq }, slots, results };
+}
+
+/** Enough for the texts on screen plus a few screens of scrolling in each direction. */
+const maxCachedTexts = 1000;
+
+/** Caches the match ranges of the current search by text, and queues cache misses for the worker. */
+export type MatchRangeCache = {
+  /** Returns null on a cache miss and queues the text. */
+  get(text: string): MatchRanges | null;
+  /** Removes and returns the queued texts. */
+  take(): readonly string[];
+  put(texts: readonly string[], marks: readonly MatchRanges[]): void;
+  clear(): void;
+};
+
+function createMatchRangeCache(): MatchRangeCache {
+  /** Oldest first. null: requested but not computed yet. */
+  const known = new Map<string, MatchRanges | null>();
+  let waiting: string[] = [];
+  return {
+    get(text) {
+      const marks = known.get(text);
+      if (marks !== undefined) return marks;
+      known.set(text, null);
+      waiting.push(text);
+      for (const oldest of known.keys()) {
+        if (known.size <= maxCachedTexts) break;
+        known.delete(oldest);
+      }
+      return null;
+    },
+    take() {
+      // Texts that were evicted in the meantime are no longer on screen.
+      const texts = waiting.filter((text) => known.has(text));
+      waiting = [];
+      return texts;
+    },
+    put(texts, marks) {
+      for (const [index, text] of texts.entries()) if (known.has(text)) known.set(text, marks[index] ?? []);
+    },
+    clear() {
+      known.clear();
+      waiting = [];
+    },
+  };
 }

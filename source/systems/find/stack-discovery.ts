@@ -10,11 +10,10 @@ import {
 import { type ComposeFilePaths, composeFilesFromLabels, readComposeFiles } from '../../engine/compose/compose-files.ts';
 import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
-import type { ContainerDetails, DiscoveredStack, Engine } from '../../engine/types.ts';
+import type { ContainerDetails, ContainerProcess, DiscoveredStack, Engine } from '../../engine/types.ts';
 import { chooseStack } from './choose-stack.ts';
 import { findDashboardServer } from './dashboards.ts';
 import { discoverTopology, type ExpectedServices } from './discovery.ts';
-import { attachProcessLists, mayStillStartMembers, processRecheckMs } from './process-lists.ts';
 import {
   addListedMembers,
   discoverListedStack,
@@ -22,8 +21,9 @@ import {
   loadStackProjectFile,
   warnOfUnknownServices,
 } from './project-config.ts';
-import { recogniseContainerRole } from './recognise.ts';
+import { conclusiveContainerRole, recogniseContainerRole } from './recognise.ts';
 import { labelRegisteredMembers } from './registered-members.ts';
+import { cachePerContainerStart } from './start-cache.ts';
 
 type StackDiscoveryOptions = {
   readonly project: string | null;
@@ -142,3 +142,42 @@ async function loadCompose(files: ComposeFilePaths, project: string | null): Pro
 export function roleOfComposeService({ name, image, argv, environment, labels, ports }: ComposeService): ContainerRole {
   return recogniseContainerRole({ argv, env: environment, labels, ports, container: { image: image ?? name } });
 }
+
+/** A member's process may start late, after a script waits for other services. Processes are rechecked for this long. */
+const lateStartWindowMs = 120_000;
+export const processRecheckMs = 10_000;
+
+const processCache = cachePerContainerStart<readonly ContainerProcess[], []>(
+  async (engine, { container: { id, startedAt }, pid }) => (startedAt === null ? [] : engine.processes({ id, pid })),
+  { settledAfterMs: lateStartWindowMs, rereadAfterMs: processRecheckMs - 1_000 },
+);
+
+/**
+ * Adds the process list to containers whose command does not reveal whether they are members. Other projects are
+ * skipped, because each container costs the engine a run of `ps`. A stopped container keeps its last process list.
+ */
+export function attachProcessLists(
+  engine: Engine,
+  all: readonly ContainerDetails[],
+  monitoredProject: string | null,
+): Promise<readonly ContainerDetails[]> {
+  processCache.keepOnly(engine, all);
+  const isInScope = ({ container: { project } }: ContainerDetails) =>
+    [project, null].includes(monitoredProject) || project === null;
+  return Promise.all(
+    all.map(async (details) => {
+      if (!isInScope(details) || conclusiveContainerRole(details) !== undefined) return details;
+      // If the container has stopped in the meantime, its engine event reports that.
+      const processes = await processCache.read(engine, details).catch(fallbackOnStackError([]));
+      return { ...details, processes };
+    }),
+  );
+}
+
+/** Whether a member's process may still appear in one of the containers. */
+export const mayStillStartMembers = (all: readonly ContainerDetails[]): boolean =>
+  all.some((details) => isUnidentified(details) && Date.now() - (details.container.startedAt ?? 0) < lateStartWindowMs);
+
+/** Whether the container is running but neither its command nor its processes identify it. */
+const isUnidentified = (details: ContainerDetails): boolean =>
+  details.container.state === 'running' && conclusiveContainerRole(details) === undefined;

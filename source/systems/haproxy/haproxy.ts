@@ -1,13 +1,36 @@
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { ChangeEvent } from '../../stack/differences.ts';
+import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { createChangeEvent, eventFactFields, pairRowsByName } from '../kit/changes.ts';
 import { latencyMetric, type RowMetric, rowMetric } from '../kit/metrics.ts';
 import type { System } from '../system.ts';
-import { haproxyDiscovery } from './discovery.ts';
+import type { HaproxyConfiguration } from './configuration.ts';
 import { haproxyPane } from './pane.ts';
 import type { HaproxyStatus } from './parse-stats.ts';
 import { predictHaproxyDowntime } from './predict.ts';
 import { assessHaproxy, type HaproxyReport, type HaproxyRow } from './rules.ts';
+
+export const haproxyDiscovery: DiscoveryRules = {
+  matchesCommand: ({ program }) => program === 'haproxy' || program === 'haproxy-systemd-wrapper',
+  imageKeywords: ['haproxy'],
+
+  async readConfigFile({ args, env }, read) {
+    const configuration = await import('./configuration.ts');
+    const text = await configuration.readHaproxyConfigText(args, read);
+    return text === null ? null : configuration.parseHaproxyConfig(text, env);
+  },
+  names: () => [],
+  port: 8404,
+  serverFiles: async ({ file }) => ({ own: (file as HaproxyConfiguration | null)?.stats?.files ?? null }),
+  listenConfig({ file }) {
+    // `file` is the result of `readConfigFile`, or null.
+    const { stats, routes } = (file ?? { stats: null, routes: {} }) as HaproxyConfiguration;
+    if (stats === null) return null;
+    const { port, tls, uri, username, password } = stats;
+    const credentials = password === null ? noCredentials : { username, password };
+    return { port, tls, path: uri, credentials, configured: routes };
+  },
+};
 
 /** Lists changes in the servers to which each backend sends traffic. */
 const haproxyChanges = (old: HaproxyReport, now: HaproxyReport): readonly ChangeEvent[] =>

@@ -1,14 +1,47 @@
 import type { PatroniProbeResult, PostgresProbeResult } from '../../base/probe-results.ts';
-import type { PatroniReport } from '../../stack/report.ts';
+import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
+import {
+  currentValueOf,
+  type HasNumericField,
+  type HasReading,
+  latencyMetric,
+  type MetricDefinition,
+  MiB,
+  type RowMetric,
+  rowMetric,
+} from '../kit/metrics.ts';
 import type { System } from '../system.ts';
 import type { PatroniConfigUndo } from './actions/sync.ts';
 import { interpretPatroniFact, patroniChanges, patroniPastEvents } from './changes.ts';
 import { splitPatroniClusters } from './clusters.ts';
 import { patroniDiscovery } from './discovery.ts';
 import type { PatroniFacts } from './doctor/examine.ts';
-import { patroniMetrics } from './metrics.ts';
 import { patroniPane, patroniPeerReports } from './pane.ts';
 import { assessPatroni } from './rules.ts';
+
+const postgresMetric = <Field extends string>(
+  field: Field,
+  metric: Omit<MetricDefinition, 'field'>,
+): RowMetric<{ readonly postgres: HasReading & HasNumericField<Field> }> => ({
+  ...metric,
+  field,
+  read: ({ postgres }) => currentValueOf(postgres, field),
+});
+
+/** The metrics recorded for each member, in the order of their graphs. */
+const patroniMetrics: readonly RowMetric<PatroniRow>[] = [
+  postgresMetric('tps', { key: 'tps', label: 'transactions', unit: 'per-second', minScale: 10 }),
+  postgresMetric('connections', { key: 'connections', label: 'connections', unit: 'count', minScale: 10 }),
+  rowMetric('lagBytes', { key: 'patroni-lag', label: 'replay lag', unit: 'bytes', minScale: 64 * 1_024 }),
+  latencyMetric('patroni'),
+  postgresMetric('sizeBytes', {
+    key: 'patroni-size',
+    label: 'database size',
+    unit: 'bytes',
+    minScale: MiB,
+    autoBaseline: true,
+  }),
+];
 
 type Patroni = {
   probeResults: { patroni: PatroniProbeResult; postgres: PostgresProbeResult };

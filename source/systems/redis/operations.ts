@@ -1,10 +1,50 @@
-import { describeToleratedLoss, type SystemOperations } from '../kit/actions/operations.ts';
+import { formatDuration } from '../../base/format.ts';
+import {
+  describeDowntimeEnd,
+  describeToleratedLoss,
+  type LeadershipOperations,
+  type SystemOperations,
+} from '../kit/actions/operations.ts';
+import { undoLeftoverChanges, withTemporaryChanges } from '../kit/actions/rollback.ts';
 import { redisEndSessionAction } from './actions/end-session.ts';
 import { buildRedisConnectionStrings } from './connections.ts';
 import { createRedisConsole } from './console.ts';
 import { redisRestartRequirements } from './last-master.ts';
-import { redisLeadership } from './leadership.ts';
 import { redisScaleDownRules } from './scale-down.ts';
+import { longestSentinelTimeouts } from './sentinel/rules.ts';
+
+/** Assumed when no Sentinel reports down-after-milliseconds. Sentinel's own default is 30 s. */
+const defaultDownAfterMs = 2_000;
+
+export const redisLeadership: LeadershipOperations = {
+  leader: ({ redis }) => redis?.master ?? null,
+  candidates: ({ report: { redis } }, excluded) =>
+    (redis?.members ?? [])
+      .filter(({ name, reading, link }) => reading === 'ok' && link === 'up' && name !== redis?.master)
+      .flatMap(({ name }) => (excluded.includes(name) ? [] : [name])),
+  describeLeaderLoss(leader, { outage, hasCandidate }, state) {
+    if (!hasCandidate)
+      return `${leader} is the master and no replica can take over: writes stop ${describeDowntimeEnd(outage)}.`;
+    const detectionMs = longestSentinelTimeouts(state)?.downAfterMs ?? defaultDownAfterMs;
+    return `${leader} is the master: writes stop for about ${formatDuration(detectionMs + 3_000)}, and some acknowledged writes may be lost; a switchover pauses writes for about 1 s and loses none.`;
+  },
+  switchoverImpact: 'is the master and switches over first: writes pause for about 1 s, with no data loss.',
+  switchoverCommands: ({ leader, candidate }, { report }) => [
+    `CONFIG SET replica-priority 1   # on ${candidate}; 100 on the others; restored afterwards`,
+    `CLIENT PAUSE 8000 WRITE   # on ${leader}`,
+    `SENTINEL FAILOVER ${report.redis?.masterName ?? 'mymaster'}`,
+    `REPLICAOF ${candidate}   # on ${leader}`,
+  ],
+  async switchover({ dependencies, log }, { candidate }) {
+    const { prepareRedisSwitchover } = await import('./scale-down.ts');
+    await undoLeftoverChanges(dependencies);
+    const begun = await prepareRedisSwitchover(await dependencies.access(), candidate);
+    const { signal } = new AbortController(); // never aborted: a partial switchover is worse than a full one
+    await withTemporaryChanges({ dependencies, log }, `planned switchover to ${candidate}`, [begun], () =>
+      begun.run({ dependencies, log, signal, onStep: () => {}, waitForTurn: async () => {} }),
+    );
+  },
+};
 
 export const redisOperations: SystemOperations = {
   actions: { above: [redisEndSessionAction] },

@@ -5,7 +5,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { haproxyDiscovery } from '../../../source/systems/haproxy/discovery.ts';
+import { haproxyDiscovery } from '../../../source/systems/haproxy/haproxy.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { createProxyOperator } from '../../helpers/proxy-actions.ts';
 import { startHaproxy } from '../../helpers/proxy-servers.ts';

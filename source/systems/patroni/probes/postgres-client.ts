@@ -1,12 +1,20 @@
-import type { Socket } from 'node:net';
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { Client } from 'pg';
 import type { StackError } from '../../../base/errors.ts';
 import { passwordNotFoundText } from '../../../base/presence.ts';
-import type { SslMode } from '../../../base/ssl-modes.ts';
+import { requiresTls, type SslMode } from '../../../base/ssl-modes.ts';
 import type { Endpoint, MemberAccess, TlsSetting } from '../../../engine/types.ts';
 import type { ProbeConnection } from '../../kit/connection.ts';
-import { createProbeError, errorMessageOf, missingPasswordError, systemErrorCodeOf } from '../../kit/failures.ts';
-import { openPostgresSocket } from './postgres-socket.ts';
+import {
+  createProbeError,
+  errorMessageOf,
+  missingPasswordError,
+  systemErrorCodeOf,
+  tlsNotOfferedCode,
+} from '../../kit/failures.ts';
+import { tlsOptions } from '../../kit/tls.ts';
 
 type Statement = string | { readonly name: string; readonly text: string };
 
@@ -128,4 +136,44 @@ export function classifyPostgresError(error: unknown, subject: string): StackErr
   if (/^[0-9A-Z]{5}$/.test(code) && /\d/.test(code)) return createProbeError('rejected', subject, error, text);
   if (/terminated|not queryable|Client was closed/i.test(text)) return createProbeError('closed', subject, error);
   return code === '' ? createProbeError('garbage', subject, error, text) : null;
+}
+
+/** The SSLRequest message (PostgreSQL manual, "Message Formats"). The server replies with one byte, S or N. */
+const sslRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
+
+/**
+ * Connects to Postgres or a pooler, using TLS if the server offers it and failing if sslmode requires it but it is not
+ * offered. `onSocket` receives each new socket. `tls` is false (plaintext), true (try TLS) or a client certificate.
+ */
+async function openPostgresSocket(
+  endpoint: Endpoint,
+  tls: TlsSetting,
+  onSocket: (socket: Socket) => void,
+): Promise<Socket> {
+  const { host, port, ssl } = endpoint;
+  const socket = connect({ host, port, noDelay: true });
+  onSocket(socket);
+  await once(socket, 'connect');
+  if (!tls) return socket;
+  socket.write(sslRequest);
+  const answer = await firstByte(socket);
+  if (answer === 'N' && requiresTls(ssl?.mode)) {
+    const error = new Error(`the server does not offer TLS, which sslmode ${ssl?.mode} requires`);
+    throw Object.assign(error, { code: tlsNotOfferedCode });
+  }
+  if (answer === 'N') return socket;
+  if (answer !== 'S') throw new Error('not the PostgreSQL protocol');
+  const secured = connectTls({ socket, ...tlsOptions(tls, endpoint) });
+  onSocket(secured);
+  await once(secured, 'secureConnect');
+  return secured;
+}
+
+function firstByte(socket: Socket): Promise<string> {
+  return new Promise((resolve, reject) => {
+    // The server sends nothing more until the client continues.
+    socket.once('data', (chunk: Buffer) => resolve(chunk.subarray(0, 1).toString('latin1')));
+    socket.once('error', reject);
+    socket.once('close', () => reject(new Error('Connection terminated unexpectedly')));
+  });
 }
