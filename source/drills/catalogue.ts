@@ -6,7 +6,7 @@ import { systems, systemTitle } from '../systems/systems.ts';
 import { drillSupportBySystem } from './drill-support.ts';
 import { measuredSystems, systemsInDrillOrder, writeSupportOf } from './measured-systems.ts';
 
-/** Applies `overrides` to a system's default expectation: recovery within its target, and no data loss if it guarantees that. */
+/** Returns a system's default expectation with `overrides` applied. By default, it must recover within its target time. */
 export function buildExpectation(system: MeasuredSystem, overrides: ExpectationOverrides): DrillExpectation {
   const { targetMs, loss } = writeSupportOf(system);
   const { change, ...rest } = overrides;

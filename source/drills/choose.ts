@@ -8,7 +8,7 @@ import { measuredSystemOf, membersOf } from './measured-systems.ts';
 import { findRequestFault } from './request-faults.ts';
 import { resolveRoleSelector, systemOfMemberName } from './targets.ts';
 
-/** Returns the drills for which the stack has every targeted or measured system. */
+/** Returns the drills that apply to this stack. A drill applies if the stack has every system that it targets or measures. */
 export function applicableDrills(state: StackState): readonly Drill[] {
   const has = (system: string | null) => system === null || membersOf(state.snapshot, system).length > 0;
   const builtIn = drillCatalogue.filter((drill) => !isCrossHostMemberPartition(drill, state));
@@ -38,7 +38,7 @@ function targetAtMember(drill: Drill, name: string, state: StackState): Drill {
   if (only === undefined || drill.breaks.length > 1 || !isNetworkDegradation(only.fault)) {
     const targetable = drillCatalogue.filter(({ breaks }) => breaks.every(({ fault }) => isNetworkDegradation(fault)));
     const ids = targetable.map((known) => known.id).join(', ');
-    throw new StackError('usage.fixed-target', `"${drill.id}" does not accept a member name; these drills do: ${ids}`);
+    throw new StackError('usage.fixed-target', `"${drill.id}" cannot target a named member (drills that can: ${ids})`);
   }
   const system = systemOfMemberName(name, state);
   const measuredSystem = system === null ? null : measuredSystemOf(system);

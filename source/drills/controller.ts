@@ -10,11 +10,9 @@ import type {
 } from '../systems/kit/drills/types.ts';
 import type { DrillRunner } from './runner.ts';
 
-/** The lazily loaded dependencies for planning and running drills. */
 export type DrillControllerDependencies = {
   readonly runner: DrillRunner;
   readonly plans: (state: StackState) => readonly DrillPlan[];
-  /** Returns the applications to health-check during a drill. */
   readonly apps: () => Promise<readonly HealthCheckedApp[]>;
   /** Undoes the faults in the journal, and returns messages that describe what was done. */
   readonly heal: () => Promise<readonly string[]>;
@@ -52,7 +50,7 @@ export function createDrillController(options: {
     // Skip this during a drill: its own faults are in the journal, and no other drill could start anyway.
     if (running !== null) return;
     await runner.refresh(false);
-    // Not awaited, because it may have to build an image.
+    // The check for netem support is not awaited, because it may have to build the helper image.
     runner.refresh(true).catch(() => {});
   };
 

@@ -28,7 +28,7 @@ import { resolveRoleSelector, roleSelectors, systemOfMemberName } from './target
 
 export type { WaitCondition };
 
-/** `drill` is a built-in id, an id with a member (`slow-network:redis2`), or a drill defined in the file. */
+/** One step of a run. `drill` is a built-in drill's id, optionally with a member (`slow-network:redis2`), or a custom drill. */
 export type DrillSequenceStep =
   | { readonly kind: 'drill'; readonly drill: string | Drill; readonly limits: LimitsBySystem }
   | { readonly kind: 'wait'; readonly ms: number }
@@ -43,7 +43,7 @@ export type DrillSequence = {
 /** The stack that a drill file will run on. `hasApps` is true if flags or the project file configure an application. */
 export type DrillFileContext = { readonly stackState: StackState; readonly hasApps: boolean };
 
-/** `fail` takes a path relative to the step or fault being read. */
+/** The context for parsing one step or fault. The path passed to `fail` is relative to that step or fault. */
 type ParseContext = {
   readonly stack: DrillFileContext | undefined;
   fail(path: YamlPath, problem: string, code?: ErrorCode): never;
@@ -68,7 +68,7 @@ export function parseDrillFile(text: string, path: string, stack?: DrillFileCont
   const apps = file.app ?? [];
   const context = { stack: stack && { ...stack, hasApps: stack.hasApps || apps.length > 0 }, fail: document.fail };
   const steps = file.steps.map((entry, index) => toStep(entry, name, index + 1, childContext(context, 'steps', index)));
-  if (!steps.some(({ kind }) => kind === 'drill')) document.fail([], 'at least one step must be a drill or a break');
+  if (!steps.some(({ kind }) => kind === 'drill')) document.fail([], 'the file needs a "drill" or "break" step');
   return { name, steps, apps };
 }
 
@@ -83,7 +83,7 @@ function toStep(entry: DrillFileStep, sequence: string, number: number, context:
   if ('until' in entry) {
     const system = entry.until.replace(/\.writable$/, '');
     if (stack !== undefined && system !== 'ok' && membersOf(stack.stackState.snapshot, system).length === 0) {
-      fail(['until'], `cannot wait for ${entry.until}: the stack has no ${system}`);
+      fail(['until'], `cannot wait for "${entry.until}": the stack has no ${system}`);
     }
     return { kind: 'until', condition: entry.until, withinMs: entry.within ?? defaultWithinMs };
   }
@@ -101,7 +101,7 @@ function parseDrillId(typed: string, { fail }: ParseContext): string {
   return [name.toLowerCase(), ...member].join(':');
 }
 
-/** Rejects limits on anything the step does not measure, since they would always fail, and only after the fault. */
+/** Rejects limits for anything that the step does not measure. Otherwise the drill would inject its fault and then fail. */
 function checkLimits(step: string | Drill, limits: LimitsBySystem, { stack, fail }: ParseContext): void {
   if (stack === undefined) return;
   const { stackState, hasApps } = stack;
@@ -121,12 +121,11 @@ function checkLimits(step: string | Drill, limits: LimitsBySystem, { stack, fail
     fail(['expect', system], `"expect" has limits for ${system}, but ${reason}`, 'usage.limit-not-measured');
   }
   if (limits.app !== undefined && !hasApps) {
-    const problem = '"expect" has limits for app, but no application is configured; add "app:" or use --app';
+    const problem = '"expect" has limits for "app", but no application is configured; add "app:" or use --app';
     fail(['expect', 'app'], problem, 'usage.limit-not-measured');
   }
 }
 
-/** Builds the drill for a step that defines its own fault or list of faults. */
 function customDrill(entry: BreakEntry, sequence: string, number: number, context: ParseContext): Drill {
   const breaks =
     'target' in entry
@@ -145,7 +144,7 @@ function customDrill(entry: BreakEntry, sequence: string, number: number, contex
   );
   const measured = explicit.length > 0 ? explicit : measuredSystems().filter((system) => byMember.includes(system));
   if (measured.length === 0 && state !== undefined) {
-    context.fail(['break'], 'cannot determine which system to measure for this target; name one under "expect"');
+    context.fail(['break'], 'cannot determine which system to measure for this target; add a system under "expect"');
   }
   const beyondTolerance = entry['beyond-tolerance'] ?? false;
   const hold = entry.hold ?? (breaks.some(({ fault }) => findRequestFault(fault.kind) === null) ? 'recovered' : 'none');
@@ -201,7 +200,7 @@ function toFault(entry: DrillFileFault, { fail }: ParseContext): Fault {
   }
 }
 
-/** Parses a role, else a member name. Member names can contain dots too, such as `10.0.0.1` or Swarm's `shop_db.1`. */
+/** Parses a target as a role or else as a member name, which can also contain dots (`10.0.0.1`, Swarm's `shop_db.1`). */
 function parseTarget(target: string, { stack, fail }: ParseContext): TargetSelector {
   const role = roleSelectors().find((selector) => selector === target.toLowerCase());
   if (role !== undefined) return role;
@@ -220,7 +219,7 @@ function parseTarget(target: string, { stack, fail }: ParseContext): TargetSelec
   return { member: target };
 }
 
-/** Uses the recovery target from the file, else the system's default. Any member may be the leader afterwards. */
+/** Builds a custom drill's expectation, which accepts any leader. The file's `writable` limit overrides the target time. */
 function toExpectation(system: MeasuredSystem, limits: DrillLimits, beyondTolerance: boolean): DrillExpectation {
   const defaults = buildExpectation(system, {
     change: 'either',

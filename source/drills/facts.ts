@@ -17,7 +17,7 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
     (entry) => entry.project === project && isEntryOnEngine(context.env, entry, engine.address),
   );
   const isAbandoned = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, Date.now())));
-  // Ledger rows that this process's earlier drill could not delete do not block a new drill.
+  // If an earlier drill in this process could not delete its test writes, that must not block a new drill.
   const isOwnLedgerLeftover = (entry: JournalEntry) =>
     entry.undo.length > 0 && isLedgerOnlyEntry(entry) && entry.owner.pid === process.pid;
   const activeEntry = entries.find((entry, index) => !isAbandoned[index] && !isOwnLedgerLeftover(entry));

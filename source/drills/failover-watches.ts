@@ -11,7 +11,7 @@ export type FailoverWatchOptions = {
 };
 
 /**
- * Opens the watches that time failure detection and leader election, as reported by the systems themselves. Resolves
+ * Subscribes to the systems' own reports of failure detection and leader election, in order to time them. Resolves
  * within about 2 s, once each watch is open or has failed once. A failed watch emits a note and is retried. No signal
  * is emitted after `close`. Never rejects.
  */

@@ -29,7 +29,6 @@ export const describeLostWrites = (lost: number | null): string =>
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1).replace(/\.0$/, '');
 
-/** Returns the median, or null for an empty list. */
 export function median(values: readonly number[]): number | null {
   const sorted = values.toSorted((a, b) => a - b);
   const [low, high] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];

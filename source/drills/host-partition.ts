@@ -31,7 +31,7 @@ export function hostPartitionDrills({ snapshot, report }: StackState): readonly 
   });
 }
 
-/** True for a member partition in a multi-host stack, where members share their host's address and rules cannot select one. */
+/** Whether the drill partitions one member of a multi-host stack. That is impossible, as members share their host's address. */
 export const isCrossHostMemberPartition = ({ breaks }: Drill, { snapshot }: StackState): boolean =>
   breaks.some(({ fault }) => fault.kind === 'partition' && fault.host === undefined) &&
   snapshot.containers.some(({ name }) => withoutHostSuffix(name) !== name);

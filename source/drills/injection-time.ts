@@ -1,6 +1,6 @@
 import type { ClockSkew, Engine, EngineEvent } from '../engine/types.ts';
 
-/** Converts epoch ms to monotonic ms by the clocks' current offset. `skewMs` is how far ahead the source clock is. */
+/** Converts epoch ms to monotonic ms. `skewMs` is how far the clock that produced `epochMs` is ahead of the local clock. */
 export const epochToMonotonicMs = (epochMs: number, skewMs = 0): number =>
   epochMs - skewMs + (performance.now() - Date.now());
 
@@ -14,7 +14,10 @@ export type InjectionWatch = {
   readonly ready: Promise<void>;
   /** How far the engine's clock is ahead of ours, in ms; 0 if it is the same clock. Valid after `ready`. */
   skewMs(): number;
-  /** Resolves with the engine's time of the first such event since `sinceEpochMs` (our clock); null after `waitMs`. */
+  /**
+   * Waits for the container's first event with one of `actions` since `sinceEpochMs` (by the local clock). Resolves
+   * with the event's time by the engine's clock, or with null after `waitMs`.
+   */
   timeOf(containerId: string, actions: readonly string[], sinceEpochMs: number, waitMs: number): Promise<number | null>;
   close(): void;
 };

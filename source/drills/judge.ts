@@ -11,7 +11,7 @@ export type SystemMeasurement = Pick<
   readonly writes: Pick<SystemDrillResult['writes'], 'acked' | 'lost' | 'unexpected' | 'durability'>;
   /** The acknowledgement times of the writes that survived, in ms since the injection (negative before it). */
   readonly survivedMs: readonly number[];
-  /** For a drill that should block all writes until healed: the time by which they must stop, in ms since the injection. */
+  /** The deadline for writes to stop, in ms since the injection. It applies to drills that block writes until healed. */
   readonly stopsByMs: number;
   /** Writes are intermittent and have no single recovery time, so the longest gap is judged instead. */
   readonly isIntermittent: boolean;
@@ -39,11 +39,11 @@ export type DrillJudgement = Pick<DrillReport, 'verdict' | 'why' | 'codes'> & {
 
 /** When no outage is expected, gaps between writes up to this long are tolerated, in ms. */
 const toleratedGapMs = 1_000;
-/** Writes stalled for this many ms at the end count as a second outage, of unknown length. */
+/** If no write was acknowledged in this many ms before the drill ended, that counts as a second outage of unknown length. */
 const stalledAtEndMs = 5_000;
 
 const healedExternallyText = 'Another process undid the fault during the measurement';
-const ledgerFullText = 'the drill reached its limit of test writes; use a lower --rate';
+const ledgerFullText = 'the drill reached the maximum number of test writes; use a lower --rate';
 export const notHealedReason: DrillReason = { code: 'drill.not-healed', text: 'The stack is not fully healed' };
 export const drillStoppedReason: DrillReason = {
   code: 'drill.stopped',
@@ -57,7 +57,7 @@ export const reasonCodes = (reasons: readonly DrillReason[]): string[] => reason
 export const joinSentences = (texts: readonly string[]): string =>
   texts.map((text) => text.replace(/\.?$/, '.')).join(' ');
 
-/** Computes the verdict. A failure outranks missing measurements. A time outside the prediction is not a failure. */
+/** Computes the verdict. `failed` takes precedence over `inconclusive`. A time outside the prediction is not a failure. */
 export function judgeDrill(evidence: DrillEvidence): DrillJudgement {
   const bySystem = evidence.systems.map((measurement) => findFailures(measurement, evidence));
   const failures = [...bySystem.flat(), ...(evidence.healed ? [] : [notHealedReason])];
@@ -92,18 +92,18 @@ const isTimingValid = (measurement: SystemMeasurement, { stopped, wasHealedExter
 function inconclusiveReasons(measurement: SystemMeasurement, { stopped, healingMs }: DrillEvidence): DrillReason[] {
   const { system, expects, writes, phases, leaderBefore, leaderAfter } = measurement;
   const { isLedgerFull, stopsByMs, stalledMs = 0 } = measurement;
-  if (!hasBaselineWrites(measurement))
-    return [{ code: 'drill.no-baseline', text: `${system}: no test write from before the fault was found` }];
+  const noBaseline = `${system}: cannot measure downtime, because no test write made before the fault was read back`;
+  if (!hasBaselineWrites(measurement)) return [{ code: 'drill.no-baseline', text: noBaseline }];
   const isHealedEarly = !stopped && expects.outage === 'until-healed' && (healingMs === null || healingMs <= stopsByMs);
   const isLeaderUnknown = expects.change !== 'either' && (leaderBefore === null || leaderAfter === null);
   const isStalled = phases.writableMs !== null && stalledMs >= stalledAtEndMs && !isLedgerFull;
   const [stalled, when] = [formatDrillDuration(stalledMs), leaderBefore === null ? 'before' : 'after'];
   return [
-    ...reasonIf(isStalled, 'drill.writes-stalled', `writes stopped again ${stalled} before the drill ended`),
+    ...reasonIf(isStalled, 'drill.writes-stalled', `writes stalled again for the last ${stalled} of the drill`),
     ...reasonIf(writes.lost === null, 'drill.loss-unknown', 'data loss is unknown: the test writes were not read back'),
     ...reasonIf(isLedgerFull, 'drill.too-many-writes', ledgerFullText),
     ...reasonIf(isHealedEarly, 'drill.healed-early', 'the fault was undone before writes were expected to stop'),
-    ...reasonIf(isLeaderUnknown, 'drill.leader-unknown', `the leader ${when} the fault is unknown`),
+    ...reasonIf(isLeaderUnknown, 'drill.leader-unknown', `cannot tell which member was leader ${when} the fault`),
   ].map(({ code, text }) => ({ code, text: `${system}: ${text}` }));
 }
 
@@ -115,7 +115,7 @@ function findFailures(measurement: SystemMeasurement, evidence: DrillEvidence): 
   const fail = (code: string, text: string) => failures.push({ code, text: `${system}: ${text}` });
   const { unexpected } = writes;
   if (unexpected)
-    fail('drill.unexpected-writes', `found ${plural(unexpected, 'test write')} that had failed or never been sent`);
+    fail('drill.unexpected-writes', `read back ${plural(unexpected, 'test write')} recorded as failed or never sent`);
   if (expects.loss === 'none' && writes.lost) fail('drill.data-loss', describeDataLoss(measurement));
   if (!isTimingValid(measurement, evidence)) return failures;
 
@@ -126,7 +126,7 @@ function findFailures(measurement: SystemMeasurement, evidence: DrillEvidence): 
   const maxGapMs = Math.max(toleratedGapMs, measurement.predicted.maxMs);
   if (tookMs === null && writes.lost !== null) fail('drill.not-writable', 'writes did not resume');
   if (tookMs !== null && tookMs > expects.targetMs)
-    fail('drill.slow-recovery', `writes resumed only ${formatDrillDuration(tookMs)} after ${start} ${target}`);
+    fail('drill.slow-recovery', `writes did not resume until ${formatDrillDuration(tookMs)} after ${start} ${target}`);
   if (measurement.isIntermittent && (outageMs ?? 0) > expects.targetMs)
     fail('drill.long-downtime', `${downtime} ${target}`);
   if (expects.outage === 'none' && (outageMs ?? 0) > maxGapMs)

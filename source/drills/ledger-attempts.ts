@@ -3,7 +3,6 @@ import type { WriteAttempt, WriteCounts } from '../systems/kit/drills/types.ts';
 type AttemptOutcome = NonNullable<WriteAttempt['outcome']>;
 export type MutableWriteAttempt = { -readonly [K in keyof WriteAttempt]: WriteAttempt[K] };
 
-/** Records each write attempt before it is sent, and then its outcome. */
 export type WriteAttemptLog = {
   readonly attempts: readonly WriteAttempt[];
   counts(): WriteCounts;

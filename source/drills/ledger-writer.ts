@@ -3,11 +3,11 @@ import type { LedgerConnection, LedgerStore, WriteOutcome } from '../systems/kit
 import { errorMessageOf } from '../systems/kit/failures.ts';
 import type { MutableWriteAttempt, WriteAttemptLog } from './ledger-attempts.ts';
 
-/** The write interval after so many consecutive timeouts that the server might run out of processes. */
+/** The interval between writes after `maxHungWrites` timeouts in a row. It keeps the server from running out of processes. */
 const backoffIntervalMs = { primary: 2000, old: 5000 };
 /**
- * If any member accepts writes, a write that hangs this long no longer blocks the next. A write sent while there was no
- * leader may never be answered, and would stretch the measured outage to its timeout.
+ * In a multi-writer system, the next write is sent once a write has hung for this long. A write sent while there was no
+ * leader may never be answered, and waiting for its timeout would inflate the measured outage.
  */
 const unblockAfterMs = 150;
 
@@ -123,7 +123,7 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
         if (attempt === null) return;
       }
     }
-    // Through a proxy, a write hangs on the single backend server, just as it would on a direct connection.
+    // Do not unblock a write through a proxy: the next one would hang on the same backend server.
     const unblockTimer = store.isMultiWriter && !store.isProxy ? scheduleUnblock(connection, free) : undefined;
     const result = await withDeadline(connection.write(attempt.id), deadline).catch(
       (): WriteOutcome => ({ outcome: 'indeterminate', why: `no answer within ${timeoutMs} ms` }),
@@ -180,7 +180,7 @@ export function openLedgerWriter({ store, member, timeoutMs, attemptLog }: Write
     isNoTimeoutBusy = false;
   }
 
-  /** Waits without a timeout until writing stops, then for the remainder of the normal timeout. */
+  /** Waits for the write without a timeout while the ledger runs. Once the ledger stops, the normal timeout applies. */
   function untilStopped(write: Promise<WriteOutcome>, sentAt: number): Promise<WriteOutcome> {
     return new Promise((resolve) => {
       let stop = () => {};

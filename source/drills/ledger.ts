@@ -16,7 +16,7 @@ export function createLedger(store: LedgerStore, options: LedgerOptions): Ledger
       for (const writer of writers) writer.turn();
       return;
     }
-    // Round robin: write to the next idle member believed to be writable. Members passed over only get a check.
+    // Round robin: write to the next idle member that is believed to be writable. The others are checked for writability.
     for (let passed = 0; passed < writers.length; passed += 1) {
       const writer = writers[next % writers.length];
       next += 1;

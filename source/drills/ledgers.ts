@@ -64,7 +64,7 @@ async function openStore(system: MeasuredSystem, run: string, access: readonly M
   return (await writeSupportOf(system).ledger())(access, run);
 }
 
-/** Returns the system's reachable members. The others receive no writes. */
+/** Returns the system's members that have an address to connect to. The others receive no writes. */
 const reachableMembersOf = (system: MeasuredSystem, access: readonly MemberAccess[]): readonly MemberAccess[] =>
   access.filter((item) => item.member.system === system && (item.postgres ?? item).endpoint !== null);
 
@@ -73,7 +73,10 @@ export async function tryOpenProxyLedger(
   ...[system, options]: Parameters<typeof openLedgerThroughProxy>
 ): Promise<Ledger | string> {
   try {
-    return (await openLedgerThroughProxy(system, options)) ?? `no route to ${backendSystemOf(system)} was found`;
+    return (
+      (await openLedgerThroughProxy(system, options)) ??
+      `found no way to write to ${backendSystemOf(system)} through it`
+    );
   } catch (error) {
     if (error instanceof StackError) return error.message;
     throw error;

@@ -52,7 +52,7 @@ export function systemsInDrillOrder(): readonly string[] {
 export const measuredSystems = (): readonly MeasuredSystem[] =>
   systemsInDrillOrder().filter((system) => systemByName(system)?.writes !== undefined);
 
-/** Returns the system whose writes measure this one: itself, its backend, or a system that depends on it. Null if none. */
+/** Returns the system to write to when testing `system`: itself, its backend, or one that depends on it. Null if none. */
 export function measuredSystemOf(system: string): MeasuredSystem | null {
   if (systemByName(system)?.writes !== undefined) return backendSystemOf(system);
   const dependent = Object.entries<System>(systems).find(
@@ -61,7 +61,7 @@ export function measuredSystemOf(system: string): MeasuredSystem | null {
   return dependent?.[0] ?? null;
 }
 
-/** Returns the systems that must be healthy for a failover: this one, its dependencies, and the one measured for it. */
+/** Returns the systems that must be healthy for a failover: `system`, its dependencies, and `measuredSystemOf(system)`. */
 export function systemsNeededForFailover(system: string): readonly string[] {
   return [system, ...(systemByName(system)?.dependsOn ?? []), measuredSystemOf(system)].filter((name) => name !== null);
 }

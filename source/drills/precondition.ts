@@ -50,10 +50,10 @@ export function findUnmetPreconditions(
   ];
   return [...new Map(blockers.map((blocker) => [blocker.text, blocker])).values()];
 }
-const noEngineText = 'the container engine did not answer; wait until it is reconnected';
+const noEngineText = 'the container engine did not answer; wait until paws-top has reconnected';
 const multiHostText = 'cannot partition a single member of a multi-host stack; use host-cut:HOST to partition its host';
 
-/** Returns the systems involved: those that get a fault, are measured, or are needed for their failover. */
+/** Returns the systems that the drill targets or measures, and the systems that those need for a failover. */
 function involvedSystems(drill: Drill, breaks: DrillPlan['breaks'], { snapshot }: StackState): readonly string[] {
   const targeted = breaks.flatMap(({ targets }) => targets.map((target) => target.system));
   const all = new Set([...targeted, ...Object.keys(drill.expects)].flatMap(systemsNeededForFailover));
@@ -72,7 +72,7 @@ function journalBlockers({ journal: entries }: DrillFacts): readonly DrillReason
   return reasonIf(entries.length > 0, 'precondition.unhealed-fault', text);
 }
 
-/** Blocks the drill if a system's verdict is not ok. One member missing the latest poll is enough for that. */
+/** Blocks the drill if a system's verdict is not ok, even if one member merely failed to answer the latest poll. */
 function verdictBlockers(system: string, { report }: StackState): readonly DrillReason[] {
   const level = systemReportOf(report, system)?.verdict ?? 'ok';
   const relevant = report.verdict.reasons.filter((reason) => [system, 'engine'].includes(reason.system));
@@ -82,7 +82,6 @@ function verdictBlockers(system: string, { report }: StackState): readonly Drill
   return reasonIf(level !== 'ok', 'precondition.unhealthy', `${text}; wait until it is healthy`);
 }
 
-/** A switchover needs a failover candidate. */
 function candidateBlockers(drill: Drill, state: StackState): readonly DrillReason[] {
   return drill.breaks.flatMap(({ fault, target }) => {
     const system =
@@ -120,7 +119,7 @@ function toleranceBlockers(drill: Drill, breaks: DrillPlan['breaks'], { report }
     if (canLose === null || size <= canLose) return [];
     const text =
       canLose === 0
-        ? 'cannot lose a member now; add members, or bring back those that are down'
+        ? 'cannot tolerate losing a member now; add members, or bring back those that are down'
         : `can lose ${plural(canLose, 'member')} at once, but this drill takes down ${size}`;
     return [{ code: 'precondition.beyond-tolerance', text: `${systemTitle(system)} ${text}` }];
   });

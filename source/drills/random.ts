@@ -2,7 +2,7 @@ import type { Drill } from '../systems/kit/drills/types.ts';
 
 /**
  * Picks random drills from a seed. The same seed and set of drills, in any order, give the same list on every machine.
- * Only picks drills within the tolerance, and avoids immediate repeats. Empty if no drill qualifies.
+ * Skips drills that exceed the stack's fault tolerance, and avoids immediate repeats. Empty if no drill qualifies.
  */
 export function pickRandomDrills(options: {
   readonly seed: number;

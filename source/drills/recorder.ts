@@ -56,7 +56,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
     };
   }
 
-  /** Until the final read, assumes that every acknowledged write survived. */
+  /** Returns the phases of a running drill. It assumes that every acknowledged write survives. */
   function livePhases(ledger: Ledger): RecoveryPhases {
     if (injectedAt === null) return phasesOf(ledger.system, null);
     const attempts = ledger.attempts();
@@ -139,5 +139,4 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
   };
 }
 
-/** Converts monotonic ms to epoch ms, using the current wall clock. */
 export const monotonicToEpochMs = (at: number): number => Date.now() - (performance.now() - at);

@@ -100,7 +100,7 @@ export async function waitForRecentWrites(ledgers: readonly Ledger[], signal: Ab
   await pollUntil(() => ledgers.every(isFlowing), stallTimeoutMs, signal);
 }
 
-/** Tracks since when each system has been redundant (monotonic ms; null while it is not), until `stop` is called. */
+/** Tracks the time at which each system last became redundant, in monotonic ms. It is null while a system is not redundant. */
 export function trackRedundancy(monitor: DrillMonitor, systems: readonly MeasuredSystem[]) {
   const since: Record<MeasuredSystem, number | null> = {};
   const ended = new AbortController();
@@ -133,7 +133,7 @@ export async function waitForRedundancy(
         const isMet = (state: StackState) => state.snapshot.at >= healedAt && isRedundant(state, system);
         const recovered = await monitor.until(isMet, recoveryTimeoutMs, signal);
         const since = redundancy.since(system) ?? 0;
-        // A system may recover before the others are healed. One that never lost redundancy counts from the healing.
+        // Use the time at which the system itself recovered. If it never lost redundancy, use the current time.
         if (recovered !== null) recorder.redundant(system, since > injectedAt ? since : performance.now());
         return recovered !== null;
       }),
@@ -152,7 +152,7 @@ export async function waitForRedundancy(
   }
 }
 
-/** Reads the ledger's writes back from the agreed primary. Returns null if there is none or the read fails. */
+/** Reads the ledger's writes back from the current primary. Returns null if there is none or the read fails. */
 export async function readBackWrites(
   ledger: Ledger,
   state: StackState | null,
@@ -174,7 +174,7 @@ export async function readBackWrites(
   }
 }
 
-/** Whether the expected member has been acknowledging writes sent after the last fault for at least `steadyMs`. */
+/** Whether writes have succeeded for `steadyMs` since the last fault. If a failover is expected, the old leader is ignored. */
 function hasResumedWrites(ledger: Ledger, { injectedAt, before, plan }: RecoveryContext): boolean {
   const lastAt = injectedAt + Math.max(0, ...plan.drill.breaks.map(({ afterMs = 0 }) => afterMs));
   const moved = plan.drill.expects[ledger.system]?.change === 'new-leader' && !ledger.isMultiWriter;

@@ -24,12 +24,11 @@ export const drillMetricLabels: readonly (readonly [DrillMetric, string])[] = [
   ['lost', 'data loss (RPO)'],
 ];
 
-/** `of` is the number of runs in which the metric was measured. */
+/** The spread of one metric over several runs. `of` is the number of runs that measured it. */
 export type MetricSpread = { readonly min: number; readonly median: number; readonly max: number; readonly of: number };
 
 export type RunsSummary = {
   readonly runs: number;
-  /** The worst verdict of all runs. */
   readonly verdict: DrillVerdict;
   readonly verdicts: Readonly<Record<DrillVerdict, number>>;
   /** A metric is null if no run measured it. */
@@ -46,7 +45,7 @@ export type RepeatedDrillResult = {
   readonly summary: RunsSummary;
 };
 
-/** A problem between drills: an `until` that timed out, or Ctrl+C before the last step. It counts like a run's verdict. */
+/** A problem outside any drill, such as an `until` step that timed out or an interrupt. It affects the overall verdict. */
 export type StepProblem = Pick<DrillReport, 'verdict' | 'why'>;
 
 export function combineRuns(drill: string, runs: readonly DrillReport[], problems: readonly StepProblem[] = []) {

@@ -65,7 +65,7 @@ export type DrillRunOptions = {
   readonly signal: AbortSignal;
 };
 
-/** Timeout for one write attempt, modelled on a typical client. */
+/** The timeout for one write attempt. It is similar to that of a typical client. */
 const attemptTimeoutMs = 1_000;
 const maxAttempts = 200_000;
 /** How long to wait for a slow response before concluding that a member is unhealthy. */
@@ -153,7 +153,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     await waitForSteadyWrites(ledgers, signal);
     const probes = startedProbes.filter((probe) => !probe.isDiscovered || probe.error() === null);
     const unhealthy = probes.flatMap(({ name, error }) =>
-      reasonIf(error() !== null, 'precondition.app-unhealthy', `${name} is unhealthy before the fault: ${error()}`),
+      reasonIf(error() !== null, 'precondition.app-unhealthy', `${name} is already unhealthy: ${error()}`),
     );
     if (unhealthy.length > 0) return buildNotRunReport(identity, unhealthy);
 

@@ -51,7 +51,6 @@ export function createDrillRunner({ context, watchdogArgv, ensureNettools }: Dri
         await saveDrillReport(env, project, report);
         return report;
       } catch (error) {
-        // Return the measurements even though saving failed.
         const text = `cannot save this report: ${toProblem(error).message}`;
         const atMs = Date.parse(report.endedAt) - Date.parse(report.injectedAt ?? report.endedAt);
         return { ...report, timeline: [...report.timeline, { atMs, source: 'paws-top', text }] };

@@ -10,7 +10,7 @@ export const roleSelectors = (): readonly Extract<TargetSelector, string>[] =>
     Object.keys(drillSupportBySystem.get(system)?.roles ?? {}).map((role) => `${system}.${role}` as const),
   );
 
-/** Resolves a role selector to its system and role definition. */
+/** Returns the system that a selector such as `patroni.leader` names, and the definition of its role. */
 export function resolveRoleSelector(selector: Extract<TargetSelector, string>) {
   const [system = '', name = ''] = selector.split('.');
   return { system, role: drillSupportBySystem.get(system)?.roles[name] };

@@ -339,13 +339,13 @@ export const failed: DrillReport = {
     leaderAfter: 'patroni2',
     asPredicted: false,
     failures: [
-      'patroni: writes resumed only 71.3 s after the fault (target 60 s)',
+      'patroni: writes did not resume until 71.3 s after the fault (target 60 s)',
       'patroni: a new leader was expected, but patroni2 is still the leader',
     ],
     failureCodes: ['drill.slow-recovery', 'drill.leader-unchanged'],
   })),
   verdict: 'failed',
-  why: 'patroni: writes resumed only 71.3 s after the fault (target 60 s). patroni: a new leader was expected, but patroni2 is still the leader. The stack is not fully healed.',
+  why: 'patroni: writes did not resume until 71.3 s after the fault (target 60 s). patroni: a new leader was expected, but patroni2 is still the leader. The stack is not fully healed.',
   codes: ['drill.slow-recovery', 'drill.leader-unchanged', 'drill.not-healed'],
 };
 

@@ -13,7 +13,7 @@ import { openDrillContext } from './drill-context.ts';
 import { type DrillRunResults, drillExitCodes, printDrillResults } from './drill-results.ts';
 import { printDrillHistory } from './drill-runs-text.ts';
 
-/** `paws-top drill`: lists drills, prints past results, or runs drills, opening and closing their dependencies. */
+/** Implements `paws-top drill`: lists the drills, prints past results, or runs drills. Returns the exit code. */
 export async function drillCommand(options: CommandDependencies): Promise<number> {
   const { flags, args, env, program, openDrillMonitor, stdout, createMutationSignal } = options;
   if (flags.list) {
@@ -43,7 +43,7 @@ export async function drillCommand(options: CommandDependencies): Promise<number
     stopWaiting = setCancellableTimeout(maxHealMs, exitAndLeaveToWatchdog);
   };
   signal.addEventListener('abort', startHealTimeout, { once: true });
-  limitYoungGenerationSize(); // as in the UI: keeps memory flat over many drills
+  limitYoungGenerationSize(); // keeps memory use from growing over many drills
   const monitor = await openDrillMonitor();
   let context: Awaited<ReturnType<typeof openDrillContext>> | null = null;
   let outcome: DrillRunResults;
@@ -69,7 +69,7 @@ export async function drillCommand(options: CommandDependencies): Promise<number
     context?.close();
     await monitor.stop();
   }
-  // Nothing is left to undo from here on, so a slow reader of the output must not block an interrupt.
+  // No fault is left to undo, so let Ctrl+C end the command even if writing to stdout blocks.
   const gaveUp = signal.aborted ? sleep(maxPrintMs) : whenAborted(signal);
   return Promise.race([printDrillResults(outcome, flags, stdout), gaveUp.then(() => 130)]);
 }
@@ -79,6 +79,6 @@ const maxPrintMs = 5_000;
 /** After an interrupt, the maximum time to wait for faults to be undone before the watchdog takes over. */
 const maxHealMs = 15_000;
 function exitAndLeaveToWatchdog(): never {
-  process.stderr.write('healing is not finished; the watchdog continues in the background; check with paws-top heal\n');
+  process.stderr.write('the watchdog will finish undoing the faults in the background; run paws-top heal to check\n');
   process.exit(130); // the shell's exit code for SIGINT
 }

@@ -4,11 +4,12 @@ import { StackError } from '../../base/errors.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 
-/** Prompts the user and returns the reply; null if there is no terminal. */
+/** A function that asks the user a question and returns the reply, or null if there is no terminal. */
 export type TerminalPrompt = ((question: string) => Promise<string>) | null;
 
 /**
- * Requires the user to type the target's name, or `--yes`; for a remote engine, the host name, or `--yes-remote`.
+ * Asks the user to confirm a drill by typing the target's name, unless `--yes` was given. For a remote engine, the user
+ * must type the host name, unless `--yes-remote` was given.
  * @throws StackError `usage` without a terminal, `precondition` if the user types something else
  */
 export async function promptForDrill(

@@ -60,7 +60,6 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
   };
 }
 
-/** Starts the monitor and wraps it in the `DrillMonitor` interface that drills use. */
 export function startDrillMonitor(monitor: Monitor): DrillMonitor {
   const { store } = monitor;
   monitor.start();

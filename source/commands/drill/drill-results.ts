@@ -33,7 +33,8 @@ export async function printDrillResults(
   const { name, runs, stepFailures, runnable, stopped, unfinished } = outcome;
   if (flags.dryRun) return runnable ? 0 : drillExitCodes['not-run'];
   const problems = stepFailures.map(({ text }): StepProblem => ({ verdict: 'failed', why: text }));
-  if (unfinished && runs.length > 0) problems.push({ verdict: 'inconclusive', why: 'stopped before the last step' });
+  if (unfinished && runs.length > 0)
+    problems.push({ verdict: 'inconclusive', why: 'interrupted before all steps ended' });
   // Write the files first, because the reader of stdout may be slow or gone.
   const writeError = await writeReportFiles(runs, problems, flags).then(
     () => null,

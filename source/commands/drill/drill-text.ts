@@ -115,7 +115,7 @@ function metricLines(result: SystemDrillResult, opts: TextOptions): string[] {
   const { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures, writes } = result;
   const isLate = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
   const time = (ms: number | null, isBad = false) => rightCell(formatDrillDuration(ms), isBad ? 'red' : undefined);
-  // The prediction is for the recovery time, or for the downtime if none is expected.
+  // The prediction is shown in the "writable" row, or in the "downtime" row if no downtime is predicted.
   const row = (name: string, measured: ReturnType<typeof time>, isPredicted = false, target = '') => [
     cell(name),
     measured,
@@ -148,7 +148,7 @@ function writeLines({ writes }: SystemDrillResult, opts: TextOptions): string[] 
 }
 
 function lostLines({ writes, lostWrites }: SystemDrillResult, opts: TextOptions): string[] {
-  if (writes.lost === null) return labelledLines('read back', 'not done, so data loss is unknown', opts);
+  if (writes.lost === null) return labelledLines('read back', 'not completed, so data loss is unknown', opts);
   const facts = [
     `${format.formatCount(writes.lost)} lost`,
     `${format.formatCount(writes.unexpected)} unexpected`,

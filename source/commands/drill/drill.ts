@@ -39,7 +39,7 @@ export type RunDrillsOptions = {
   readonly signal: AbortSignal;
 };
 
-/** How long to wait for the stack to become ready: before the first drill, and between drills. */
+/** How long to wait for the stack to be ready for the first drill. */
 const readyTimeoutMs = 15_000;
 const nextDrillTimeoutMs = 120_000;
 
@@ -48,10 +48,10 @@ export function formatDrillList(json: boolean): string {
   if (json) return `${JSON.stringify(drillCatalogue, null, 2)}\n`;
   const width = Math.max(...drillCatalogue.map(({ id }) => id.length));
   const rows = drillCatalogue.map(({ id, does }) => `${id.padEnd(width)}  ${does}\n`);
-  return `${rows.join('')}${'random'.padEnd(width)}  Runs --steps random drills that the stack can tolerate, chosen by --seed.\n`;
+  return `${rows.join('')}${'random'.padEnd(width)}  Runs random drills that the stack can tolerate (see --steps and --seed).\n`;
 }
 
-/** Runs the drills selected by the arguments and flags, one by one. @throws StackError `usage` if none is selected */
+/** Runs the drills that the command line selects, one by one. @throws StackError `usage` if it selects none */
 export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResults> {
   const { flags, runner, monitor, stdout, stderr, signal } = options;
   const state = await waitForFirstState(monitor, signal);
@@ -99,7 +99,7 @@ export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResu
     // Never inject another fault into a stack that has not healed.
     if (!report.healed || (stopOnFailure && (report.verdict !== 'passed' || stepFailures.length > 0))) break;
   }
-  // A drill that was interrupted records that in its own report.
+  // If the last step is a drill, its own report shows the interruption, so the sequence counts as complete.
   const isComplete =
     steps.at(-1)?.kind === 'drill' && runs.length === steps.filter(({ kind }) => kind === 'drill').length;
   return { name, runs, stepFailures, runnable, stopped: signal.aborted, unfinished: signal.aborted && !isComplete };
@@ -194,7 +194,7 @@ async function planWhenReady(
       return runner.plan(wanted, readyState ?? monitor.latest() ?? state);
   }
 }
-/** Poll interval for the journal and for other processes' drills, which the monitor does not report. */
+/** How often to check the journal for unhealed faults and other processes' drills. The monitor reports neither. */
 const recheckIntervalMs = 1_000;
 
 type Until = Extract<DrillSequenceStep, { kind: 'until' }>;

@@ -3,7 +3,7 @@ import type { Flags } from '../flags.ts';
 import { healFaultsAtStartup } from '../stack/heal.ts';
 import { createHealDependencies } from '../stack/heal-dependencies.ts';
 
-/** Undoes faults left over from an earlier run at startup, unless the UI will offer to do so. Returns those remaining. */
+/** At startup, undoes the faults that an earlier run left, unless the UI will offer to. Returns the faults that remain. */
 export async function healLeftoverFaults(
   flags: Flags,
   env: NodeJS.ProcessEnv,
@@ -15,7 +15,7 @@ export async function healLeftoverFaults(
   const left = await healFaultsAtStartup({ env, project, ...createHealDependencies(env), heal, print: log });
   if (headless && left.length > 0) {
     const faults = left.map((entry) => `${entry.what} in "${entry.project}"`).join(', ');
-    log(`an earlier run left changes that are not undone: ${faults}; run \`paws-top heal\``);
+    log(`changes from an earlier run have not been undone: ${faults}; run \`paws-top heal\``);
   }
   return left;
 }

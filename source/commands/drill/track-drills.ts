@@ -4,7 +4,7 @@ import { startDrillEventEmitter } from '../../drills/journal/follow-drills.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { systemOfMember } from '../../systems/by-system.ts';
 
-/** Adds any process's drills and actions to the timeline. Returns a function that names the cause of an event. */
+/** Adds the drills and actions of all paws-top processes to the timeline. Returns a function that names an event's cause. */
 export function trackDrillsOnTimeline(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly monitor: Monitor;

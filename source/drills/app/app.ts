@@ -88,4 +88,4 @@ const checkCommand = (command: string, timeoutMs: number) =>
       process.off('exit', kill);
       resolve(code === 0 ? null : { code: 'app.command-failed', text: `command exited with ${code ?? signal}` });
     });
-  }).catch((error: NodeJS.ErrnoException) => ({ code: 'app.command-failed', text: `cannot start: ${error.code}` }));
+  }).catch((error: NodeJS.ErrnoException) => ({ code: 'app.command-failed', text: `spawn failed: ${error.code}` }));

@@ -13,7 +13,7 @@ const healthPaths = ['/health', '/healthz', '/'];
 const healthyBodyMarkers = ['ok', 'UP', 'pass', 'healthy'].map((status) => `"status":"${status}"`);
 const requestTimeoutMs = 1_000;
 
-/** Discovers unconfigured applications: containers that connect to a member and answer a GET on a published port. */
+/** Finds applications automatically. A container counts if it connects to a member and answers a GET on a published port. */
 export async function discoverApps({ snapshot }: StackState, engine: Engine): Promise<readonly HealthCheckedApp[]> {
   const clients = new Set(
     snapshot.containers.flatMap(({ id, role }) => (role === null || role === 'backend' ? [id] : [])),

@@ -14,7 +14,7 @@ export const appFailures = (app: AppDrillResult): readonly string[] => [
   ...(app.brokenLimits ?? []).map((text) => `${text}.`),
 ];
 
-/** Adds application results. A still failing application fails the drill, or makes it inconclusive if excused. */
+/** Adds the application results. One that is still failing makes the drill fail, or inconclusive if it is not to blame. */
 export function applyAppResults(report: DrillReport, apps: readonly AppDrillResult[]): DrillReport {
   if (apps.length === 0) return report;
   const failing = apps.filter(isAppFailing);
@@ -51,6 +51,5 @@ export function describeAppResult(result: AppDrillResult): string {
 export const formatAppRecovery = ({ backMs, excused }: AppDrillResult): string =>
   backMs !== null ? formatDrillDuration(backMs) : excused === undefined ? 'never' : missingValue;
 
-/** Formats each remedy with its source. */
 export const formatRemedies = ({ cures = [] }: DrillReport): readonly string[] =>
   cures.map(({ text, source }) => `${text} See ${source}`);

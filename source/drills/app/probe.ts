@@ -57,10 +57,10 @@ export async function waitForAppRecovery(probes: readonly AppProbe[], signal: Ab
 
 const latest = (samples: readonly AppCheckSample[]) => samples.reduce((a, b) => (b.at >= a.at ? b : a));
 
-/** Monotonic ms. */
+/** A time interval, in monotonic ms. */
 export type TimeInterval = { readonly start: number; readonly end: number };
 
-/** How long, in total, an application that failed with its database may keep failing while the database accepts writes. */
+/** An application is not blamed for a database outage unless it also fails for this long while the database is writable. */
 const recoveryGraceMs = 10_000;
 
 type DrillTimes = {
@@ -85,7 +85,7 @@ export function measureApp({ name, samples }: Pick<AppProbe, 'name' | 'samples'>
   const tail = { start: good.at(-1)?.endedAt ?? injectedAt, end: all.at(-1)?.endedAt ?? injectedAt };
   const isFailing = good.length === 0 || lengthOf(tail) >= outageThresholdMs;
   const durations = good.map(({ at, endedAt }) => endedAt - at);
-  // A slow command's own duration always separates two responses, so it does not count as an outage.
+  // Responses from a slow command are always one run time apart, so add the median run time to the outage threshold.
   const medianMs = median(durations) ?? 0;
   const last = gaps.findLast((gap) => lengthOf(gap) > outageThresholdMs + medianMs);
   const hasMetrics = !isFailing || last !== undefined;
@@ -113,7 +113,7 @@ export function measureApp({ name, samples }: Pick<AppProbe, 'name' | 'samples'>
 const lengthOf = ({ start, end }: TimeInterval): number => end - start;
 const longest = (values: readonly number[]): number => values.reduce((max, ms) => Math.max(max, ms), 0);
 
-/** Returns the length of `whole` that none of `others` covers. Each of `others` must overlap `whole`. */
+/** Returns how many ms of `whole` lie outside all the `others`. Each of the `others` must overlap `whole`. */
 function uncoveredMs(whole: TimeInterval, others: readonly TimeInterval[]): number {
   let reached = whole.start;
   let sum = 0;

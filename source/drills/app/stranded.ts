@@ -16,9 +16,9 @@ import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { isAppFailing } from './judge.ts';
 
-/** A client that simply tries each member in turn has found the new leader within this time. */
+/** The time that a client is given to find the new leader. It is enough to try each member in turn. */
 const graceMs = 2_500;
-/** A drill ends as soon as the old leader is back. Clients that know no other member need this long to reconnect to it. */
+/** The time allowed for clients that know only the old leader to reconnect to it. A drill ends as soon as it is back. */
 const reconnectMs = 1_000;
 
 type StrandedClientDependencies = {
@@ -30,7 +30,7 @@ type StrandedClientDependencies = {
   readonly note: (source: string, text: string) => void;
 };
 
-/** Adds to the report the clients still connected to a former leader. If they cannot be inspected, notes that instead. */
+/** Adds the clients that are still connected to a former leader to the report. If the check fails, adds a timeline note. */
 export async function addStrandedClientsToReport(
   report: DrillReport,
   after: StackState | null,
@@ -74,7 +74,10 @@ async function findStillConnected(locate: () => Promise<LocatedClients>): Promis
   return (await locate()).stranded.filter((client) => first.includes(strandedClientKey(client)));
 }
 
-/** Lower than the monitor's threshold, as an application is known to be failing. Only 3 to 5 % of samples catch a `pg.Pool`. */
+/**
+ * How often a client must be seen at the former leader before it is reported. This is below the monitor's threshold,
+ * because an application is known to be failing, and only 3 to 5 % of samples see a `pg.Pool`'s short connections.
+ */
 const minSightings = 4;
 
 /** Returns the clients that repeatedly make short-lived connections to a former leader. */

@@ -23,7 +23,7 @@ export async function prepareHostPartition(
   const all = (await engine.hosts?.all()) ?? [];
   const hostEngine = engine.hosts?.of(target.containerId);
   if (hostEngine == null || hostEngine.rootless === true) {
-    const message = `changing the firewall of ${name} requires an engine that runs as root`;
+    const message = `changing the firewall of ${name} requires a rootful container engine`;
     throw new StackError('precondition.rootless', message);
   }
   const others = all.filter(({ address }) => address !== hostEngine.address);

@@ -19,7 +19,7 @@ export type NetworkFault = Extract<Fault, { kind: 'partition' | 'delay' | 'loss'
 export const needsNettoolsImage = (fault: Fault): fault is NetworkFault =>
   ['partition', 'delay', 'loss', 'rate'].includes(fault.kind);
 
-/** Returns the fault's script. Rejects a member without its own network, as the rules would affect the whole host. */
+/** Returns the fault's script. Throws if the member has no network of its own, as the rules would affect the whole host. */
 export function networkFaultScript(
   fault: NetworkFault,
   target: DrillTarget,
@@ -42,7 +42,7 @@ export function networkFaultScript(
   );
   const distinct = [...new Map(peerAddresses.map((peer) => [peer.address, peer])).values()];
   if (distinct.length === 0)
-    throw new StackError('precondition.no-peers', `${target.name} has no peers to be partitioned from`);
+    throw new StackError('precondition.no-peers', `${target.name} cannot be partitioned: no peer address was found`);
   return partitionScript(distinct);
 }
 
@@ -73,7 +73,7 @@ export async function clearNetworkFaults(control: ContainerControl, containerId:
   if (exitCode === 0) return /^cleared$/m.test(output);
   const errors = output.replaceAll(/^cleared$/gm, '').trim();
   const detail = errors.replaceAll(/\s*\n\s*/g, '; ') || `exit code ${exitCode}`;
-  throw new StackError('rejected.network-undo', `cannot remove the firewall rules: ${detail}`);
+  throw new StackError('rejected.network-undo', `cannot remove the network rules: ${detail}`);
 }
 
 /** Tests harmlessly, in a running container's namespace, whether the kernel can delay packets. Needs the helper image. */
@@ -82,6 +82,6 @@ export async function hasNetem(control: ContainerControl, containerId: string, p
   return (await runSidecarScript(control, containerId, netemCheckScript, project)).exitCode === 0;
 }
 
-/** Runs a shell script from the helper image in the network namespace of a container, or of `host`. */
+/** Runs a script in a helper container that shares a container's network namespace, or the host's if the id is `host`. */
 export const runSidecarScript = (control: ContainerControl, containerId: string, script: string, project: string) =>
   control.runSidecar(containerId, { image: nettoolsImage, argv: ['sh', '-c', script], project });

@@ -14,7 +14,7 @@ export type FaultContext = {
   readonly project: string;
   /** All members that a partition could separate the target from. */
   readonly access: readonly Pick<MemberAccess, 'member'>[];
-  /** The faults that are requests to the systems themselves, by fault kind. */
+  /** The faults that are injected by sending a request to a system, keyed by fault kind. */
   readonly requests: Readonly<Record<string, RequestFault>>;
 };
 
@@ -66,7 +66,7 @@ export async function prepareFault(fault: Fault, target: DrillTarget, context: F
     case 'isolate': {
       const networks = await control.networksOf(container);
       if (networks.length === 0)
-        throw new StackError('precondition.no-own-network', `${name} has no network to be disconnected from`);
+        throw new StackError('precondition.no-own-network', `cannot isolate ${name}: it has no network of its own`);
       const leave = async () => {
         for (const { network } of networks) await control.disconnect(container, network);
       };
@@ -83,6 +83,6 @@ async function timed(run: () => Promise<unknown>): Promise<{ at: number }> {
   return { at: hasTimestamp(result) ? result.at : at };
 }
 
-/** An action may return a more accurate time of its own. */
+/** Whether an injection's result includes the exact time at which the fault took effect. */
 const hasTimestamp = (result: unknown): result is { readonly at: number } =>
   typeof result === 'object' && result !== null && 'at' in result && typeof result.at === 'number';

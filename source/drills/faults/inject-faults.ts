@@ -65,7 +65,8 @@ export async function injectFaults(options: {
       const what = `${formatFault(fault)}: ${partitionedHostOf(fault) ?? target.name}`;
       prepared.push({ ...ready, fault, target, afterMs, what });
     }
-    // Journal immediate faults before injecting any, and delayed ones when due, since healing waits on recent entries.
+    // Journal all immediate faults first. A delayed fault is journaled only when it is due, because healing assumes
+    // that a fault takes effect shortly after its entry was written.
     for (const planned of prepared) if (planned.afterMs === 0) await journalFault(planned);
     signal.throwIfAborted();
     for (const { fault, target } of targetedFaults) keepWritingToOldPrimary(ledgers, fault, target, stackState);

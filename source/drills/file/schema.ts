@@ -27,7 +27,6 @@ function between(min: number, max: number, error = `must be a number from ${min}
 const durationPattern = /^(\d+(?:\.\d+)?)\s*(ms|s|m)$/;
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 };
 
-/** Returns a schema that parses a duration into ms. */
 function durationSchema(error = 'must be a duration with a unit, such as 800ms, 25s or 2m') {
   return z.preprocess(normalise, z.string(error).regex(durationPattern, error)).transform((typed) => {
     const [, amount, unit = ''] = durationPattern.exec(typed) ?? [];
@@ -48,15 +47,17 @@ const withoutUndefined = (record: object): object =>
 
 const systemLimits = z
   .strictObject({
-    outage: duration.optional().describe('Maximum downtime (RTO): the gap between acknowledged writes.'),
-    writable: duration.optional().describe('Longest allowed time until writes are accepted again.'),
+    outage: duration
+      .optional()
+      .describe('Maximum downtime (RTO), measured as the longest gap between acknowledged writes.'),
+    writable: duration.optional().describe('Maximum time from the fault until writes are accepted again.'),
     lost: between(0, 1_000_000).optional().describe('Maximum data loss (RPO), in acknowledged writes.'),
   })
   .transform(({ outage, writable, lost }) => withoutUndefined({ outageMs: outage, writableMs: writable, lost }));
 const appLimits = z
   .strictObject({
-    outage: duration.optional().describe('Longest allowed downtime of each application.'),
-    failed: percent.optional().describe('Largest allowed share of failed requests.'),
+    outage: duration.optional().describe('Maximum downtime of each application.'),
+    failed: percent.optional().describe('Maximum percentage of failed requests.'),
   })
   .transform(({ outage, failed }) => withoutUndefined({ outageMs: outage, failedPercent: failed }));
 const expect = z
@@ -79,21 +80,21 @@ const faultOptions = {
   target: text.meta({ description: 'A role, or the name of a member.', examples: [...roleSelectors()] }),
   from: unionChosenBy([everySystem, someSystems], (value) => (Array.isArray(value) ? someSystems : everySystem))
     .optional()
-    .describe('For partition: "all", or a list of systems to cut the target off from.'),
-  delay: duration.optional().describe('For delay: latency to add.'),
-  jitter: duration.optional().describe('For delay: variation of the latency.'),
-  percent: between(1, 100).optional().describe('For loss: share of packets to drop.'),
-  kbit: between(8, 10_000_000).optional().describe('For rate: bandwidth limit in kbit/s.'),
+    .describe('For a partition fault: the systems to cut the target off from, as a list or "all".'),
+  delay: duration.optional().describe('For a delay fault: the latency to add.'),
+  jitter: duration.optional().describe('For a delay fault: the variation of the latency.'),
+  percent: between(1, 100).optional().describe('For a loss fault: the percentage of packets to drop.'),
+  kbit: between(8, 10_000_000).optional().describe('For a rate fault: the bandwidth limit in kbit/s.'),
 };
 const fault = z.strictObject({
   fault: faultKind.describe('The fault to inject.'),
-  after: duration.optional().describe('Time from the start of the step to this fault.'),
+  after: duration.optional().describe('Delay from the start of fault injection to this fault.'),
   ...faultOptions,
 });
 export type DrillFileFault = z.output<typeof fault>;
 
 const holdKeyword = keyword(['recovered', 'none']);
-const holdTime = durationSchema('must be recovered, none or a duration such as 30s');
+const holdTime = durationSchema('must be "recovered", "none" or a duration such as 30s');
 const breakOptions = {
   hold: unionChosenBy([holdKeyword, holdTime], (value) =>
     holdKeyword.safeParse(value).success ? holdKeyword : holdTime,
@@ -101,7 +102,10 @@ const breakOptions = {
     .optional()
     .describe('How long the fault stays in place.'),
   expect,
-  'beyond-tolerance': z.boolean().optional().describe('Allow faults in more members than the system can lose.'),
+  'beyond-tolerance': z
+    .boolean()
+    .optional()
+    .describe('Allow the step to take down more members than the system can lose.'),
 };
 
 const directSystems = measuredSystems().filter((system) => proxyWriteSupportOf(system) === null);

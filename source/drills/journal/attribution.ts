@@ -28,7 +28,7 @@ export function createEventAttributor(log: FaultTracker) {
     if (!faultEvents.has(action) && !undoEvents.has(action)) return null;
     const found = before.findLast((fault) => {
       const { undo, drill } = fault.entry;
-      // A profile change only journals that it is in progress, without undo steps.
+      // A profile change has no undo steps to match, so it is taken as the cause of every event while it runs.
       if (drill === 'action' && undo.length === 0) return fault.endedAt === null || at <= fault.endedAt;
       if (!undo.some((step) => 'container' in step && step.container === id)) return false;
       if (faultEvents.has(action)) return fault.endedAt === null || at <= fault.endedAt;

@@ -9,7 +9,7 @@ import { readDirOrEmpty } from './leftovers.ts';
 
 /**
  * A fault journal entry and the time it ended (`endedAt`, epoch ms; null while active). An entry with nothing to undo
- * also ends when its process exits, since a killed process leaves the file for the next change to remove.
+ * also ends when its process exits, because a killed process cannot remove the entry's file.
  */
 export type TrackedFault = { readonly entry: JournalEntry; endedAt: number | null };
 
@@ -57,6 +57,6 @@ export function createFaultTracker(env: NodeJS.ProcessEnv, project: () => string
 }
 export type FaultTracker = ReturnType<typeof createFaultTracker>;
 
-/** Names an entry's author for the timeline: `drill patroni-leader-kill`, `action change of profile to minimal`. */
+/** Names the drill or action that wrote an entry: `drill patroni-leader-kill`, `action change of profile to minimal`. */
 export const describeInitiator = ({ drill, what }: JournalEntry): string =>
   drill === 'action' ? `action ${what}` : `drill ${drill}`;

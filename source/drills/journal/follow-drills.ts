@@ -46,7 +46,6 @@ export function startDrillEventEmitter(options: {
 
   async function readReports(): Promise<void> {
     reading = true;
-    // Treat a read error as no reports.
     const reports = await readDrillReportsSince(env, project(), since).catch(() => []);
     reading = false;
     for (const report of reports) {
@@ -66,7 +65,7 @@ export const engineReportedFaults: ReadonlySet<string> = new Set(['kill', 'stop'
 
 const isOwn = ({ owner }: JournalEntry): boolean => owner.pid === process.pid;
 
-/** Marks the end of an action, so later events are not attributed to it. Only its own process knows the result. */
+/** Returns the event that ends another process's action. It has no result, because only that process knows the result. */
 function actionEndedEvent({ what }: JournalEntry, at: number): EventInput {
   const ends = sanitizeLine(what);
   const text = `${ends} ended`;

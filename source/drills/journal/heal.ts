@@ -13,8 +13,8 @@ import { isProcessAlive } from './process-identity.ts';
 export type ApplyUndo = (undo: UndoStep, entry: JournalEntry, engine: Engine) => Promise<string | null>;
 
 /**
- * `left-behind`: entries that their owner will no longer undo: it is dead, has failed, or has missed the deadline.
- * `all`: those, plus the faults of a drill running on this engine, but not its test writes, which would look lost.
+ * `left-behind` selects the entries whose owner has died, failed to undo them, or missed the deadline. `all` also
+ * selects the faults of a drill running on this engine. Its test writes are kept, or it would report them as lost.
  */
 export type JournalEntrySelection = 'all' | 'left-behind' | ((entry: JournalEntry) => boolean);
 
@@ -29,7 +29,7 @@ export type HealOptions = {
   readonly now: () => number;
   /** Called after each undo step with a message such as `patroni2 unpaused`. */
   readonly print: (message: string, entry: JournalEntry) => void;
-  /** Do not wait: report entries that another process is healing, and leave pending faults to their watchdog. */
+  /** Do not wait for another healing process (report an error instead) or for a fault that has yet to take effect. */
   readonly noWait?: boolean;
   /** The injection request got no response, so a fault may still take effect even though its owner is alive. */
   readonly unanswered?: boolean;
@@ -42,8 +42,8 @@ const lockWaitMs = { short: 2_000, normal: 60_000 };
 
 /**
  * Undoes the journal entries, newest first, continuing after failures. Removes an entry once all its steps are done.
- * Idempotent and safe in concurrent processes, which take turns by lock. Resolves with the number of entries removed.
- * @throws StackError at the end, listing everything that could not be undone; `no-engine` if that was the only cause
+ * Idempotent and safe in concurrent processes, as it holds a lock. Resolves with the number of entries removed.
+ * @throws StackError at the end, listing everything that could not be undone; `no-engine` if only engine access failed
  */
 export async function healJournals(options: HealOptions): Promise<number> {
   const { env, journals } = options;
@@ -60,7 +60,7 @@ export async function healJournals(options: HealOptions): Promise<number> {
   try {
     for (const journal of journals) {
       const { entries, unreadable } = await journal.list();
-      // A caller that undoes only its own entries ignores other unreadable files.
+      // Unreadable files count as failures unless the caller selects specific entries.
       if (typeof options.selection !== 'function') for (const text of unreadable) failures.set(text, 'precondition');
       const stackOf = ({ engine }: JournalEntry): string => stackStateDir(env, journal.project, engine);
       // Use one lock per engine, so that an unresponsive engine does not block healing on another.
@@ -135,17 +135,20 @@ async function healEntry(entry: JournalEntry, options: HealContext): Promise<'un
   return 'failed';
 }
 
-/** Only engine operations can outlive their process. Other faults are single requests that stop with the requester. */
+/** Whether the fault can take effect after its owner has died. An engine operation can, but a request to a system cannot. */
 const canOutliveOwner = (undo: UndoStep): boolean => !isSystemUndoStep(undo);
 
 const pollIntervalMs = 2_000;
 /**
- * How long after being journaled a fault may still take effect, even if its owner is dead: the engine continues a stop
- * for the container's grace period (30 s for the shipped Patroni), and a helper container may be starting.
+ * How long a fault may still take effect after its entry was written, even if its owner is dead. The engine keeps
+ * stopping a container for its grace period (30 s for the shipped Patroni), and a helper container may be starting.
  */
 const pendingWindowMs = { start: 35_000, other: 10_000 };
 
-/** Returns until when a fault may take effect, in epoch ms. After an unanswered request, counts from the start of healing. */
+/**
+ * Returns the latest time at which a fault may take effect, in epoch ms. The window starts when the entry was written
+ * or, if the injection request got no response, when healing began.
+ */
 function pendingUntil({ createdAt, undo }: JournalEntry, { unanswered, begunAt }: HealContext): number {
   const windowMs = undo.some(({ op }) => op === 'start') ? pendingWindowMs.start : pendingWindowMs.other;
   return (unanswered === true ? begunAt : createdAt) + windowMs;

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { projectStateDir } from '../../engine/state-dir.ts';
 import { healedLogName } from './leftovers.ts';
 
-/** A record of an undo by the watchdog, for the next start to report. `at` is epoch ms. */
+/** Records that the watchdog undid a fault, so that paws-top can report it when it next starts. `at` is epoch ms. */
 export type HealedRecord = { readonly at: number; readonly project: string; readonly text: string };
 
 /** The log's size limit. Later records are dropped. */

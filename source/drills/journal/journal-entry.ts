@@ -5,7 +5,7 @@ export function parseJournalEntry(text: string): JournalEntry | string {
   const value = parse(text);
   if (!isObject(value)) return 'invalid journal entry';
   if (typeof value.schema === 'number' && value.schema > 1)
-    return `written by a newer paws-top (schema ${value.schema}); run heal with that version`;
+    return `this entry was written by a newer paws-top (schema ${value.schema}); run heal with that version`;
   return isEntry(value) ? value : 'invalid journal entry';
 }
 

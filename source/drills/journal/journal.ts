@@ -49,7 +49,7 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
     write: async (entry) => save({ ...defaults, ...origin(), ...entry }),
     recordFailure: async (entry, failure) => {
       if (entry.failure === failure || !existsSync(pathOf(entry.id))) return;
-      // Keep the stored flags and directory, which belong to the process that wrote the entry.
+      // Keep the stored `ssl` and `folder` fields, which describe the process that wrote the entry.
       const stored = parseJournalEntry(await readFile(pathOf(entry.id), 'utf8'));
       await save({ ...(typeof stored === 'string' ? {} : stored), ...entry, failure });
     },
@@ -63,7 +63,7 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
         const found = text instanceof Error ? `cannot read the file (${text.message})` : parseJournalEntry(text);
         if (typeof found === 'string') unreadable.push(`${path}: ${found}`);
         else if (found.id !== basename(name, suffix) || found.project !== project) {
-          unreadable.push(`${path}: the file contains a different entry ("${found.id}" of project "${found.project}")`);
+          unreadable.push(`${path}: the path does not match the entry ("${found.id}" of project "${found.project}")`);
         } else entries.push(found);
       }
       entries.sort((a, b) => a.createdAt - b.createdAt || (a.id < b.id ? -1 : 1));

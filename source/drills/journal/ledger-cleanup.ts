@@ -5,7 +5,7 @@ import { backendSystemOf } from '../measured-systems.ts';
 import type { DrillRecorder } from '../recorder.ts';
 import type { DrillSafetyNet } from './safety-net.ts';
 
-/** Exceeds the duration of any drill apart from its fault. If the process dies sooner, cleanup runs immediately. */
+/** The time that a drill may take, in addition to its fault, before the watchdog removes its test writes. */
 const cleanupTimeoutMs = 900_000;
 
 /** Journals the removal of the test writes, and resolves with the entry's id. */

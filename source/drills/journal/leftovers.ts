@@ -5,7 +5,7 @@ import { projectStateDir } from '../../engine/state-dir.ts';
 /** The file name of the watchdog's undo log, in a project's state directory. */
 export const healedLogName = 'healed.log';
 
-/** Whether any project has journal entries or unreported watchdog undos. This runs at every start, so it only lists directories. */
+/** Whether any project has journal entries or a watchdog log to report. It reads no files, since it runs at every start. */
 export function hasJournalLeftovers(env: NodeJS.ProcessEnv): boolean {
   const base = dirname(projectStateDir(env, 'any'));
   return readDirOrEmpty(base).some(

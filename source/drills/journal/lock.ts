@@ -17,8 +17,8 @@ let claimCounter = 0;
  * `folder`. Returns the holder if the lock is not immediately available.
  *
  * Each contender creates a claim file named by pid and start time, then lists the directory. If its claim is the only
- * live one, it has the lock. Simultaneous contenders see each other, and all but the first by name withdraw. Files are
- * never moved or taken over, so contenders for a dead holder's lock cannot race; dead claims are just deleted.
+ * live one, it has the lock. Simultaneous contenders see each other, and only the one whose file sorts first stays.
+ * A dead process's claim is deleted, never taken over, so contenders for its lock cannot race.
  */
 export async function tryLock(folder: string): Promise<FileLock | { readonly heldBy: ProcessIdentity }> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -42,7 +42,6 @@ export async function tryLock(folder: string): Promise<FileLock | { readonly hel
   }
 }
 
-/** Returns the current holder, or null if the lock is free. */
 export async function findLockHolder(folder: string): Promise<ProcessIdentity | null> {
   if (!existsSync(folder)) return null;
   return (await listLiveClaims(folder))[0]?.owner ?? null;

@@ -19,7 +19,7 @@ export async function readProcessIdentity(pid: number): Promise<ProcessIdentity 
   return startedAt === null ? null : { pid, startedAt };
 }
 
-/** Whether this exact process is running; a zombie is not. If its start time is unreadable, any process with its pid counts. */
+/** Whether this exact process is running and is not a zombie. If its start time is unreadable, only the pid is checked. */
 export async function isProcessAlive({ pid, startedAt }: ProcessIdentity): Promise<boolean> {
   try {
     return (await readStartTime(pid)) === startedAt;
@@ -52,7 +52,7 @@ async function readStartTime(pid: number): Promise<string | null> {
   return started === '' || state.startsWith('Z') ? null : started;
 }
 
-/** Returns the boot id and the start time in clock ticks since boot (proc_pid_stat(5): field 3 is the state, 22 the start). */
+/** Returns the boot id and the start time in ticks since boot. In proc_pid_stat(5), field 3 is the state and 22 is that time. */
 function readStartTimeFromProc(pid: number): string | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');

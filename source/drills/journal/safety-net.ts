@@ -10,13 +10,13 @@ import { startWatchdog } from './watchdog.ts';
 
 /** One drill's journal entries, guarded by a watchdog process. */
 export type DrillSafetyNet = {
-  /** Journals a fault and ensures that the watchdog is running. @throws StackError, in which case do not inject the fault */
+  /** Journals a fault and ensures that the watchdog is running. If this throws, the fault must not be injected. */
   readonly recordFault: (what: string, undo: JournalEntry['undo'], timeoutMs: number) => Promise<string>;
   /** Like `recordFault`, but for the ledgers' test data. The entry stays until `removeEntry`. */
   readonly recordLedgerCleanup: (undo: JournalEntry['undo'], timeoutMs: number) => Promise<string>;
   /**
-   * Undoes every fault journaled so far; false if another process had already undone one. With `unanswered` (the
-   * engine did not confirm an injection), waits for the fault first. @throws StackError if an undo fails
+   * Undoes every fault journaled so far. Returns false if another process had already undone one. With `unanswered`,
+   * waits for an injection that the engine did not confirm to take effect. @throws StackError if an undo fails
    */
   readonly heal: (options?: { readonly unanswered?: boolean }) => Promise<boolean>;
   /** Removes the ledgers' entry after they have been cleaned up. */
@@ -58,12 +58,12 @@ export async function startSafetyNet(options: {
   return {
     recordFault(what, undo, timeoutMs) {
       const id = nextId();
-      faults.add(id); // first, in case the write fails halfway
+      faults.add(id); // before the write, so that `heal` covers the entry even if the write fails halfway
       return write(id, what, undo, timeoutMs);
     },
     recordLedgerCleanup: (undo, timeoutMs) => write(nextId(), 'test writes', undo, timeoutMs),
     async heal({ unanswered = false } = {}) {
-      isUnanswered ||= unanswered; // also applies to retries
+      isUnanswered ||= unanswered; // remember the flag for later calls
       const { entries, unreadable } = await journal.list();
       const broken = [...faults].find((id) => unreadable.some((message) => message.includes(`${id}.json`)));
       if (broken !== undefined) throw new StackError('precondition.journal-unreadable', unreadable.join('; '));

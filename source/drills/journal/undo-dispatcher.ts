@@ -24,7 +24,7 @@ export function createUndoHandler(survey: (project: string) => Promise<readonly 
         const cleanUp = systemByName(undo.op.replace('-settle', ''))?.cleanUp;
         if (cleanUp === undefined) throw new StackError('internal', `unknown undo step "${undo.op}"`);
         const done = await cleanUp(undo as never, access);
-        // A missing member only counts as gone if every host responds.
+        // A member may be missing only because its host is down. `hosts.all()` then throws, so the entry is kept.
         const members = undo.op === 'redis-settle' ? undo.priorities.map(({ member }) => member) : [];
         if (members.some((name) => !access.some(({ member }) => member.name === name))) await engine.hosts?.all();
         return done;

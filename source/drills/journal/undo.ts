@@ -15,12 +15,12 @@ type ContainerStep = UndoOf<'start' | 'end' | 'unpause' | 'connect' | 'clear-net
 export type UndoContext = {
   readonly engine: Engine;
   readonly project: string;
-  /** Undo steps that the engine cannot perform. Each returns a description, or null if there was nothing to do. */
+  /** These two run the undo steps that the engine cannot. Each returns a description, or null if there was nothing to do. */
   readonly undoSystemStep: (undo: ActionUndo) => Promise<string | null>;
   readonly cleanLedger: (undo: UndoOf<'clean-ledger'>) => Promise<string | null>;
 };
 
-/** Applies one undo step and describes it; null if there was nothing to do. @throws StackError, and can be retried */
+/** Applies one undo step and returns a description, or null if there was nothing to do. Safe to retry. @throws StackError */
 export async function applyUndo(undo: UndoStep, context: UndoContext): Promise<string | null> {
   if (isSystemUndoStep(undo)) return context.undoSystemStep(undo);
   if (undo.op === 'clear-host') return clearHostPartition(undo, context);
@@ -114,7 +114,7 @@ async function connectAll(control: ContainerControl, { container, name, networks
   return done.length === 0 ? null : `${name} ${done.join(', ')}`;
 }
 
-/** Allows extra aliases and links, because the engine may add its own. */
+/** Whether the container is attached as wanted. Extra aliases and links are ignored, because the engine may add its own. */
 const isSame = (present: NetworkAttachment, wanted: NetworkAttachment): boolean =>
   present.ipv4 === wanted.ipv4 &&
   present.ipv6 === wanted.ipv6 &&

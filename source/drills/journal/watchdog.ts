@@ -61,7 +61,7 @@ type UndoDependencies = Pick<HealOptions, 'connect' | 'applyUndo'>;
 
 export type WatchdogOptions = WatchdogArguments & {
   readonly env: NodeJS.ProcessEnv;
-  /** Loads the undo dependencies. Called at startup, because they may not load any more after a program update. */
+  /** Loads the code that undoes faults. It is called at startup, because an update of paws-top may replace the files later. */
   readonly loadDependencies: () => Promise<UndoDependencies>;
   readonly now?: () => number;
   readonly pollIntervalMs?: number;
@@ -70,7 +70,7 @@ export type WatchdogOptions = WatchdogArguments & {
 const graceMs = 2_000;
 const retryMs = 2_000;
 const maxRetryMs = 30_000;
-/** How long to retry after an entry's deadline or its owner's death. The next paws-top start then takes over. */
+/** How long to keep retrying after an entry's deadline or its owner's death. The entry is then left to the next run. */
 const giveUpMs = 600_000;
 /** After this many polls without any entry, assume that the owner will not write one. */
 const maxEmptyPolls = 120;

@@ -10,7 +10,7 @@ const folderName = (drill: string): string => encodeURIComponent(drill).replace(
 
 /**
  * Returns the stack's own report directory, then the one that version 0.1.0 shared between all engines. Reports in the
- * shared one do not name their engine, so they stay there and count for every engine.
+ * shared directory do not name their engine, so they are not migrated and appear in the history of every engine.
  */
 const reportRoots = (env: NodeJS.ProcessEnv, project: string): readonly [string, string] => [
   join(stackStateDir(env, project), 'drills'),
@@ -64,7 +64,6 @@ async function foldersIn(base: string): Promise<readonly string[]> {
   return found.filter((entry) => entry.isDirectory()).map(({ name }) => join(base, name));
 }
 
-/** Returns the report paths in these directories, oldest first. */
 async function pathsIn(folders: readonly string[]): Promise<readonly string[]> {
   const list = async (folder: string) => (await namesIn(folder)).map((name) => join(folder, name));
   const paths = await Promise.all(folders.map(list));

@@ -20,7 +20,7 @@ export type LoadSample = {
 
 /** Measures the load of this machine until `stop`, which returns the result. */
 export function startHostLoadSampling(): { readonly stop: () => HostLoad } {
-  // Not availableParallelism(): that follows a container's quota, while /proc/loadavg counts the whole machine.
+  // availableParallelism() would be wrong here: it follows a container's quota, but /proc/loadavg covers the machine.
   const cores = Math.max(1, cpus().length);
   const delay = monitorEventLoopDelay({ resolution: 20 });
   delay.enable();
@@ -35,7 +35,7 @@ export function startHostLoadSampling(): { readonly stop: () => HostLoad } {
   };
 }
 
-/** Formats: proc_loadavg(5), and Documentation/accounting/psi.rst of Linux. Other systems have only the load average. */
+/** Samples the load (see proc_loadavg(5) and Linux's accounting/psi.rst). Other platforms provide only the load average. */
 function sample(cores: number): LoadSample {
   const runnable = / (\d+)\//.exec(readTextOrNull('/proc/loadavg') ?? '')?.[1];
   const stalledUs = /^some .*total=(\d+)/.exec(readTextOrNull('/proc/pressure/cpu') ?? '')?.[1];
@@ -46,7 +46,7 @@ function sample(cores: number): LoadSample {
   };
 }
 
-/** Summarizes the samples by their busiest five seconds. A shorter drill is a single window. */
+/** Returns the load in the busiest five seconds of the samples, or over all samples if they cover less time. */
 export function summarizeHostLoad(samples: readonly LoadSample[], eventLoopDelayMs: number): HostLoad {
   const full = samples.flatMap((first, index) => {
     const end = samples.findIndex(({ at }) => at - first.at >= windowMs);
@@ -86,5 +86,5 @@ function overloadSymptoms({
 export function overloadNotes({ hostLoad }: { readonly hostLoad?: HostLoad }): readonly string[] {
   if (hostLoad?.overloaded !== true) return [];
   const cause = `The host running paws-top was overloaded during the drill (${overloadSymptoms(hostLoad).join(', ')})`;
-  return [`${cause}, so the measured times may be too long.`];
+  return [`${cause}, so the measured times may be inflated.`];
 }

@@ -13,7 +13,7 @@ import { formatDrillDuration, formatTimeLimit } from '../format-durations.ts';
 import { joinSentences, reasonCodes, reasonIf, reasonTexts } from '../judge.ts';
 import { measuredSystems } from '../measured-systems.ts';
 
-/** Raises the recovery target if a drill file allows more time, so the fault is held that long before the drill can fail. */
+/** Raises the recovery target to the drill file's limit if that is higher, so that the drill waits that long for writes. */
 export function extendRecoveryTarget(expectation: DrillExpectation, limits: DrillLimits | undefined): DrillExpectation {
   // An `until-healed` target counts from the healing, while limits count from the fault.
   if (expectation.outage === 'until-healed') return expectation;
@@ -38,7 +38,6 @@ export function applyDrillLimits(report: DrillReport, limits: LimitsBySystem = {
   return { ...report, systems, ...(apps === undefined ? {} : { apps }), verdict: 'failed', why, codes };
 }
 
-/** Returns a reason for each limit that the drill exceeded. */
 export const findExceededLimits = (limits: LimitsBySystem, report: DrillReport): readonly DrillReason[] => [
   ...report.systems.flatMap((result) => systemViolations(result, limits[result.system], report)),
   ...(report.apps ?? []).flatMap((app) => appViolations(app, limits.app, report)),
@@ -48,11 +47,11 @@ export const findExceededLimits = (limits: LimitsBySystem, report: DrillReport):
 /** A missing measurement violates its limit, unless the drill is already inconclusive, for example because it was stopped. */
 const requiresMeasurements = ({ verdict }: DrillReport): boolean => verdict !== 'inconclusive';
 
-const noAppText = '"expect" has limits for app, but no application was checked; add "app:" to the drill file';
+const noAppText = '"expect" has limits for "app", but no application was checked; add "app:" to the drill file';
 const unmeasured = ({ systems, apps = [] }: DrillReport, limits: LimitsBySystem): readonly DrillReason[] => [
   ...measuredSystems()
     .filter((name) => limits[name] !== undefined && !systems.some(({ system }) => system === name))
-    .map((name) => ({ code: 'drill.limit-not-measured', text: `${name} has limits, but was not measured` })),
+    .map((name) => ({ code: 'drill.limit-not-measured', text: `${name} was not measured, so its limits are not met` })),
   ...reasonIf(limits.app !== undefined && apps.length === 0, 'drill.limit-not-measured', noAppText),
 ];
 

@@ -62,7 +62,7 @@ function bars(lane: WriteHistogram, scale: ChartScale): string {
   const x = (index: number) => ((lane.fromMs + index * group * lane.sliceMs - scale.fromMs) / length) * 1000;
   const barWidth = ((group * lane.sliceMs) / length) * 1000;
   const barHeight = (count: number) => (count / tallest) * 46;
-  /** Draws all bars of one kind as one path, merging equal neighbors. `below` holds the counts they are stacked on. */
+  /** Draws all bars of one kind as one path, merging adjacent bars of equal height. They are stacked on the `below` counts. */
   const path = (name: string, counts: readonly number[], up: boolean, below: readonly number[] = []) => {
     const starts = counts.map((_, index) => (up ? 50 : 50 + barHeight(below[index] ?? 0)));
     const same = (a: number, b: number) => counts[a] === counts[b] && starts[a] === starts[b];
@@ -78,7 +78,7 @@ function bars(lane: WriteHistogram, scale: ChartScale): string {
   return `<svg viewBox="0 0 1000 100" preserveAspectRatio="none" aria-hidden="true"><path class="line" d="M0 50H1000"/>${path('acked', acked, true)}${path('failed', failed, false)}${path('indeterminate', indeterminate, false, failed)}</svg>`;
 }
 
-/** Finds the outage start from the first surviving write, else from the longest run of empty slices. Null if neither fits. */
+/** Estimates when the outage began from when writes resumed, or else from the longest gap in the chart. Null if unknown. */
 function findOutageStart({ outageMs, phases, lane }: SystemDrillResult): number | null {
   if (outageMs === null) return null;
   const begins = (phases.writableMs ?? Number.NaN) - outageMs;
@@ -118,7 +118,6 @@ function label(text: string, endMs: number, startMs: number, scale: ChartScale):
 const row = (name: string, inside: string): string =>
   `<div class="row ${name}"><b>${name}</b><div class="plot">${inside}</div></div>`;
 
-/** Renders about six labeled ticks, at round numbers of seconds. */
 function ticks(scale: ChartScale): string {
   const wanted = (scale.toMs - scale.fromMs) / 6;
   const step =

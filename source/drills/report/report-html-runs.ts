@@ -44,7 +44,6 @@ function strip(
   return `<div class="plot">${predicted}<i class="range" style="left:${at(min)};width:${at(max - min)}"></i>${dots}<i class="middle" style="left:${at(median)}"></i></div>`;
 }
 
-/** Renders a table with one row per run, linked to that run's section. */
 export function renderRunsTable(
   reports: readonly DrillReport[],
   verdicts: Readonly<Record<DrillVerdict, string>>,

@@ -21,8 +21,8 @@ const outcomes = { passed: null, failed: 'failure', inconclusive: 'error', 'not-
 
 /**
  * Formats drill reports as JUnit XML for Jenkins, GitLab and GitHub Actions (valid against Jenkins' junit-10.xsd). Each
- * drill is a suite with one case for healing and one per system, timed to the first durable write. "Not run" maps to
- * skipped, "inconclusive" to error.
+ * drill is a suite with one case for healing and one per system. A system's case lasts until its first durable write.
+ * A drill that was not run is reported as skipped, and an inconclusive drill as an error.
  */
 export function formatJunit(reports: readonly DrillReport[], problems: readonly StepProblem[] = []): string {
   const suites = reports.map((report, index) => {

@@ -23,7 +23,6 @@ import { type DrillRecorder, monotonicToEpochMs } from '../recorder.ts';
 import { leaderOf } from '../recovery.ts';
 import { buildWriteHistogram, findWriteOutages, tallyWrites } from './tally.ts';
 
-/** The data that a drill collected for one system. */
 type SystemObservations = Pick<SystemMeasurement, 'stopsByMs' | 'isLedgerFull'> & {
   readonly ledger: Ledger;
   /** The write IDs returned by the final read; null if there was no final read. */
@@ -94,7 +93,7 @@ export const buildNotRunReport = (run: DrillRun, reasons: readonly DrillReason[]
   codes: reasonCodes(reasons),
 });
 
-/** Builds the report of an aborted drill: not run if nothing was injected, else inconclusive, or failed if not healed. */
+/** Builds an aborted drill's report. It is failed if healing failed, inconclusive if a fault was injected, else not run. */
 export function buildAbortedReport(run: DrillRun, reason: DrillReason, healed: boolean): DrillReport {
   const report = buildNotRunReport(run, healed ? [reason] : [notHealedReason, reason]);
   const at = run.recorder.injectedAt();

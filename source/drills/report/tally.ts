@@ -29,7 +29,7 @@ type Ack = { readonly id: string; readonly member: string; readonly at: number }
  * Computes downtime and data loss from the write attempts and the final read. An acknowledged write missing from the
  * read is lost and does not count as availability, so split brain shows up as data loss. A write is unexpected if it
  * was read but was never attempted or definitely failed. Without a final read, these counts and the outage are null,
- * and any acknowledgement counts as writable, durable or not.
+ * and every acknowledged write is assumed to have survived.
  */
 export function tallyWrites(history: History): WriteTally {
   const { attempts, read, injectedAt, from, to, perSecond = 20, isIntermittent = false } = history;
@@ -74,7 +74,7 @@ function countAttempts(attempts: readonly WriteAttempt[]): WriteCounts {
 
 const isIndeterminate = ({ outcome }: WriteAttempt): boolean => outcome === null || outcome === 'indeterminate';
 
-/** Excludes attempts that ended before the injection: their target was still the current primary. */
+/** Whether the attempt ended after the injection. Before that, its target was still the current primary. */
 const isAfter = ({ endedAt }: WriteAttempt, injectedAt: number | null): boolean =>
   endedAt === null || injectedAt === null || endedAt >= injectedAt;
 
@@ -91,7 +91,7 @@ function unexpectedIn(read: ReadonlySet<string>, attempts: readonly WriteAttempt
   return [...read].filter((id) => !possible.has(id)).length;
 }
 
-/** `open` is true if the gap lasted until writing ended. */
+/** A gap between acknowledgements. `open` is true if it lasted until writing ended. */
 type Gap = { readonly start: number; readonly end: number; readonly open: boolean };
 const length = ({ start, end }: Gap): number => end - start;
 
@@ -108,9 +108,9 @@ function writableAt(acks: readonly Ack[], outage: Gap | null, since: number): nu
 }
 
 /**
- * Returns the longest split brain: from a new primary's first acknowledgement to the old primary's last one that is
- * followed by another from the new primary. A switchover and later switchback therefore does not count. Returns 0 if
- * several members accepted writes before the injection (as in etcd), because such a system has no primary.
+ * Returns the duration of the longest split brain. It runs from the new primary's first acknowledgement to the old
+ * primary's last. Acknowledgements after the new primary's last one are ignored, since they indicate a switch back.
+ * Returns 0 if several members accepted writes before the injection (as in etcd), because there is no single primary.
  */
 function splitBrainMs(acks: readonly Ack[], injectedAt: number | null): number {
   const before = new Set(acks.filter(({ at }) => injectedAt === null || at < injectedAt).map(({ member }) => member));

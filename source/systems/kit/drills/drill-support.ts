@@ -9,7 +9,7 @@ export type DrillSupport = {
   readonly roles: Readonly<Record<string, DrillTargetRole>>;
   /** The drills that inject a fault into this system, even if other systems are affected too. */
   readonly drills: readonly DrillDefinition[];
-  /** Returns messages about anything, besides a verdict that is not ok, that blocks drills involving this system. */
+  /** Returns system-specific reasons why a drill involving this system cannot run. The verdict is checked separately. */
   readonly blockers?: (state: StackState) => readonly string[];
   /** Adapts a drill of any system to the live stack. Must be idempotent. */
   readonly adapt?: (drill: Drill, state: StackState, facts: DrillFacts) => Drill;
@@ -18,7 +18,7 @@ export type DrillSupport = {
   readonly preInjectionFacts?: (access: readonly MemberAccess[]) => Promise<Partial<DrillFacts>>;
   /** For a system that accepts writes: predicts the time from injection to the first durable write. */
   readonly predict?: (input: PredictionInput) => DowntimePrediction;
-  /** For drills that block writes until healed: ms from injection until writes have stopped. Immediately if omitted. */
+  /** Returns the deadline for writes to stop in a drill that blocks them, in ms since the injection. The default is 1 s. */
   readonly stopsByMs?: (state: StackState) => number;
 };
 

@@ -13,13 +13,12 @@ type TimedPlan = Pick<DrillPlan, 'drill' | 'predictions'>;
 const longestPredictionMs = (plan: TimedPlan): number =>
   Math.max(0, ...Object.values(plan.predictions).map((prediction) => prediction.maxMs));
 
-/** The offset of the last fault from the first, in ms. */
 const lastFaultOffsetMs = (plan: DrillPlan): number => Math.max(0, ...plan.breaks.map(({ afterMs = 0 }) => afterMs));
 
 /**
  * How long a drill waits for a system's writes before it heals, in ms. A failover may be slower than predicted and
  * still meet its target, and healing sooner would let the old leader win the election. If only healing can restore
- * writes, the target is not waited for, because the drill would then miss it.
+ * writes, the drill does not wait for the target time, because writes would then always resume too late.
  */
 export function recoveryWaitMs(plan: TimedPlan, system: MeasuredSystem): number {
   const { hold, expects } = plan.drill;
@@ -39,7 +38,7 @@ export function maxFaultHoldMs(plan: TimedPlan): number {
   return hold === 'recovered' ? longestWaitMs(plan) : hold.ms;
 }
 
-/** When the watchdog undoes the fault, in ms from injection: the predicted time, the hold time and 30 s. */
+/** Returns the delay in ms from injection until the watchdog undoes the fault: the drill's longest duration plus 30 s. */
 export function watchdogDelayMs(plan: DrillPlan): number {
   const { hold } = plan.drill;
   if (hold === 'recovered') return lastFaultOffsetMs(plan) + maxFaultHoldMs(plan) + watchdogGraceMs;

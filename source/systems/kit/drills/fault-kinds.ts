@@ -29,6 +29,6 @@ export function formatFault(fault: Fault): string {
   }
 }
 
-/** Whether the undo step must be run by a system's own code, such as `redis-settle`. */
+/** Whether the undo step, such as `redis-settle`, is run by a system's own code rather than by the engine. */
 export const isSystemUndoStep = (undo: UndoStep): undo is ActionUndo =>
   undo.op === 'system' || undo.op.endsWith('-settle');

@@ -19,21 +19,21 @@ export type LedgerConnection = {
   close(): void;
 };
 
-/** Stores one run's ids in one system. Its methods run before and after the drill and have their own timeouts. */
+/** Stores the ids of one run's test writes in one system. The setup, read and cleanup methods have their own timeouts. */
 export type LedgerStore = {
   readonly system: MeasuredSystem;
   /** Every member accepts writes for the whole cluster, so the write rate is divided among them. */
   readonly isMultiWriter: boolean;
   /** The members are proxies: one connection may hang or reach a read-only server while the next one succeeds. */
   readonly isProxy?: true;
-  /** After this many consecutive abandoned writes, each of which leaves a server process waiting, the rate is reduced. */
+  /** The write rate is reduced after this many timeouts in a row, because each one leaves a server process waiting. */
   readonly maxHungWrites: number;
   connect(member: string): LedgerConnection;
   /** @throws StackError */
   prepare(): Promise<void>;
   /** The server's own name for the database that is written to; a pooler may serve it under an alias. @throws StackError */
   database?(): Promise<string | undefined>;
-  /** @throws StackError also when the member is not the primary */
+  /** Reads the ids back. @throws StackError if the read fails or the member is not the primary */
   read(member: string): Promise<ReadonlySet<string>>;
   /** @throws StackError */
   durability(): Promise<string>;
@@ -41,13 +41,13 @@ export type LedgerStore = {
   clean(): Promise<void>;
 };
 
-/** Per-member timeout for requests other than writes. The final read gets longer, as it may wait for a restarted standby. */
+/** The per-member timeout for requests other than writes. The final read's is longer, as it may wait for a standby. */
 export const ledgerRequestTimeoutMs = 5000;
 export const finalReadTimeoutMs = 15_000;
 
 /** Finds the connection details of a ledger member. @throws StackError if there is no member of that name */
 export function requireLedgerMemberAccess(access: readonly MemberAccess[], member: string): MemberAccess {
   const memberAccess = access.find((candidate) => candidate.member.name === member);
-  if (memberAccess === undefined) throw new StackError('unreachable', `cannot write to ${member}: it is not reachable`);
+  if (memberAccess === undefined) throw new StackError('unreachable', `no address is known for ${member}`);
   return memberAccess;
 }

@@ -27,7 +27,7 @@ export type WriteCounts = {
  */
 export type Ledger = {
   readonly system: MeasuredSystem;
-  /** Any member accepts writes for the whole cluster. */
+  /** Whether every member accepts writes for the whole cluster. */
   readonly isMultiWriter: boolean;
   /** The database that holds the ids, if they are written through a proxy. */
   readonly database?: string;
@@ -42,9 +42,8 @@ export type Ledger = {
   /** Returns the attempts so far in sending order. It is always the same array, which keeps growing. */
   attempts(): readonly WriteAttempt[];
   counts(): WriteCounts;
-  /** Called for each attempt that ends. */
   onEnd(listener: (attempt: WriteAttempt) => void): void;
-  /** Stops sending. Writes in flight get until their timeout and then count as indeterminate. */
+  /** Stops sending. Writes in flight may finish until they time out, after which they count as indeterminate. */
   stop(): Promise<void>;
   /** Reads all ids of this run from the member, which must be the verified primary. @throws StackError */
   read(member: string): Promise<ReadonlySet<string>>;
@@ -60,7 +59,6 @@ export type LedgerOptions = {
   /** Unique to the run; letters and digits. */
   readonly run: string;
   readonly perSecond: number;
-  /** The client-side timeout for one attempt. */
   readonly timeoutMs: number;
   /** The maximum number of attempts to keep. The ledger stops when it is reached. */
   readonly maxAttempts: number;

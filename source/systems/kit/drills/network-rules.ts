@@ -65,8 +65,8 @@ export function partitionScript(peers: readonly PeerAddress[]): string {
 const macPattern = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/i;
 
 /**
- * For a host's own namespace: drops all traffic with these addresses, including traffic forwarded to its containers,
- * except on the TCP ports that are needed to undo the fault.
+ * Returns a script that makes a host drop all traffic to and from these addresses, including traffic forwarded to its
+ * containers. The TCP ports that are needed to undo the fault are exempt.
  */
 export function hostPartitionScript(addresses: readonly string[], exemptPorts: readonly number[]): string {
   const exemptRules = [...new Set(exemptPorts)].flatMap((port) => [
@@ -181,7 +181,7 @@ result=$?
 ip link del paws-netem0
 exit $result`;
 
-/** Parses when a script took effect, in epoch ms by the engine's clock; null if the output has no such time. */
+/** Extracts the time at which a fault took effect from its script's output, in epoch ms by the engine's clock, or null. */
 export function parseInjectionTime(output: string): number | null {
   const match = /^at (\d+\.\d+)$/m.exec(output);
   return match === null ? null : Number(match[1]) * 1000;
@@ -193,5 +193,5 @@ function inChain(chain: string, rules: readonly string[]): string {
 
 function requireInRange(value: number, min: number, max: number): number {
   if (value >= min && value <= max) return value;
-  throw new StackError('usage.out-of-range', `fault parameter ${value} must be between ${min} and ${max}`);
+  throw new StackError('usage.out-of-range', `a fault option must be between ${min} and ${max}, not ${value}`);
 }

@@ -12,7 +12,7 @@ export type PredictionStep = {
 
 export const predictionStep = (minMs: number, maxMs: number, text: string): PredictionStep => ({ minMs, maxMs, text });
 
-/** Allowance in ms for a client to find the new primary, and for a busy machine. */
+/** Extra time in ms for a client to find the new primary and for delays on a busy machine. */
 const clientAllowanceMs = 1000;
 
 /** Adds up the steps. The maximum includes a client allowance of one second, capped at half of the computed bound. */
@@ -49,8 +49,9 @@ export type PredictionInput = {
 export function healingPredictionStep({ hold, faultedMembers }: PredictionInput): PredictionStep {
   const holdMs = typeof hold === 'object' ? hold.ms : 0;
   const needsStart = faultedMembers.some(({ fault }) => fault.kind === 'kill' || fault.kind === 'stop');
-  const held = holdMs === 0 ? 'the fault stays until healing' : `the fault is held for ${formatSecondsRange(holdMs)}`;
-  const text = `${held}, then ${needsStart ? 'the restart takes up to 5 s' : 'undoing it takes up to 1.5 s'}`;
+  const held =
+    holdMs === 0 ? 'the fault lasts until the drill undoes it' : `the fault is held for ${formatSecondsRange(holdMs)}`;
+  const text = `${held}, then ${needsStart ? 'the restart takes up to 5 s' : 'the undo takes up to 1.5 s'}`;
   return { ...predictionStep(holdMs, holdMs + (needsStart ? 5000 : 1500), text), isHealing: true };
 }
 
@@ -67,7 +68,7 @@ export function predictDegradedNetworkDowntime(
   const faults = members.map(({ fault }) => fault).filter(isNetworkDegradation);
   if (faults.length === 0) return null;
   if (faults.some(({ kind }) => kind === 'loss')) {
-    const text = `lost ${traffic} are retransmitted after 0.2 s, doubling each time; four losses in a row take 3 s`;
+    const text = `lost ${traffic} are retransmitted after 0.2 s, and the wait doubles each time; four losses in a row take 3 s`;
     return sumPredictionSteps([predictionStep(0, fourRetransmitsMs, text)]);
   }
   const worst = Math.max(...faults.map(connectDelayMs));

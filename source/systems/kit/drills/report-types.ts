@@ -23,7 +23,7 @@ export type RecoveryPhases = {
   readonly redundantMs: number | null;
 };
 
-/** Write attempts per time slice, for the charts. `fromMs` is the start of the first slice, from injection. */
+/** Write attempts per time slice, for the charts. `fromMs` is the start of the first slice, in ms since the injection. */
 export type WriteHistogram = {
   readonly sliceMs: number;
   readonly fromMs: number;
@@ -70,7 +70,7 @@ export type DrillLimits = {
   readonly lost?: number;
 };
 export type AppLimits = Pick<DrillLimits, 'outageMs'> & { readonly failedPercent?: number };
-/** `app` applies to each application. */
+/** A step's limits, by system name. The limits under `app` apply to each application. */
 export type LimitsBySystem = Readonly<Record<MeasuredSystem, DrillLimits>> & { readonly app?: AppLimits };
 
 /** The result for an application that was health-checked throughout the drill. Times are ms. */
@@ -82,16 +82,16 @@ export type AppDrillResult = {
   readonly slowestMs: number | null;
   /** The longest time between two successful responses; null if the application did not recover. */
   readonly outageMs: number | null;
-  /** When the application last recovered, from injection; 0 if it had no downtime; null if it did not recover. */
+  /** The time from injection until the application last recovered; 0 if it had no downtime; null if it did not recover. */
   readonly backMs: number | null;
   /** How long it stayed down after its databases were writable again; null if unknown or if there was no outage. */
   readonly ownMs: number | null;
   /** The application's last error, and its code. */
   readonly why: string | null;
   readonly code?: string;
-  /** The last successful response before the final run of failures, from injection; absent if it ended healthy. */
+  /** The time from injection to the last successful response; absent unless the application was failing at the end. */
   readonly failingSinceMs?: number;
-  /** Why those failures do not count against the application: its database was failing too, or the drill was stopped. */
+  /** Why a still failing application is not to blame: its database was failing too, or the drill was stopped. */
   readonly excused?: 'database' | 'stopped';
   /** The drill file limits that the application exceeded; absent if none. */
   readonly brokenLimits?: readonly string[];
@@ -122,7 +122,7 @@ export type DrillReport = {
   readonly injectedAt: string | null;
   readonly endedAt: string;
   readonly healed: boolean;
-  /** When healing began, from injection; null if there was nothing to undo. */
+  /** The time from injection until healing began; null if there was nothing to undo. */
   readonly healedMs?: number | null;
   readonly systems: readonly SystemDrillResult[];
   /** Absent if no application was checked. */
@@ -153,7 +153,7 @@ export type DrillProgress = {
   readonly injectedAt: number | null;
   readonly phases: Readonly<Record<MeasuredSystem, RecoveryPhases>>;
   readonly counts: Readonly<Record<MeasuredSystem, WriteCounts>>;
-  /** In slices of 250 ms. */
+  /** Each system's write attempts, in slices of 250 ms. */
   readonly lanes: Readonly<Record<MeasuredSystem, WriteHistogram>>;
   /** Times are ms from injection, and negative before it. */
   readonly timeline: DrillReport['timeline'];

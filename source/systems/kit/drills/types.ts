@@ -28,7 +28,7 @@ export type Fault =
   | { readonly kind: 'delay'; readonly ms: number; readonly jitterMs: number }
   | { readonly kind: 'loss'; readonly percent: number }
   | { readonly kind: 'rate'; readonly kbit: number }
-  /** A system-specific request, by the name that the system gives it. */
+  /** A fault that is injected by sending a request to a system, which also defines the fault's name. */
   | { readonly kind: `${string}-${string}` };
 
 /** Selects targets by their current role, such as `patroni.leader`, or by member name. */
@@ -57,7 +57,7 @@ export type Drill = {
   readonly does: string;
   readonly breaks: readonly FaultInjection[];
   readonly expects: Readonly<Record<MeasuredSystem, DrillExpectation>>;
-  /** When the fault is undone: `recovered` (writable again, or target time passed), after `ms`, or `none` (no undo). */
+  /** How long the fault lasts: until writes resume or time runs out (`recovered`), or for `ms`. `none` means no undo. */
   readonly hold: 'recovered' | 'none' | { readonly ms: number };
   /** The drill deliberately exceeds the cluster's fault tolerance. */
   readonly beyondTolerance: boolean;
@@ -68,13 +68,12 @@ export type Drill = {
 export type DrillTarget = {
   readonly name: string;
   readonly system: SystemName;
-  /** Name and id of the container. */
   readonly container: string;
   readonly containerId: string;
 };
 
 export type DowntimePrediction = {
-  /** The time from injection to the first durable write. Both are 0 if no downtime is expected. */
+  /** The range of times from injection to the first durable write. `minMs` and `maxMs` are 0 if no downtime is expected. */
   readonly minMs: number;
   readonly maxMs: number;
   /** The computed upper bound without allowances; `maxMs` is at most 1.5 times this. */
@@ -109,7 +108,7 @@ export type DrillFacts = {
   readonly netem: boolean | null;
   /** The host of a remote engine; null if the engine is local. */
   readonly remote: string | null;
-  /** Faults in the journal whose owner process is no longer alive. */
+  /** The journal entries whose owner has died, failed to undo them, or missed the deadline. */
   readonly journal: readonly JournalEntry[];
   /** The process that is currently running a drill on this stack, according to the journal. */
   readonly running?: { readonly pid: number; readonly drill: string } | null;
@@ -151,7 +150,7 @@ export type JournalEntry = {
   readonly project: string;
   /** The engine host that was used to connect; null means auto-detection. */
   readonly host: string | null;
-  /** The engine's address. On a different engine, the containers would wrongly appear to be gone. */
+  /** The engine's address. The undo must use the same engine, because on another the containers would appear to be gone. */
   readonly engine?: string;
   readonly drill: string;
   /** The fault and its target, such as `pause: patroni2`. */
@@ -160,9 +159,9 @@ export type JournalEntry = {
   /** When the watchdog undoes the fault. */
   readonly deadlineAt: number;
   readonly undo: readonly UndoStep[];
-  /** `--sslmode` and `--sslrootcert` of the writing process, so that a later `heal` verifies members just as strictly. */
+  /** The owner's `--sslmode` and `--sslrootcert`, so that a later `heal` verifies certificates just as strictly. */
   readonly ssl?: { readonly mode?: string | undefined; readonly rootCert?: string | undefined };
-  /** The writing process's current directory, if it has a project file, because a later `heal` needs that file too. */
+  /** The owner's working directory, if it contains a project file. A later `heal` needs that file too. */
   readonly folder?: string;
   /** Why the last attempt to undo it failed. */
   readonly failure?: string;
@@ -176,7 +175,6 @@ export type DrillMonitor = {
   latest(): StackState | null;
   /** Resolves with the first state that satisfies the predicate, or with null on timeout. Rejects when aborted. */
   until(isMet: (state: StackState) => boolean, timeoutMs: number, signal?: AbortSignal): Promise<StackState | null>;
-  /** Polls all members now. */
   refresh(): Promise<void>;
   stop(): Promise<void>;
 };
@@ -196,7 +194,7 @@ export type DrillContext = {
 
 /** The drill interface used by the UI and the CLI. Only one drill runs at a time. */
 export type DrillController = {
-  /** Plans every drill for this state; cheap. Null until `refresh` has inspected the engine and the journal. */
+  /** Returns a plan for every drill, or null until `refresh` has loaded the dependencies. It is cheap to call. */
   plans(state: StackState): readonly DrillPlan[] | null;
   refresh(): Promise<void>;
   readonly progress: { get(): DrillProgress | null; subscribe(listener: () => void): () => void };
@@ -206,9 +204,8 @@ export type DrillController = {
   appNames?(): readonly string[];
   /** Heals and ends the running drill; resolves when that is done. */
   stop(): Promise<void>;
-  /** Clears a finished drill. */
   dismiss(): void;
-  /** Faults in the journal without a live owner, as of the last `refresh`, excluding those of a drill running here. */
+  /** Returns the journal entries that their owners had abandoned as of the last `refresh`. */
   journal(): readonly JournalEntry[];
   /** Undoes the faults in the journal and returns messages describing what was done. */
   heal(): Promise<readonly string[]>;
