@@ -33,7 +33,7 @@ export type ActionControllerOptions = {
 
 type StartOptions = Parameters<ActionController['start']>[1];
 
-/** Idle time after which the connection is closed; while open, it polls the stack twice as often as the UI does. */
+/** The connection is closed after this idle time, because it polls the stack twice as often as the UI does. */
 const idleMs = 30_000;
 
 /** Runs actions for the UI, one at a time, and logs each to the timeline. Connects lazily on first use. */
@@ -104,7 +104,7 @@ export function createActionController(options: ActionControllerOptions): Action
     }
   }
 
-  /** Returns the action's input if the preview the user confirmed is still valid. @throws StackError `precondition` */
+  /** Returns the action's context if the confirmed preview is still valid. @throws StackError `precondition` */
   async function checkPreconditions(
     dependencies: ActionDependencies,
     action: Action,

@@ -9,7 +9,6 @@ import { pollUntil } from '../systems/kit/poll.ts';
 import type { ActionTarget } from '../systems/kit/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
-/** Connected lazily, when the first console is opened. */
 export type ConsoleDependencies = {
   readonly engine: Pick<Engine, 'inspect' | 'swarm'> & { readonly control: Pick<Engine['control'], 'command'> };
   /** Returns the members with their connection details, and all containers. Runs discovery again on every call. */
@@ -73,7 +72,10 @@ async function commandFor(
   );
   const own = (await loadSystemOperations()).find((entry) => entry.system === member?.member.system);
   if (kind !== 'shell' && (member === undefined || own?.console === undefined)) {
-    throw new StackError('precondition.not-a-database', `${name} is not a database; press e to open a shell in it`);
+    throw new StackError(
+      'precondition.not-a-database',
+      `${name} has no database console; press e to open a shell in it`,
+    );
   }
   const clusterConsole = kind === 'cluster' ? own?.clusterConsole : undefined;
   const wanted = [clusterConsole, own?.console].filter((entry) => entry !== undefined);
@@ -81,7 +83,7 @@ async function commandFor(
   const { shell, found } = await detectPrograms(details.container.id, programs, command);
   if (kind === 'shell' || member === undefined) {
     if (shell !== null) return shellCommand(shell);
-    throw new StackError('precondition.no-shell', `the image of ${name} has no shell (${details.container.image})`);
+    throw new StackError('precondition.no-shell', `the image of ${name} (${details.container.image}) has no shell`);
   }
   for (const { clients, command: commandOf } of wanted) {
     const client = clients.find((program) => found.has(program));
@@ -91,7 +93,7 @@ async function commandFor(
   throw new StackError('precondition.no-client', `the image of ${name} has no ${own?.console?.clients[0]}; ${hint}`);
 }
 
-/** Detects the shell and the `wanted` programs in a container: with one script, or without a shell by running each. */
+/** Detects a container's shell and `wanted` programs with one script. If there is no shell, it tries each program. */
 async function detectPrograms(
   id: string,
   wanted: readonly string[],
@@ -143,7 +145,7 @@ function createConsole(
     if (why !== null) return { message: `${title} ended: the container ${why}`, hasUnreadOutput: false };
     const ended = `${title} exited with status ${exitCode}`;
     if (command.hasOwnExitStatus) return { message: ended, hasUnreadOutput: true };
-    // A shell exits with the status of the last command, so report it only if the user had no time to type one.
+    // A shell exits with the status of its last command, so report a failure only if it came before the user could type.
     return tookMs < immediateExitMs ? { message: ended, hasUnreadOutput: true } : silentExit;
   };
 

@@ -52,7 +52,7 @@ const disruptiveAction = (operation: ContainerOperation): Pick<Action, 'preview'
   run: (running) => runContainerOperation(operation, running),
 });
 
-/** Builds `preview` and `run` for start or unpause. These cause no downtime; each target is awaited until healthy. */
+/** Builds `preview` and `run` for start or unpause, which cause no downtime. `run` waits until each target is healthy. */
 function resumingAction(verb: 'start' | 'unpause', done: string): Pick<Action, 'preview' | 'run'> {
   const limit = `up to ${healthyTimeoutMs / 1_000} s`;
   return {
@@ -105,7 +105,7 @@ export const containerActions: readonly Action[] = [
     ...base,
     id: 'container.stop',
     label: 'Stop',
-    description: 'Stops the container gracefully. A leader can switch over first.',
+    description: 'Stops the container gracefully. For a leader, you can switch over first.',
     danger: 'disrupts',
     unavailable: createContainerStateCheck(['running', 'restarting']),
     ...disruptiveAction(stop),

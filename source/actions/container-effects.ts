@@ -20,7 +20,7 @@ export function describeOutageEffects(
   });
   const effects = [
     ...impacts.flatMap((impact) => impact.effects),
-    ...(others.length === 0 ? [] : [`${formatList(others)}: unavailable to clients while down.`]),
+    ...(others.length === 0 ? [] : [`Clients cannot use ${formatList(others)} during the downtime.`]),
     ...(targets.length > 1 ? ['The containers go down one at a time: least critical first, the leader last.'] : []),
   ];
   return { effects, choices: choicesFor(outage, impacts) };

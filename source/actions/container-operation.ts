@@ -62,7 +62,7 @@ function leadershipHeldBy(
   return leadership !== undefined && leadership.leader(state.report) === member?.name ? leadership : null;
 }
 
-/** Empty if there is no leader or candidate. Members in `without` cannot take over; those in `before` restart first. */
+/** Returns the switchover commands, if any. Members in `without` cannot take over; those in `before` restart first. */
 function switchoverCommands(
   { leader: leaderOf, candidates, nextCandidate, switchoverCommands: commandsFor }: LeadershipOperations,
   { without, before }: { readonly without: readonly string[]; readonly before: readonly string[] },

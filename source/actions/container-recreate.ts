@@ -33,7 +33,7 @@ const recreate: ContainerOperation = {
   progressText: 'is being recreated',
 };
 
-/** Returns the name of the engine's CLI; both take the same arguments. */
+/** Returns the name of the engine's CLI; docker and podman take the same arguments. */
 const cliName = ({ snapshot }: StackState): string =>
   snapshot.engine.version?.startsWith('Podman') ? 'podman' : 'docker';
 
@@ -78,7 +78,7 @@ async function previewWithDataLoss(operation: ContainerOperation, context: Actio
 
 async function previewRemove(context: ActionContext): Promise<ActionPreview> {
   const preview = await previewWithDataLoss(remove, context);
-  const note = 'The container and the files in it are deleted. Its volumes are kept, and Recreate brings it back.';
+  const note = 'The container and its files are deleted, but its volumes are kept. Use Recreate to create it again.';
   return { ...preview, effects: [...preview.effects, note] };
 }
 
@@ -91,7 +91,7 @@ export const recreateActions: readonly Action[] = [
     label: 'Recreate',
     description: 'Recreates the container from the compose file, keeps its volumes, and waits until it is healthy.',
     danger: 'disrupts',
-    unavailable: (target, state) => (serviceOf(target, state) === null ? 'it was not created by Compose' : null),
+    unavailable: (target, state) => (serviceOf(target, state) === null ? 'not a Compose container' : null),
     preview: (context) => previewWithDataLoss(recreate, context),
     run: (running) => runContainerOperation(recreate, running),
   },

@@ -21,7 +21,7 @@ export const servicesWithoutDataVolume = (
 const hasData = (details: ContainerDetails): boolean =>
   systemByName(recogniseContainerRole(details) ?? '')?.writes?.ledger !== undefined;
 
-/** Adds a data loss warning for the `lost` services, which makes cancelling the default choice. */
+/** Warns that the `lost` services will lose their data, and makes cancelling the default choice. */
 export function addDataLossWarning(preview: ActionPreview, lost: readonly string[]): ActionPreview {
   if (lost.length === 0) return preview;
   const [has, its] = lost.length === 1 ? ['has', 'its'] : ['have', 'their'];

@@ -8,7 +8,7 @@ export type SystemWithOperations = SystemOperations & {
   readonly system: Name;
   readonly title: string;
   readonly dependsOn: readonly Name[];
-  /** Whether the system stores data. If all its members are down, only their data shows which one may lead. */
+  /** Whether the system stores data. If all its members are down, the leader must be chosen by comparing their data. */
   readonly holdsData: boolean;
 };
 
@@ -24,7 +24,7 @@ export const loadSystemOperations = (): Promise<readonly SystemWithOperations[]>
     })),
   );
 
-/** Sorts the systems that applications use before the systems that they depend on. */
+/** Sorts the systems so that those that depend on another system come first, such as Patroni before etcd. */
 export const sortDependentsFirst = (all: readonly SystemWithOperations[]): readonly SystemWithOperations[] =>
   all.toSorted((a, b) => Number(b.dependsOn.length > 0) - Number(a.dependsOn.length > 0));
 

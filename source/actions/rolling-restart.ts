@@ -14,12 +14,12 @@ const rollingOperation: ContainerOperation = { ...restartOperation, alwaysSwitch
 const memberTargets = (system: SystemName, state: StackState): readonly ActionTarget[] =>
   (state.report[system]?.members ?? []).map(({ name }) => createMemberTarget(system, name, state));
 
-/** Explains why the cluster is not fully healthy, or returns null. A rolling restart needs every member as a spare. */
+/** Explains why the cluster is not fully healthy, or returns null. While one member restarts, all others must be up. */
 function unhealthyReason(system: SystemName, state: StackState): string | null {
   const cluster = state.report[system] ?? null;
-  if (cluster === null) return 'the stack has no such cluster';
+  if (cluster === null) return 'the stack does not run this system';
   const unresponsive = cluster.members.filter(({ reading }) => reading !== 'ok').map(({ name }) => name);
-  if (unresponsive.length > 0) return `${formatList(unresponsive)} did not answer; fix that first`;
+  if (unresponsive.length > 0) return `${formatList(unresponsive)} did not answer; every member must be up`;
   const [why] = clusterWideReasonTexts(system, state);
   if (why !== undefined) return why;
   const [firstReason] = state.report.verdict.reasons.filter((reason) => reason.system === system);
@@ -49,7 +49,7 @@ type SystemIdentity = Pick<SystemWithOperations, 'system' | 'title'>;
 export const rollingRestartAction = ({ system, title }: SystemIdentity): Action => ({
   id: `${system}.rolling-restart`,
   label: 'Rolling restart',
-  description: `Restarts the ${title} containers one at a time, waiting for each. A leader switches over and restarts last.`,
+  description: `Restarts the ${title} containers one at a time, waiting until each is healthy. The leader restarts last, after a switchover.`,
   scope: 'cluster',
   system,
   danger: 'disrupts',

@@ -12,8 +12,8 @@ export function servicesInEveryProfile({ file }: Pick<ComposeProject, 'file'>): 
 }
 
 /**
- * Returns the running containers of non-core services; empty if there is no core. They are stopped before the core,
- * once the core holds leadership: if all stopped at once, one of them could take over at the last moment.
+ * Returns the running containers of non-core services; empty if there is no core. They must stop before the core
+ * services do. If all containers stopped at once, a non-core member could become the leader at the last moment.
  */
 export function nonCoreContainers(
   containers: readonly ContainerDetails[],

@@ -2,7 +2,7 @@ import { StackError } from '../base/errors.ts';
 import type { ActionRunContext, StackState } from '../systems/kit/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
 
-/** Long enough for containers to start, a leader election, replicas to stream, and Sentinel's 30 s TILT mode to end. */
+/** Long enough to start the containers, elect a leader, resume replication and outlast Sentinel's 30 s TILT mode. */
 const healthyTimeoutMs = 180_000;
 
 /** Waits for an ok verdict on a snapshot taken after `since` (epoch ms). @throws StackError `timeout`, with the reason */

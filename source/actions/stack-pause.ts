@@ -46,7 +46,7 @@ async function pauseStack({ dependencies, stackState, log, signal }: ActionRunCo
   const rows = inState('running', dependencies.stackState() ?? stackState);
   for (const [index, { name }] of rows.entries()) {
     if (signal.aborted) {
-      const message = `interrupted after pausing ${index} of ${plural(rows.length, 'container')}; use Resume stack to undo`;
+      const message = `interrupted after pausing ${index} of ${plural(rows.length, 'container')}; choose "Resume stack" to unpause them`;
       throw new StackError('precondition.interrupted', message);
     }
     await dependencies.engine.control.pause(name);

@@ -62,7 +62,7 @@ async function up(running: ActionRunContext): Promise<string> {
   return `${plural(start.length + create.length, 'container')} started; the stack is healthy`;
 }
 
-/** Returns commands that remove the `observe` containers, which hold the stack's network. `metrics` then exits. */
+/** Returns commands that remove the `observe` containers, which would keep the stack's network from being removed. */
 async function observeTeardownCommands({ engine, project }: ActionDependencies): Promise<string[][]> {
   const observeProject = observabilityProjectName(project);
   const names = (await engine.list())
@@ -88,7 +88,9 @@ async function previewDown({ stackState, dependencies }: ActionContext): Promise
       ...(hasNonCore
         ? [`Leadership first moves to ${formatList(core)}, so that any profile can be started later.`]
         : []),
-      ...(observe.length === 0 ? [] : ['"paws-top observe" is stopped too. The Prometheus data is kept.']),
+      ...(observe.length === 0
+        ? []
+        : ['The containers of "paws-top observe" are removed too. The Prometheus data is kept.']),
     ],
     commands: [...observe, ['compose', ...downArgs]].map((args) => `docker ${args.join(' ')}`),
     choices: [{ id: 'go', label: 'take it down' }],
@@ -110,12 +112,12 @@ async function down(running: ActionRunContext): Promise<string> {
     await Promise.all(nonCore.map(({ container }) => dependencies.engine.control.stop(container.id)));
   } catch (error) {
     if (signal.aborted || !(error instanceof StackError)) throw error;
-    log(`could not move leadership before stopping: ${error.message}`);
+    log(`could not move leadership first (${error.message}); stopping the stack anyway`);
   }
   signal.throwIfAborted();
   const count = countExisting(dependencies.stackState() ?? stackState);
   for (const args of await observeTeardownCommands(dependencies))
-    await runEngineCli(dependencies, args, { what: 'stopping observe' });
+    await runEngineCli(dependencies, args, { what: 'removing the containers of "paws-top observe"' });
   await runComposeCommand(dependencies, downArgs, { what: 'taking the stack down' });
   const left = (await dependencies.containers()).map(({ container }) => container.name);
   if (left.length > 0) throw new StackError('rejected.containers-remain', `could not remove ${formatList(left)}`);
@@ -132,7 +134,7 @@ export const stackUpDownActions: readonly Action[] = [
     danger: 'safe',
     unavailable(_target, state) {
       const { start, create } = findStopped(state);
-      return start.length + create.length > 0 ? null : 'no container is stopped';
+      return start.length + create.length > 0 ? null : 'no stopped containers';
     },
     preview: previewUp,
     run: up,

@@ -42,9 +42,9 @@ export function parseSshAddress(address: string): { login: readonly string[]; ho
 
 /** An address at which an engine may be listening, and where that address came from. */
 export type EngineAddressCandidate = {
-  /** `unix:///var/run/docker.sock`, `ssh://ann@host`, `tcp://host:2375`, `https://host:2376`, `npipe:////./pipe/docker_engine`. */
+  /** A URL with the scheme `unix`, `npipe`, `ssh`, `tcp` or `https`, such as `unix:///var/run/docker.sock`. */
   readonly address: string;
-  /** `--host`, `DOCKER_HOST`, `context NAME`, `default`. */
+  /** Where the address came from: `--host`, `DOCKER_HOST`, `context NAME` or `default`. */
   readonly source: string;
   /** Folder with ca.pem, cert.pem and key.pem; null without TLS. */
   readonly certificates: string | null;
@@ -59,8 +59,8 @@ export type EngineSearchContext = {
 };
 
 /**
- * Returns the engine addresses to try: a configured one alone (silently showing another engine is worse than failing),
- * else the default sockets. Precedence as in docker/cli cli/command/cli.go: --host, DOCKER_HOST, DOCKER_CONTEXT, config.
+ * Returns only the configured engine address, or else the default sockets: a silent fallback could show the wrong
+ * engine. The precedence is that of docker/cli cli/command/cli.go: --host, DOCKER_HOST, DOCKER_CONTEXT, config.
  */
 export function engineAddressCandidates(host: string | null, search: EngineSearchContext): EngineAddressCandidate[] {
   const { env, home, uid } = search;

@@ -41,7 +41,7 @@ export function openCgroupFiles(id: string, pid: number, root = '/'): CgroupFile
 
 /**
  * Counts the container's processes that the kernel OOM-killed since the container started (`docker inspect` reports
- * only on its first process). Returns null if the count is not available on this machine.
+ * only on the main process). Returns null if the count is not available on this machine.
  */
 export function readOomKillCount(id: string, pid: number, root = '/'): number | null {
   try {
@@ -100,7 +100,7 @@ export function memoryExcludingCache(used: number, inactive: number | null): num
   return inactive !== null && inactive < used ? used - inactive : used;
 }
 
-/** Controller → path from /proc/PID/cgroup; the key '' is cgroup v2. */
+/** Maps each controller in /proc/PID/cgroup to its path. The key '' stands for cgroup v2. */
 function cgroupPaths(text: string): Map<string, string> {
   const paths = new Map<string, string>();
   for (const line of text.split('\n')) {

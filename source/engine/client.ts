@@ -9,7 +9,7 @@ import Docker from 'dockerode';
 import { type EngineAddressCandidate, parseEngineHostname, readTextOrNull } from './address.ts';
 import type { SshConnection } from './ssh/connection.ts';
 
-/** Creates a Docker client. Options that docker-modem would take from DOCKER_HOST are all set, even if to undefined. */
+/** Creates a Docker client. Unused options are set to undefined, or docker-modem would take them from DOCKER_HOST. */
 export function createDockerClient(
   { address, certificates }: EngineAddressCandidate,
   tunnel: SshConnection | null,
@@ -35,7 +35,7 @@ export function createDockerClient(
   return client({ ...target, ca, cert, key, protocol: 'https' }, tlsAgent);
 }
 
-/** Points the docker and podman CLIs at this engine. They reject `https://`, and would log in again for `ssh://`. */
+/** Returns variables that point the CLIs at this engine. It avoids `https://` (unsupported) and `ssh://` (a new login). */
 export async function dockerCliEnvironment(
   { address, certificates }: EngineAddressCandidate,
   tunnel: SshConnection | null,
@@ -57,7 +57,7 @@ function socketAgent(path: () => Promise<string>, maxFreeSockets: number): Agent
   });
 }
 
-/** Retries on EAGAIN, which connect(2) returns when the backlog is full (as with forwarders). Nothing has been sent yet. */
+/** Connects, retrying on EAGAIN. connect(2) returns that when the backlog is full, as happens with forwarded sockets. */
 export async function connectUnixSocket(path: string): Promise<Socket> {
   for (let pauseMs = 5; ; pauseMs *= 1.5) {
     const socket = connect(path);
@@ -72,8 +72,8 @@ export async function connectUnixSocket(path: string): Promise<Socket> {
 }
 
 /**
- * Hides the agent from `util.inspect`. docker-modem inspects every request at full depth for an unused debug message,
- * and through the agent that traverses all sockets: about 20 ms per call with 16 open sockets.
+ * Hides the agent from `util.inspect`. docker-modem inspects every request at full depth for an unused debug message.
+ * Through the agent it would reach every socket, which takes about 20 ms per call with 16 open sockets.
  */
 function uninspectable(agent: Agent): Agent {
   return Object.assign(agent, { [inspect.custom]: () => 'Agent' });

@@ -82,7 +82,8 @@ async function connect(candidate: EngineAddressCandidate, env: Options['env']): 
     (error: StackError) => {
       if (error.kind === 'rejected') return pingTimeoutMs; // a socket proxy may allow only some API paths
       if (ssh === null || error.kind !== 'closed') throw error;
-      const message = 'the ssh login succeeded, but no engine is running there or sshd does not allow forwarding';
+      const message =
+        'the ssh login succeeded, but either no engine is running on that host or its sshd forbids forwarding';
       throw new StackError('no-engine.ssh-no-engine', message);
     },
   );

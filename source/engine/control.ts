@@ -144,7 +144,7 @@ function asNotRunning(error: unknown, what: string): unknown {
   const cause = error instanceof StackError ? (error.cause as { json?: { message?: string } } | undefined) : undefined;
   const engineMessage = cause?.json?.message ?? '';
   if (!/is not paused|is not running|already paused|container state improper/i.test(engineMessage)) return error;
-  return new StackError('not-running', `the container is not running (${what})`, { cause });
+  return new StackError('not-running', `the container's state does not allow this (${what})`, { cause });
 }
 
 /** Collects stdout and stderr in arrival order. On timeout, destroys the stream and rejects. */

@@ -2,8 +2,8 @@ import type { ContainerHealth, ContainerState } from '../base/topology.ts';
 import type { ContainerDetails } from './types.ts';
 
 /**
- * The fields of an inspect response that are used. Docker and Podman omit or null the fields that do not apply, so all
- * are optional (docs.docker.com/reference/api/engine, ContainerInspect).
+ * The fields of an inspect response that are used. All are optional, because Docker and Podman omit fields that do
+ * not apply or set them to null (docs.docker.com/reference/api/engine, ContainerInspect).
  */
 export type ContainerInspectResponse = Partial<{
   Id: string;
@@ -105,7 +105,7 @@ function serviceOf(labels: Labels): string | null {
   return compose || labels['io.podman.compose.service'] || null;
 }
 
-/** Checks the container number, because `docker run` of a Compose-built image inherits its project and service labels. */
+/** Tests the container-number label, because `docker run` copies the project and service labels from a Compose image. */
 const isCreatedByCompose = (labels: Labels): boolean => labels['com.docker.compose.container-number'] !== undefined;
 
 /** Keeps Docker's states and translates Podman's (libpod/define/containerstate.go). */
@@ -135,7 +135,7 @@ function isUnchecked(raw: ContainerInspectResponse): boolean {
   return Date.now() > dueAt + overdueMs && (toTime(Log?.at(-1)?.Start) ?? 0) < startedAt;
 }
 
-/** Docker reports `unhealthy` from a pause until the next check (moby container/health.go, CloseMonitorChannel). */
+/** After a pause, Docker reports `unhealthy` until the next check (moby container/health.go, CloseMonitorChannel). */
 function toHealth({ Status: status = '', FailingStreak: failed }: RawHealth): ContainerHealth {
   if (status === 'unhealthy' && failed === 0) return 'starting';
   return status === 'starting' || status === 'healthy' || status === 'unhealthy' ? status : 'none';

@@ -54,7 +54,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
 
   /**
    * The engine may hang on a single container, or return 500 for one corrupted by an unclean shutdown ("RWLayer of
-   * container … is unexpectedly nil"). Use its last known details with the current state rather than fail the list.
+   * container … is unexpectedly nil"). Such a container keeps its last known details, so listing does not fail.
    */
   async function inspectListed(summary: Summary): Promise<ContainerDetails | null> {
     try {
@@ -158,7 +158,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
   }
 
   async function listFolder(id: string, path: string): Promise<readonly string[]> {
-    // The trailing slash follows a link to the folder.
+    // With a trailing slash, the engine follows the path if it is a symbolic link.
     const query = { path: path.replace(/\/*$/, '/') };
     const call = { operation: 'list folder', path: `/containers/${id}/archive`, query, timeoutMs };
     const archive = await getBytes(docker, call, fileLimit);
@@ -217,7 +217,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
   };
   return engine;
 }
-/** Error kinds that mean the engine connection failed, rather than the request for one container. */
+/** Error kinds that concern the whole engine connection, not just the request for one container. */
 const connectionErrorKinds = new Set<ProblemKind>(['closed', 'no-engine', 'not-permitted']);
 const streamLostMessage = "lost the connection to the engine's event stream";
 const tooLargeError = (path: string): StackError =>

@@ -5,7 +5,7 @@ import { decodeText, maxFileBytes, readBytes } from './text-file.ts';
 /**
  * Reads an `.env` file with Compose's rules, which Node's parser lacks: `NAME: value`, `$OTHER` interpolation and `#`
  * in a password. `env` holds the environment variables, which take precedence.
- * @throws StackError `usage` with the number of a line that Compose also rejects; never its value (a possible secret)
+ * @throws StackError `usage` for a line that Compose also rejects; the message omits its value, which may be a secret
  */
 export async function readEnvFile(path: string, env: ComposeVariables): Promise<Record<string, string>> {
   const text = new TextDecoder().decode(await readBytes(path)); // Compose also accepts invalid UTF-8
@@ -17,7 +17,7 @@ export async function readEnvFile(path: string, env: ComposeVariables): Promise<
   return Object.fromEntries(entries);
 }
 
-/** The entries whose names start with `prefix`, from a file that may belong to another program and follow other rules. */
+/** Reads the entries whose names start with `prefix`. The file may belong to another program and use another syntax. */
 export async function readEnvEntries(
   path: string,
   env: ComposeVariables,

@@ -21,7 +21,7 @@ type RawEvent = Partial<{
   timeNano: number;
 }>;
 
-/** Parses a line of the event stream; null unless it is watched. Network events become `network-connect` and so on. */
+/** Parses an event; null unless its action is in `watchedEventActions`. Network actions get the prefix `network-`. */
 export function parseEngineEvent(line: string, nameOf: (id: string) => string): EngineEvent | null {
   let raw: RawEvent | null;
   try {
@@ -76,8 +76,8 @@ export async function* readStreamLines(chunks: AsyncIterable<Uint8Array>): Async
 }
 
 /**
- * Returns a filter that drops repeated health events, which Podman sends on every check. After any other event they are
- * kept: a pause silently makes a container unhealthy, and Docker reports only the next pass (moby container/health.go).
+ * Returns a filter that drops repeated health events, which Podman sends on every check. A repeat that follows another
+ * event is kept, because a pause makes a container unhealthy without sending an event (moby container/health.go).
  */
 export function createHealthEventDeduplicator(): (event: EngineEvent) => boolean {
   const last = new Map<string, string>();

@@ -23,6 +23,6 @@ export async function openContainerLog(
 
 function rethrowLogError(error: StackError): never {
   if ((error.cause as { statusCode?: number } | undefined)?.statusCode !== 501) throw error;
-  const message = "the container's logging driver does not support reading";
+  const message = "the container's logging driver does not support reading logs";
   throw new StackError('rejected.logs-unreadable', message, { cause: error.cause });
 }

@@ -20,7 +20,6 @@ export type EngineMachine = {
   resolveEndpoint(endpoint: Endpoint): Promise<Endpoint | null>;
 };
 
-/** Fields of the GET /info response. */
 export type EngineInfoResponse = {
   readonly Name?: string;
   readonly OperatingSystem?: string;
@@ -75,7 +74,7 @@ export const thisMachine = (): EngineMachine => ({
   resolveEndpoint: async (endpoint) => ({ ...endpoint, host: resolveWildcard(endpoint.host, '127.0.0.1') }),
 });
 
-/** Reaches the published ports of a machine at `host`, except those bound to a remote machine's loopback. */
+/** Returns a resolver for the ports published on `host`. It returns null for a port bound to a remote loopback address. */
 export const createPublishedPortResolver =
   (host: string): EngineMachine['resolveEndpoint'] =>
   async (endpoint) =>
@@ -92,9 +91,9 @@ const resolveWildcard = (bound: string, host: string): string => (isWildcardAddr
 const defaultSocketPattern = /^unix:\/\/(\/var)?\/run\/(user\/\d+\/)?(docker|podman\/podman)\.sock$/;
 
 /**
- * Checks what the engine shares with this machine, since host names such as `debian` are not unique. A local container
- * process has its ID in its mounts (/etc/hostname). An engine that shares only the network (as in a pod) has its
- * bridges here. With no running containers there is nothing to confuse, so the engine counts as local.
+ * Checks what the engine shares with this machine, since host names such as `debian` are not unique. It shares processes
+ * if a container's ID appears in the local /proc/PID/mountinfo, and only the network (as in a pod) if just its bridges
+ * exist here. An engine without running containers counts as local.
  */
 async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'network' | 'nothing'> {
   const query = (path: string) => getJson(docker, { operation: 'inspect containers', path, timeoutMs: 15_000 });
@@ -113,7 +112,7 @@ async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'net
   return hasBridge ? 'network' : 'nothing';
 }
 
-/** Detects a desktop VM engine. It forwards published ports to the host's loopback, but not to a container's. */
+/** Detects an engine in a desktop VM. Its published ports are on the loopback address, except from within a container. */
 function isDesktop(address: string, { Name = '', OperatingSystem = '' }: EngineInfoResponse): boolean {
   if (existsSync('/.dockerenv')) return false;
   if (/\/podman\/(machine\/|[^/]+-api\.sock$)/.test(address)) return true;

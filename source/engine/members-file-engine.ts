@@ -12,7 +12,7 @@ export async function openMembersFileEngine(path: string, env: Readonly<NodeJS.P
     throw new StackError('usage.hosts-in-config', `${path}: "hosts" cannot be used with --config; ${hint}`);
   }
   const unsupported = async (): Promise<never> => {
-    const message = `this operation requires a container engine, but ${membersFile.stack} is configured by member addresses only`;
+    const message = `this operation requires a container engine, but the --config file of ${membersFile.stack} lists only member addresses`;
     throw new StackError('precondition.engine-required', message);
   };
   return {

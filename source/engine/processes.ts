@@ -59,7 +59,7 @@ export async function readTcpSocketTables(
   const tables = ['net/tcp', 'net/tcp6'];
   if (command !== null) return (await command(id, ['cat', ...tables.map((table) => `/proc/${table}`)])).output;
   const read = (table: string) => readFile(`/proc/${pid}/${table}`, 'utf8').catch(() => ''); // no IPv6, or the process exited
-  // Skip an empty IPv6 table: each table read walks all connections of the machine (about 10 ms); sockstat6 is instant.
+  // Reading a table scans all connections of the machine (about 10 ms), so skip the IPv6 table if it is empty.
   const used = /^TCP6: inuse 0$/m.test(await read('net/sockstat6')) ? ['net/tcp'] : tables;
   return (await Promise.all(used.map(read))).join('\n');
 }

@@ -10,7 +10,7 @@ import { findSchemaProblems, formatYamlPath, validateYamlDocument } from './file
 /** Configuration for what auto-discovery cannot determine: member addresses, and the system that each service runs. */
 export type ProjectFile = {
   readonly path: string;
-  /** A file in the current folder also applies to containers that have no project folder. */
+  /** Whether the file is in the current folder. If so, it also applies to containers that have no project folder. */
   readonly isInCurrentFolder?: boolean;
   readonly stack: string;
   /** The engines that the stack runs on, in `--host` syntax. */
@@ -23,7 +23,7 @@ export type ProjectFile = {
   readonly apps: readonly HealthCheckedApp[];
   /** Prefixes a problem with the file name and line number of a service's entry. */
   readonly describeService?: (name: string, problem: string) => string;
-  /** Returns an alert receiver's settings. Its variables must be set only if it is requested. @throws StackError `usage` */
+  /** Returns an alert receiver's settings. Its variables are expanded only on this call. @throws StackError `usage` */
   readonly notify?: (kind: string) => unknown;
 };
 export type SslSettings = {
@@ -56,7 +56,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
   const document = parseUserDocument(text, path, ([key]) => key !== 'app');
   for (const duplicate of document.duplicates) warnOnce(`${duplicate}; the last one is used`);
   const tree = withoutBlanks(document.value ?? {}, []);
-  if (!isMapping(tree)) return document.fail([], 'the file must be a mapping of keys to values, such as "services:"');
+  if (!isMapping(tree)) return document.fail([], 'the file must be a mapping with keys such as "services"');
 
   // Receivers matter only to --notify: a mistake or an unset variable there must not stop the monitoring.
   const { notify, stack, ...rest } = tree;
@@ -105,7 +105,7 @@ export const mergeProjectFiles = (base: ProjectFile, over: ProjectFile): Project
   describeService: (name, problem) => (name in over.services ? over : base).describeService?.(name, problem) ?? problem,
 });
 
-/** A setting without a value counts as absent. Members and services are names, not settings, and need a value. */
+/** Removes the settings that have no value. Empty members and services are kept, so that validation rejects them. */
 function withoutBlanks(value: unknown, path: YamlPath): unknown {
   if (!isMapping(value) || path[0] === 'app' || (path[0] !== 'services' && path[1] === 'members')) return value;
   const isOptional = (key: string): boolean =>
@@ -127,7 +127,7 @@ function expand(value: unknown, path: YamlPath, env: Env, document: YamlDocument
     const replacement = dollar ?? env[braced ?? bare ?? ''];
     if (replacement !== undefined) return replacement;
     // The name of the variable is not shown: it may be the rest of a password.
-    const problem = `${formatYamlPath(path)} uses an unset variable; write $$ for a literal $`;
+    const problem = `${formatYamlPath(path)} uses an unset variable; set it, or write $$ for a literal $`;
     return document.fail(path, problem, 'usage.unset-variable');
   });
 }

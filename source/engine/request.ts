@@ -129,7 +129,8 @@ export function toStackError(what: string, error: unknown, tookMs: number): Stac
   const { code, statusCode } = error as { code?: string; statusCode?: number };
   const options = { cause: error, tookMs };
   if (statusCode === 404) return new StackError('rejected.not-found', `${what}: not found`, options);
-  if (statusCode === 409) return new StackError('not-running', `the container is not running (${what})`, options);
+  if (statusCode === 409)
+    return new StackError('not-running', `the container's state does not allow this (${what})`, options);
   if (statusCode !== undefined) return new StackError('rejected', `the engine rejected the request (${what})`, options);
   if (code === 'EACCES' || code === 'EPERM')
     return new StackError('not-permitted.socket', 'permission denied on the container engine', options);
@@ -139,7 +140,6 @@ export function toStackError(what: string, error: unknown, tookMs: number): Stac
 }
 const unreachable = ['ENOENT', 'ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'ENETUNREACH', 'EAI_AGAIN', 'ENOTDIR'];
 
-/** Whether the engine responded with 404 (not found). */
 export function isNotFound(error: unknown): boolean {
   const cause = error instanceof StackError ? error.cause : error;
   return (cause as { statusCode?: number } | undefined)?.statusCode === 404;

@@ -24,7 +24,7 @@ export type SubprocessResult = {
 /** Runs a program without a shell and without a terminal; a failure is a result, not an exception. */
 export type RunSubprocess = (argv: readonly string[], options?: SubprocessOptions) => Promise<SubprocessResult>;
 
-/** Delay between ending a program and closing its pipes, which a child (`docker`'s Compose plugin) may keep open. */
+/** Delay from terminating a program to closing its pipes, which its own children (such as Compose) may keep open. */
 const graceMs = 600;
 const forceKillMs = 500;
 

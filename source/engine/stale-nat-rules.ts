@@ -7,16 +7,16 @@ import { lastOutputLines, type RunSubprocess } from './run.ts';
 const staleRule = /^-A (POSTROUTING -s (\S+) ! -o (br-[0-9a-f]{12}) -j MASQUERADE)$/;
 
 /**
- * Finds a local engine's masquerade rules for these subnets whose bridge is gone; null if they cannot be read (this needs
- * root and iptables). A restarted engine leaves them behind when it removes a network (tested on Docker 20.10), and
- * members of a new network on the same subnet then see each other under the gateway's address.
+ * Finds masquerade rules for these subnets that refer to a deleted bridge; null without root or iptables. A restarted
+ * engine leaves such rules behind when it removes a network (tested on Docker 20.10). On a new network with the same
+ * subnet, they make connections between members appear to come from the gateway.
  */
 export async function readStaleNatRules(
   run: RunSubprocess,
   subnets: readonly string[],
   root = '/',
 ): Promise<readonly string[] | null> {
-  // Traffic between members passes these rules only if this is enabled (kernel, ip-sysctl, bridge-nf-call-iptables).
+  // Traffic between members is subject to NAT only if this setting is on (kernel, ip-sysctl, bridge-nf-call-iptables).
   if (readTextOrNull(join(root, 'proc/sys/net/bridge/bridge-nf-call-iptables'))?.trim() !== '1') return [];
   if (process.getuid?.() !== 0) return null;
   const saved = await run(['iptables-save', '-t', 'nat'], { timeoutMs: 2_000 });
@@ -24,7 +24,7 @@ export async function readStaleNatRules(
 }
 
 export function findStaleNatRules(saved: string, subnets: readonly string[], root: string): readonly string[] {
-  // Read this process's network namespace, which /sys may not show, so that rules of bridges in use are kept.
+  // Use /proc, because /sys may show another network namespace, in which a bridge in use would seem to be gone.
   const links = readTextOrNull(join(root, 'proc/self/net/dev'));
   if (links === null) return [];
   return saved.split('\n').flatMap((line) => {

@@ -8,7 +8,7 @@ import type { Engine } from './types.ts';
 type Tunnel = { readonly port: number } & TunnelListener;
 type TunnelListener = { readonly server: Server; readonly sockets: Set<Socket> };
 
-/** How long to keep an exec stream that no socket is waiting for: until the next poll. */
+/** How long an unused exec stream is kept: long enough for the next poll to use it. */
 const spareMs = 1_200;
 
 const tunnels = new WeakMap<Engine, Map<string, Promise<Tunnel>>>();
@@ -34,7 +34,6 @@ export async function ensureExecTunnel(
   return (await tunnel).port;
 }
 
-/** Closes all tunnels of this engine and their connections. */
 export function closeTunnels(engine: Engine): void {
   for (const tunnel of tunnels.get(engine)?.values() ?? []) void tunnel.then(close, () => {});
   tunnels.delete(engine);

@@ -77,9 +77,9 @@ export type Endpoint = {
 
 export type SslPolicy = {
   readonly mode: SslMode;
-  /** The PEM texts of the trusted CAs, or `system`. Absent: certificates are not verified. Empty: none is accepted. */
+  /** The trusted CAs as PEM texts, or `system`. If absent, certificates are not verified; if empty, all are rejected. */
   readonly ca?: readonly string[];
-  /** With `verify-full`, the certificate must be for one of these. */
+  /** With `verify-full`, the certificate must be valid for one of these names. */
   readonly hostNames: readonly string[];
   /** The mode requires TLS, but nothing indicates that the member supports it. */
   readonly isTlsAssumed?: true;
@@ -124,7 +124,6 @@ export type MemberAccess = {
 export type DiscoveredStack = {
   readonly topology: Topology;
   readonly access: readonly MemberAccess[];
-  /** True for the stack that ships with paws-top. */
   readonly shipped?: true;
   /** The delay before repeating discovery, because a member may still appear in a container that has just started. */
   readonly rediscoverAfterMs?: number;
@@ -228,7 +227,7 @@ export type EngineHosts = {
 /** Special handling for containers that are Swarm tasks. */
 export type SwarmSupport = {
   has(containerId: string): boolean;
-  /** Returns why this kind of fault cannot be injected into the container or undone; null if it can. */
+  /** Returns why `action` cannot be applied to the container or undone afterwards; null if it is allowed. */
   refusal(containerId: string, action: string): string | null;
   /** Finds an endpoint for a port that no connected engine publishes. Overlay addresses are reachable only from inside. */
   endpoint(details: ContainerDetails, port: number): Promise<Endpoint | null>;
@@ -268,7 +267,7 @@ export type Engine = {
    * have been missed. Throws when the stream is lost.
    */
   events(signal: AbortSignal, opened: () => void): AsyncIterable<EngineEvent>;
-  /** Returns the past events between two epoch ms times that the engine retains (Docker: 256, including health checks). */
+  /** Returns the events between two times (epoch ms). Docker keeps only the last 256, including health checks. */
   pastEvents(since: number, until: number): Promise<readonly EngineEvent[]>;
   /** Starts a process in the container and returns its stdio as one stream. */
   exec(id: string, argv: readonly string[], options?: ExecOptions): Promise<Duplex>;

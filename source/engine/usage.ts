@@ -8,14 +8,13 @@ import type { ContainerRef, UsageSampler } from './types.ts';
 
 type Sample = CumulativeUsage & { readonly atMs: number };
 
-/** The state kept for one container between samples. */
 type Watched = { readonly pid: number; readonly files: CgroupFiles | null; last: Sample | null };
 
 const timeoutMs = 3000;
-/** The sampling interval for remote engines. Sampling every second would cost half as much as the rest of the screen. */
+/** The sampling interval for remote engines, where sampling every second would raise the cost of polling by half. */
 export const remoteSampleIntervalMs = 5000;
 
-/** Samples usage from kernel files for local containers, otherwise from the engine. `close` releases the files for good. */
+/** Samples usage from kernel files for local containers, otherwise from the engine. After `close`, no file is opened again. */
 export function createUsageSampler(
   docker: Docker,
   local: boolean,
@@ -69,10 +68,10 @@ export function createUsageSampler(
 
 export const hasCgroup2 = (): boolean => existsSync('/sys/fs/cgroup/cgroup.controllers');
 
-/** Used for rootless containers on cgroup v1, which share a cgroup: Podman 5.4 reports the whole session for each. */
+/** Used for rootless containers on cgroup v1, which share a cgroup: each would show the whole session's usage (Podman 5.4). */
 export const unsupportedUsageSampler: UsageSampler = {
   async sample(targets) {
-    const error = new StackError('rejected.cgroup-v1', 'measuring rootless containers requires cgroup v2');
+    const error = new StackError('rejected.cgroup-v1', 'measuring the usage of rootless containers requires cgroup v2');
     return new Map(targets.map(({ id }) => [id, error]));
   },
 };

@@ -6,7 +6,7 @@ export const isRecord = (value: unknown): value is Record<string, unknown> =>
 /**
  * Parses a third-party YAML file; null unless it is a valid mapping. The last duplicate key wins, as in Python. Errors
  * are not reported, because the parser's messages quote lines that may hold secrets. With `asTyped`, all values stay
- * strings, such as the password 0123.
+ * strings, so that a password such as 0123 does not become a number.
  */
 export function parseYamlMapping(text: string, { asTyped = false } = {}): Readonly<Record<string, unknown>> | null {
   const lines = text.replace(/\r\n?/g, '\n'); // includes classic Mac OS line endings

@@ -50,7 +50,7 @@ test.each([
   ['services: { cache: { system: redis, tls: maybe } }', 1, 'invalid-value', /"services.cache.tls".*true or false/],
   ['services: { db: { system: patroni, postgres: 5433 } }', 1, 'invalid-value', /"services.db.postgres".*mapping/],
   ['redis:\n  - a:1\n  - b:99999', 3, 'invalid-value', /port/],
-  ['redis: []', 1, 'invalid-value', /members/],
+  ['redis: []', 1, 'invalid-value', /"redis".*address/],
   ['redis: { user: a }', 1, 'missing-key', /"redis.members"/],
   ['services:\n\tcache: redis', 2, 'invalid-yaml', /tabs/],
   ['stack: a\nservices: { cache: redis\n\n\napp: http://a', 2, 'invalid-yaml', /\{.*closed/],

@@ -6,7 +6,6 @@ import { type ProfilePlan, planProfileChange } from './plan.ts';
 import { readProfilePlanInput } from './plan-input.ts';
 import { runProfileChange } from './run.ts';
 
-/** Returns one action for each profile of a compose file, in file order. */
 export const profileActions = (file: ComposeFile): readonly Action[] =>
   listComposeProfiles(file).map((name) => profileAction(file, name));
 
@@ -16,7 +15,7 @@ function profileAction(file: ComposeFile, name: string): Action {
   return {
     id: `profile.${name}`,
     label: `profile ${name}`,
-    description: `Switches to ${plural(services.length, 'service')} without data loss. Leadership moves before any member is removed.`,
+    description: `Switches to this profile (${plural(services.length, 'service')}) without data loss. Leadership moves before any member is removed.`,
     scope: 'profile',
     services,
     system: null,
@@ -40,7 +39,7 @@ function profileAction(file: ComposeFile, name: string): Action {
   };
 }
 
-/** Keeps a fluctuating memory value at its last reported value until it changes by more than 25 %. */
+/** Returns a function that repeats its last result for a key until the value changes by more than 25 %. */
 function createStabilizer(): Stabilizer {
   const reported = new Map<string, number>();
   return (key, value) => {

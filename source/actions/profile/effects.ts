@@ -35,7 +35,7 @@ function applicationOutages(departing: readonly DepartingContainer[]): readonly 
   return names.length === 0 ? [] : [`${formatList(names)} will no longer be available`];
 }
 
-/** Whether members of the system leave or join, and how many remain, according to the compose file. */
+/** Returns whether the system gains or loses members, and how many remain, according to the compose file. */
 function countMembers(system: SystemName, { input, wanted, departing, starting }: Change): MemberCountChange {
   const isMember = (service: ComposeService) => roleOfComposeService(service) === system;
   return {
@@ -45,7 +45,7 @@ function countMembers(system: SystemName, { input, wanted, departing, starting }
   };
 }
 
-/** Warns only of a certain memory shortage. An unmeasured service counts a quarter of its limit (typical usage). */
+/** Warns if typical usage exceeds the available memory. An unmeasured service is assumed to use a quarter of its limit. */
 function memoryWarnings({ input, starting, departing }: Change): readonly string[] {
   const { availableBytes, savedMemoryUsage, project, stackState } = input;
   if (availableBytes === null) return [];

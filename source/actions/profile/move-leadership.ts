@@ -14,7 +14,6 @@ export type LeadershipMoveContext = {
   readonly signal: AbortSignal;
 };
 
-/** Timeout for the remaining members to become ready to take over. */
 const readyTimeoutMs = 60_000;
 const blockerTimeoutMs = 10_000;
 
@@ -64,8 +63,8 @@ async function movesOnceReady({ dependencies, staying, signal }: LeadershipMoveC
 }
 
 /**
- * Runs the moves one by one; parts that clients do not notice run concurrently. After a failure, later moves do not
- * start, and this rejects once the started ones end. `rest` collects work that must settle before any member stops.
+ * Runs the moves one by one; only steps that clients do not notice overlap. After a failure, no further move starts,
+ * and the promise rejects once the running ones end. `rest` collects work that must finish before any member stops.
  */
 async function moveAll(
   context: LeadershipMoveContext & { readonly onStep: (kind: string) => void },
@@ -78,7 +77,7 @@ async function moveAll(
     const before = last;
     const waitForTurn = () => before.then(() => signal.throwIfAborted());
     last = run({ ...context, waitForTurn }).then(() => {
-      // Not awaited here: until the temporary changes are undone, acknowledged writes may be lost.
+      // Do not wait here: that would delay undoing the temporary changes, which put acknowledged writes at risk.
       const follows = waitForOldLeaderToFollow(context, move);
       follows.catch(() => {}); // awaited below
       rest.push(follows);

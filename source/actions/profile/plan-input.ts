@@ -13,7 +13,6 @@ import type { ActionDependencies, ComposeDependencies, StackState } from '../../
 import { loadSystemOperations, type SystemWithOperations } from '../operable-systems.ts';
 import { readSavedMemoryUsage, type SavedMemoryUsage } from './memory.ts';
 
-/** A reason why a profile change cannot run now. */
 export type ProfileBlocker = { readonly code: ErrorCode; readonly message: string };
 export const createProfileBlocker = (code: ErrorCode, message: string): ProfileBlocker => ({ code, message });
 
@@ -125,7 +124,7 @@ async function findStartProblems(
   const present = images.length === 0 ? new Map() : await inspectImageLabels(cli, images);
   const absent = images.filter((image) => !present.has(image));
   const hint = project.isShipped ? `run paws-top up ${wanted} to build it` : 'build it first';
-  const noPasswords = `the passwords of "${project.name}" are not stored here; run paws-top up ${wanted} to recover them`;
+  const noPasswords = `the passwords of "${project.name}" are not stored on this machine; run paws-top up ${wanted} to recover them`;
   const findings = await runPreflightChecks({
     // Skip the subnet check: the network already exists, and its own route is not a conflict.
     project: { ...project, file: { ...project.file, subnets: [] } },

@@ -7,7 +7,7 @@ import type { LiveSystemSettings } from './plan-input.ts';
 /** `blockers` holds messages that explain why members cannot be removed. */
 export type LeadershipMoves = { readonly moves: readonly PlannedSwitchover[]; readonly blockers: readonly string[] };
 
-/** Plans the switchovers needed when only the `staying` services remain. A fully removed system needs none. Pure. */
+/** Plans the switchovers needed so that only the `staying` services remain; none for a system that is removed. Pure. */
 export function planLeadershipMoves(
   all: readonly SystemWithOperations[],
   stackState: StackState,

@@ -15,7 +15,7 @@ import { type DepartingContainer, formatRemoveCommands, sortInRemovalOrder } fro
 
 /**
  * Plans a profile change from the current state: start the missing services, move leadership to members that remain,
- * then remove the other services. Planning again therefore resumes an interrupted change. Pure.
+ * then remove the other services. After an interruption, a new plan therefore contains the remaining steps. Pure.
  */
 export function planProfileChange(input: ProfilePlanInput, wanted: string): ProfilePlan {
   const { systems, project, stackState, containers, settings } = input;
@@ -51,7 +51,7 @@ export function planProfileChange(input: ProfilePlanInput, wanted: string): Prof
   };
 }
 
-/** Lists the containers to remove. The former leader goes first: commits do not wait for it, so they stall only once. */
+/** Lists the containers to remove. The former leader precedes the synchronous replicas, so commits stall only once. */
 function containersToRemove(
   { systems, project, stackState, containers }: ProfilePlanInput,
   staying: ReadonlySet<string>,
@@ -133,11 +133,11 @@ function collectBlockers(
 ): readonly ProfileBlocker[] {
   const unique = new Map([...input.blockers, ...others].map((blocker) => [blocker.message, blocker]));
   if (!isDataStoreDown(input)) return [...unique.values()];
-  const message = `a database of "${input.project.name}" is not running; run paws-top up ${wanted} to start it safely`;
+  const message = `a database cluster of "${input.project.name}" is completely down; run paws-top up ${wanted} to start it safely`;
   return [createProfileBlocker('precondition.stack-not-running', message)];
 }
 
-/** Whether all members of a data store are down. Only `up` can then decide from their data which one may be leader. */
+/** Whether all members of a data store are down. Only `up` can then choose a leader by comparing their data. */
 function isDataStoreDown({ systems, project, containers }: ProfilePlanInput): boolean {
   const roles = new Set(project.file.services.map(roleOfComposeService));
   return systems.some(({ system, holdsData }) => {
@@ -188,7 +188,6 @@ export type ProfilePlan = {
     /** Available memory of this machine; null if the engine is remote. */
     readonly availableBytes: number | null;
   };
-  /** The planned leader switchovers. */
   readonly moves: readonly { readonly system: SystemName; readonly from: string; readonly to: string }[];
   /** Messages that describe what stays available, the expected downtime and any loss of redundancy. */
   readonly effects: readonly string[];

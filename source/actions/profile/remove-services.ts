@@ -15,7 +15,7 @@ export function sortInRemovalOrder(containers: readonly DepartingContainer[]): r
   const rank = ({ role, isSynchronous }: DepartingContainer) => 2 * order.indexOf(role) + Number(isSynchronous);
   return containers.toSorted((a, b) => rank(a) - rank(b) || collator.compare(b.name, a.name));
 }
-/** Clients before servers; Sentinels before Redis nodes, whose removal would trigger a failover; etcd last. */
+/** Removal order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd last. */
 const order: readonly ContainerRole[] = [null, 'backend', ...systemNames.toReversed()];
 const collator = new Intl.Collator('en', { numeric: true });
 

@@ -49,7 +49,7 @@ export async function runProfileChange(run: ProfileChangeOptions): Promise<void>
     if (stepsOf('start').length > 0) await undoLeftoverChanges(dependencies);
     const leaving = stepsOf('remove');
     if (leaving.length > 0) {
-      // Run this even if no switchover was planned: the leaders may have changed since.
+      // Run this even if no switchover was planned: the leaders may have changed since the plan was made.
       const moving = (kind: string) => onStep(stepsOf(kind)[0] ?? unplannedSwitchoverStep(kind));
       await moveLeadership({ dependencies, staying, log, signal, onStep: moving });
       await saveMemory();
@@ -74,7 +74,7 @@ export async function runProfileChange(run: ProfileChangeOptions): Promise<void>
 const unplannedSwitchoverStep = (kind: string): ProfileChangeStep => ({
   kind,
   names: [],
-  text: 'switch over: the leader has changed since the plan was made',
+  text: 'switch over, because the leader has changed since the plan was made',
   literal: '',
 });
 

@@ -7,7 +7,6 @@ import {
   servicesInProfile,
 } from './compose-file.ts';
 
-/** The profile inferred from the existing containers, and the services expected in it. */
 export type InferredProfile = { readonly profile: string | null; readonly expected: readonly ComposeService[] };
 
 /**

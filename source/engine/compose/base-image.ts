@@ -11,15 +11,14 @@ import type { MachineInfo } from '../setup/setup-machine.ts';
 import { aptInstallCommands } from '../setup/setup-plan.ts';
 
 const debianImage = 'debian:trixie-slim';
-/** Uses its own name because the image built by mmdebstrap is not the official Debian image. */
+/** The image built by mmdebstrap has its own name, because it is not the official Debian image. */
 const localImage = 'paws-top/base:trixie';
-/** If the image can be built locally, building beats waiting for a slow registry. Otherwise pulling is the only option. */
+/** The pull is abandoned sooner if the image can be built locally instead. */
 const pullTimeoutMs = { buildable: 20_000, otherwise: 300_000 };
 const treePrefix = 'base-image-';
 
 export type BaseImageOptions = {
-  /** The value of PAWS_BASE_IMAGE; undefined if it is not set. */
-  readonly configuredImage: string | undefined;
+  readonly configuredImage: string | undefined; // from PAWS_BASE_IMAGE
   readonly cli: RunSubprocess;
   readonly run: RunSubprocess;
   readonly machine: MachineInfo;
@@ -35,7 +34,7 @@ export type BaseImageOptions = {
 
 type RootfsOptions = Omit<BaseImageOptions, 'configuredImage' | 'cli' | 'rootfsBuild'>;
 
-/** Identifies the base image for comparisons. The official and the locally built Debian image both give ''. */
+/** Returns a key for comparing base images. It is '' for both the official and the locally built Debian image. */
 export function baseImageCacheKey(wanted: string | undefined): string {
   return wanted === undefined || wanted === debianImage || wanted === localImage ? '' : wanted;
 }
@@ -49,7 +48,6 @@ export type RootfsBuild = {
   end(): Promise<void>;
 };
 
-/** Starts building the root filesystem. Requires mmdebstrap to be installed. */
 export function startRootfsBuild(options: RootfsOptions): RootfsBuild {
   const ended = new AbortController();
   const signal = AbortSignal.any([ended.signal, ...(options.signal === undefined ? [] : [options.signal])]);
@@ -69,7 +67,7 @@ export function startRootfsBuild(options: RootfsOptions): RootfsBuild {
 
 /**
  * Returns the base image: the configured one, else Debian's if present or pullable, else one built by mmdebstrap. If a
- * build is already running, it races the pull. @throws StackError `precondition` with instructions if all of them fail
+ * running build finishes before the pull, it is used. @throws StackError `precondition` with instructions if all fail
  */
 export async function ensureBaseImage(options: BaseImageOptions): Promise<string> {
   const { configuredImage, cli, run, log, signal } = options;
@@ -180,7 +178,7 @@ async function runOrThrow(run: RunSubprocess, argv: readonly string[], options: 
 
 function baseImageUnavailableError(why: string): StackError {
   const lines = [
-    `cannot pull the base image ${debianImage} (${why}). Try again when a registry is reachable, set`,
+    `cannot pull the base image ${debianImage} (${why}). Either try again when a registry is reachable, set`,
     'PAWS_BASE_IMAGE=… to a Debian trixie image that you already have, or build one on a Debian machine:',
     '  sudo apt-get install -y mmdebstrap',
     `  sudo mmdebstrap --variant=minbase trixie | docker import - ${localImage}`,

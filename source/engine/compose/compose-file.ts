@@ -27,7 +27,7 @@ export type ComposeService = {
   readonly volumes: readonly { readonly name: string; readonly target: string }[];
   /** Other names for the service: its hostname, container name and static IP addresses. */
   readonly aliases: readonly string[];
-  /** Maps each environment key whose value is exactly one required variable to that variable's name. */
+  /** For each environment entry of the form `KEY: ${NAME:?…}`, maps KEY to NAME. */
   readonly required: Readonly<Record<string, string>>;
 };
 
@@ -39,7 +39,7 @@ export type ComposeFile = {
   readonly requiredVariables: readonly string[];
 };
 
-/** Parses the relevant parts of a compose file (compose-spec), merging `overrides` in order; null if it is not one. */
+/** Parses the relevant parts of a compose file (compose-spec), merging `overrides` in order; null if it is invalid. */
 export function parseComposeFile(
   text: string,
   variables: ComposeVariables,
@@ -66,7 +66,6 @@ export function parseComposeFile(
 export const needsComposeToResolve = (text: string): boolean =>
   /(^|[\s{,"])(include|extends)"?\s*:|!(reset|override)\b/m.test(text);
 
-/** Returns the profiles that the file defines, in file order. */
 export const listComposeProfiles = ({ services }: ComposeFile): string[] => [
   ...new Set(services.flatMap((service) => service.profiles)),
 ];

@@ -21,7 +21,6 @@ export type ComposeProject = Omit<ComposeFilePaths, 'envFiles'> & {
   /** Env files that supply variables; the last one wins. Does not include paws-top's secrets file. */
   readonly envFiles: readonly string[];
   readonly isShipped: boolean;
-  /** The merged content of all compose files. */
   readonly file: ComposeFile;
   /** Values for interpolation: those of `envFiles`, overridden by the environment. */
   readonly variables: ComposeVariables;
@@ -136,7 +135,7 @@ export function parseComposeProgressLine(line: string, project: string): string 
   return `${service} ${what.toLowerCase()}`;
 }
 
-/** Returns the result of a successful command. @throws StackError `rejected` with Compose's last output lines */
+/** Returns the result of a successful command. @throws StackError `rejected` with the command's last output lines */
 export function requireZeroExitCode(result: SubprocessResult, what: string): SubprocessResult {
   if (result.exitCode === 0) return result;
   throw new StackError('rejected.command-failed', `${what} failed: ${lastOutputLines(result, 20)}`);
@@ -163,8 +162,8 @@ const maxAttempts = 5;
 const retryDelayMs = 1_000;
 
 /**
- * Starts containers with Compose. Retries on transient conflicts, such as an address still held by a container that was
- * just killed, or Compose still working for a process that was killed. @throws StackError `rejected`
+ * Starts containers with Compose. Retries on transient conflicts: a container that was just killed may still hold its
+ * address, or an interrupted run may have left Compose running. @throws StackError `rejected`
  */
 export async function startComposeContainers(
   compose: RunCompose,

@@ -56,8 +56,8 @@ export async function buildImages(options: {
   readonly onStep: (text: string) => void;
 }): Promise<void> {
   const { project, images } = options;
-  // The labels are passed as a second compose file on stdin, so the shipped file stays usable by hand. Compose builds
-  // serially in depends_on order, which images do not need. Only BuildKit still builds shared stages once in parallel.
+  // The labels are passed as a second compose file on stdin, so the shipped file stays usable by hand. Resetting
+  // depends_on lets Compose build in parallel. That needs BuildKit; the classic builder would repeat shared stages.
   const order = options.inParallel ? 'depends_on: !reset [], ' : '';
   const changes = images.map(
     ({ service, hash }) => `  ${service}: { ${order}build: { labels: { ${buildContextHashLabel}: "${hash}" } } }`,

@@ -10,7 +10,7 @@ export function findProcessListeningOn(port: number): string | null {
   return pid === undefined ? null : `${readTextOrNull(`/proc/${pid}/comm`)?.trim() ?? '?'} (pid ${pid})`;
 }
 
-/** Socket inodes in state LISTEN (0A) on a port, from /proc/net/tcp (proc_net_tcp.rst). */
+/** Returns the inodes of the sockets that listen (state 0A) on a port, from /proc/net/tcp (proc_net_tcp.rst). */
 export function parseListeningInodes(table: string, port: number): string[] {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   return table

@@ -9,7 +9,7 @@ export type EngineNetwork = {
   readonly bridge: string;
 };
 
-/** Reads `docker network inspect` (Docker: IPAM.Config; Podman: subnets). */
+/** Parses the output of `network inspect`. Docker lists the subnets in `IPAM.Config`, Podman in `subnets`. */
 export function parseNetworks(json: string): EngineNetwork[] {
   const networks: {
     Name?: string;
@@ -65,7 +65,7 @@ export function parseRoutes(text: string): { readonly cidr: string; readonly dev
 
 const octetsOf = (hex: string): number[] => [6, 4, 2, 0].map((at) => Number.parseInt(hex.slice(at, at + 2), 16));
 
-/** Whether two IPv4 networks share an address; false for anything else (IPv6, malformed). */
+/** Whether two IPv4 networks share an address; false if either is IPv6 or malformed. */
 export function cidrsOverlap(a: string, b: string): boolean {
   const [first, second] = [rangeOf(a), rangeOf(b)];
   return first !== null && second !== null && first.start <= second.end && second.start <= first.end;

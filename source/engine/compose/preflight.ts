@@ -26,7 +26,7 @@ export type PreflightInput = {
   /** All containers of the engine. */
   readonly containers: readonly ContainerDetails[];
   readonly networks: readonly EngineNetwork[];
-  /** True if the engine runs on this machine, so that local ports, routes and memory must be checked. */
+  /** True if the engine runs on this machine, in which case local ports, routes and disk space are checked too. */
   readonly local: boolean;
   readonly willBuild: boolean;
   /** The engine's data directory. */
@@ -35,7 +35,6 @@ export type PreflightInput = {
   readonly availableBytes: number | null;
 };
 
-/** Checks ports, subnets, memory and disk space before starting the stack. Returns the problems found. */
 export async function runPreflightChecks(input: PreflightInput): Promise<readonly PreflightProblem[]> {
   const disk = input.local && input.dataFolder !== null ? await freeBytes(input.dataFolder) : null;
   return [
@@ -64,7 +63,7 @@ export async function findPortConflicts(
       const where = project.isShipped ? 'in the environment or in ./.env' : 'in the environment';
       const fix = variable === null ? `change its port in ${project.path}` : `set ${variable}=${free} ${where}`;
       if (container === null && holder?.startsWith('docker-proxy ')) {
-        const message = `${taken} for a container that the engine does not list; restart the engine, or ${fix}`;
+        const message = `${taken}, although no running container publishes it; restart the engine, or ${fix}`;
         return [{ id: 'port', code: 'precondition.port-in-use', message, isHeldByDockerProxy: true }];
       }
       return [{ id: 'port', code: 'precondition.port-in-use', message: `${taken}; ${fix}` }];
@@ -133,7 +132,7 @@ function freePrefix(taken: readonly string[]): string {
   return free === undefined ? '10.123' : `172.${free}`;
 }
 
-/** Services that are not running yet count a quarter of their limits (the full stack used 0.6 GB of 2.5 GB). */
+/** Assumes that each new service uses a quarter of its memory limit (the full stack used 0.6 GB of its 2.5 GB). */
 export function checkFreeMemory(
   input: Pick<PreflightInput, 'project' | 'profile' | 'services' | 'containers' | 'availableBytes'>,
 ): PreflightProblem[] {
@@ -153,7 +152,7 @@ export function checkFreeMemory(
   const minimal = needed(servicesInProfile(project.file, 'minimal'));
   const hint =
     input.profile !== 'minimal' && minimal > 0 && minimal <= availableBytes
-      ? `the minimal profile needs ${megabytes(minimal)}: run paws-top up minimal`
+      ? `the minimal profile needs only ${megabytes(minimal)}, so try paws-top up minimal`
       : `free some memory${input.profile === 'minimal' ? '' : ` (the minimal profile needs ${megabytes(minimal)})`}`;
   const what = input.profile === null ? 'the stack' : `the profile "${input.profile}"`;
   const message = `${what} needs about ${megabytes(need)} of memory, but only ${megabytes(availableBytes)} is available`;

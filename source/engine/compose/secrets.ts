@@ -23,7 +23,7 @@ export function secretsFilePath(env: NodeJS.ProcessEnv, project: string): string
 
 type EngineIdentity = Pick<Engine, 'address' | 'local'> & { readonly machine: { readonly name: string } };
 
-/** Stands for the local or ssh engine that owns the secrets file. Others (TCP, forwarded) are listed in `.engines`. */
+/** Stands for the local or ssh engine that owns the secrets file. Other engines are listed by name in `.engines`. */
 const defaultEngineKey = '.';
 const engineKeyOf = ({ address, local, machine }: EngineIdentity): string =>
   local || address.startsWith('ssh://') ? defaultEngineKey : machine.name;
@@ -119,7 +119,7 @@ function quoted(name: string, value: string): string {
   if (/^\w*$/.test(value)) return value;
   if (!value.includes("'") && !value.endsWith('\\')) return `'${value}'`;
   if (!/["$\\]/.test(value)) return `"${value}"`;
-  const message = `cannot save the containers' ${name} because an env file cannot quote its value; set it in the environment`;
+  const message = `cannot save the password ${name}, recovered from the containers: its characters cannot be quoted in an env file; set ${name} in the environment`;
   throw new StackError('precondition.unquotable-password', message);
 }
 
@@ -127,7 +127,7 @@ function lostSecretsError(project: string, path: string, volumes: readonly strin
   const some = volumes.slice(0, 3).join(', ') + (volumes.length > 3 ? ` and ${volumes.length - 3} more` : '');
   return new StackError(
     'precondition.lost-passwords',
-    `the passwords of "${project}" are lost, but volumes that need them still exist (${some}): ${path} was not found, and no container has them; ` +
+    `the passwords of "${project}" are lost, but volumes that need them still exist (${some}): ${path} was not found, and the passwords cannot be recovered from a container; ` +
       `restore the file (another user, such as root, may have it), or delete the data with \`paws-top down --volumes${project === 'paws' ? '' : ` --project ${project}`}\``,
   );
 }

@@ -9,19 +9,19 @@ import type { ComposeVariables } from './compose-variables.ts';
 import { shippedComposeDir } from './shipped.ts';
 
 const prefix = 'PAWS_';
-/** Alert receivers. They are never read from a `.env` in the current directory, because one is a shell command. */
+/** Variables for alert receivers. They are never read from `./.env`, because one of them holds a shell command. */
 const environmentOnly = /^PAWS_(NOTIFY_COMMAND|[A-Z]+_(URL|HEADER))$/;
 
 /**
- * The shipped stack's settings in the `.env` of `folder`. That file usually belongs to an application, so its other
- * variables are never used, and nothing in it is an error. Mistakes in `PAWS_` variables are warnings.
+ * Reads the shipped stack's settings from the `.env` in `folder`. That file usually belongs to an application, so only
+ * `PAWS_` variables are used. Mistakes in those cause warnings; nothing in the file causes an error.
  */
 export async function readShippedSettings(folder: string, env: ComposeVariables): Promise<Record<string, string>> {
   const path = join(folder, '.env');
   const entries = await entriesOf(path, env);
   if (entries.length === 0) return {};
   const variables = await shippedVariables();
-  // An application's file may hold an outdated copy of a password, with which `up` would recreate the members.
+  // Ignore passwords in an application's file: an outdated copy would make `up` recreate the members with it.
   const known = folder === shippedComposeDir() ? variables.all : variables.optional;
   const settings = entries.flatMap((entry) => {
     const { name, line } = entry;
@@ -45,7 +45,7 @@ async function entriesOf(path: string, env: ComposeVariables): Promise<readonly 
     // `.env` is also a common name for a Python virtual environment, and password managers serve it as a pipe.
     return statSync(path).isFile() ? await readEnvEntries(path, env, prefix) : [];
   } catch (error) {
-    if (error instanceof StackError) warnOnce(`${error.message}; settings in it are ignored`);
+    if (error instanceof StackError) warnOnce(`${error.message}; the settings in this file are ignored`);
     else if (!(error instanceof Error && 'errno' in error)) throw error;
     return [];
   }

@@ -3,13 +3,13 @@ import { type HealthCheckedApp, parseApps } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
 import { mappingOrOtherSchema, oneOrManySchema } from './validate.ts';
 
-const scalar = z.union([z.string(), z.number(), z.boolean()], 'must be a single value');
+const scalar = z.union([z.string(), z.number(), z.boolean()], 'must be text, a number, true or false');
 
 const detailed = z.strictObject({
   url: z.string().optional().describe('URL to request, beginning with http:// or https://.'),
   method: z.string().optional().describe('HTTP method (default: GET).'),
   headers: z.record(z.string(), scalar).optional().describe('HTTP request headers.'),
-  body: z.unknown().optional().describe('Request body. Anything but text is sent as JSON.'),
+  body: z.unknown().optional().describe('Request body. Text is sent as is, any other value as JSON.'),
   status: scalar.optional().describe('Expected HTTP status (default: any below 400).'),
   text: scalar.nullable().optional().describe('Text that the response must contain.'),
   command: z.string().optional().describe('Shell command that exits with 0 while the application is healthy.'),

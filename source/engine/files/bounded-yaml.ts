@@ -23,7 +23,7 @@ export function parseYamlWithLimits(
   let count = 0;
   for (const lexeme of new Lexer().lex(text)) {
     if (++count > maxTokens) failLimit(`the file is too large: the limit is ${maxTokens} YAML tokens`);
-    if (parser.stack.length > maxYamlDepth) failLimit(`nested too deeply: the limit is ${maxYamlDepth} levels`);
+    if (parser.stack.length > maxYamlDepth) failLimit(`too much nesting: the limit is ${maxYamlDepth} levels`);
     tokens.push(...parser.next(lexeme));
   }
   tokens.push(...parser.end());

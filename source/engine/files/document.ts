@@ -7,7 +7,7 @@ import { maxYamlDepth, parseYamlWithLimits, type ThrowAtOffset } from './bounded
 export type YamlPath = readonly PropertyKey[];
 export type Mapping = Readonly<Record<string, unknown>>;
 
-/** A user's YAML file as plain values, with the line of each. */
+/** A user's YAML file as plain values, with the line number of each value. */
 export type YamlDocument = {
   /** null for an empty file. */
   readonly value: unknown;
@@ -74,7 +74,7 @@ export function parseUserDocument(
       failAt(at, 'the file is too large once its aliases are expanded', 'usage.file-too-large');
     }
     if (isAlias(node)) {
-      const target = targets.get(node) ?? failAt(at, 'this alias has no anchor; quote a value that starts with "*"');
+      const target = targets.get(node) ?? failAt(at, 'unknown YAML alias; quote a value that starts with "*"');
       return convert(target, path, depth + 1, at);
     }
     if (isScalar(node)) return isVerbatim(path) ? node.source : node.value;
@@ -88,7 +88,7 @@ export function parseUserDocument(
     for (const [index, pair] of node.items.entries()) {
       const keyAt = offsetOf(pair.key) ?? at;
       const keyNode = isAlias(pair.key) ? targets.get(pair.key) : pair.key;
-      const key = isScalar(keyNode) ? (keyNode.source ?? '') : failAt(keyAt, 'a key must be a single word');
+      const key = isScalar(keyNode) ? (keyNode.source ?? '') : failAt(keyAt, 'a key must not be a list or a mapping');
       characters += key.length;
       // In { password: a,b } the "key" b is the rest of the password.
       if (pair.value === null && node.flow && String(node.items[index - 1]?.key) === 'password') {
@@ -141,13 +141,13 @@ const normalise = (text: string): string =>
     .replace(/\r\n?/g, '\n')
     .replace(/^[ \u00A0-]*(?:\w[\w.-]*:[ \u00A0]*)?/gm, (start) => start.replaceAll('\u00A0', ' '));
 
-/** The library's own messages may quote the file, so they are replaced, by error code. */
+/** The library's own messages may quote the file, so these messages replace them. */
 const syntaxProblems: Partial<Record<YAMLError['code'], string>> = {
   TAB_AS_INDENT: 'indent with spaces, not tabs',
   BAD_INDENT: 'wrong indentation',
   BAD_DQ_ESCAPE: 'unknown escape sequence; put a value with a backslash in single quotes',
   BAD_SCALAR_START: 'a value that starts with this character must be quoted',
-  BLOCK_AS_IMPLICIT_KEY: 'check the indentation, and quote a value that contains ": "',
+  BLOCK_AS_IMPLICIT_KEY: 'the indentation is wrong, or a value that contains ": " is not quoted',
   MULTILINE_IMPLICIT_KEY: 'expected "key: value"; check the indentation and the space after the colon',
   MISSING_CHAR: 'a colon, comma, space or "- " is missing, or the indentation is wrong',
 };

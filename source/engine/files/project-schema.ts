@@ -21,8 +21,8 @@ const flag = z.preprocess(
 );
 
 const ssl = {
-  sslmode: z.enum(sslModes).exactOptional().describe("Whether to use TLS and verify the server, as libpq's sslmode."),
-  sslrootcert: z.string().exactOptional().describe('CA certificate file, relative to this file, or "system".'),
+  sslmode: z.enum(sslModes).exactOptional().describe("Whether to use TLS and verify the server, like libpq's sslmode."),
+  sslrootcert: z.string().exactOptional().describe('CA certificate file (relative to this file), or "system".'),
 };
 const connection = {
   port: port.exactOptional().describe('Port to connect to. For a service, the port inside its container.'),
@@ -40,7 +40,7 @@ const settings = {
     .describe("Connection settings of a Patroni member's PostgreSQL."),
 };
 
-/** `10.0.0.1:5432`, `[::1]:5432`, `::1` or `https://host:2379/`. */
+/** Other accepted forms are `[::1]:5432`, `::1` and `https://host:2379/`. */
 const addressError = 'must be an address such as "10.0.0.1:5432"';
 const address = z
   .string(addressError)
@@ -54,14 +54,14 @@ const address = z
   })
   .refine(({ port }) => port === null || port <= 65_535, `the port of an address ${portError}`);
 
-const membersError = 'must list members: a list of addresses, or a mapping of names to addresses';
+const membersError = 'must have at least one address, in a list or in a mapping by member name';
 const addressList = z.array(address, membersError).min(1, membersError);
 const namedAddresses = z
   .record(z.string(), address)
   .refine((members) => Object.keys(members).length > 0, `"members" ${membersError}`);
 const system = mappingOrOtherSchema(
   z.strictObject({
-    members: mappingOrOtherSchema(namedAddresses, addressList).describe('Addresses, as a list or by member name.'),
+    members: mappingOrOtherSchema(namedAddresses, addressList).describe('Addresses: a list, or a mapping by name.'),
     ...settings,
   }),
   addressList.transform((members) => ({ members })),
@@ -81,9 +81,9 @@ export const systemSchemas = {
 
 const role = z.enum([...Object.keys(systemSchemas), 'backend', 'none']);
 const service = mappingOrOtherSchema(
-  z.strictObject({ system: role.exactOptional().describe('What runs in the service.'), ...settings }),
+  z.strictObject({ system: role.exactOptional().describe('System that runs in the service.'), ...settings }),
   role.transform((name) => ({ system: name })),
-).describe('Settings of a service, or only the system that runs in it.');
+).describe('Settings of a service, or just the name of the system that runs in it.');
 
 const request = z.strictObject({
   url: z.string().describe('URL to send alerts to.'),
@@ -104,9 +104,12 @@ const hostError = 'must be an engine address, or a list such as [ssh://a, ssh://
 
 export const projectSchema = z
   .strictObject({
-    stack: z.string().optional().describe('Name of the stack with --config (default: the name of this file).'),
+    stack: z.string().optional().describe('Name of the stack when --config is used (default: the name of this file).'),
     hosts: oneOrManySchema(z.string(hostError)).optional().describe('Container engines, as for --host.'),
-    services: z.record(z.string(), service).optional().describe('Overrides auto-discovery, by service or container.'),
+    services: z
+      .record(z.string(), service)
+      .optional()
+      .describe('Overrides for discovery, by service or container name.'),
     app: appsSchema,
     notify: notifySchema.optional(),
     ...ssl,

@@ -25,8 +25,8 @@ export function findSchemaProblems(schema: z.ZodType, document: YamlDocument, va
 }
 
 /**
- * A union whose member is chosen by `pick`, so that errors are those of the form that the user meant. A plain union reports
- * the errors of all its members. `pick` may return a schema outside `options` only to reject the value.
+ * Builds a union that reports only the errors of the member that `pick` chooses; a plain union reports those of all
+ * its members. `pick` may return a schema outside `options` only to reject the value.
  */
 export function unionChosenBy<const Options extends readonly z.ZodType[]>(
   options: Options,
@@ -58,7 +58,7 @@ const typeNames: Readonly<Record<string, string>> = {
   boolean: 'true or false',
 };
 
-/** Messages are appended to the key's name, except `custom` ones, which are full sentences. Only keywords are quoted. */
+/** A message follows the key's name, unless it is a `custom` one. Values are never quoted, except for keyword fields. */
 const parseOptions: z.core.ParseContext<z.core.$ZodIssue> = {
   reportInput: true,
   error(issue) {

@@ -20,7 +20,7 @@ export type EngineHost = {
 
 type HostCache = { name: string | null; readonly containers: Map<string, ContainerDetails> };
 
-/** Cached by address for the life of the process, so an unreachable host's containers stay known to later connections. */
+/** Kept by address until the process exits, so that a new connection still knows an unreachable host's containers. */
 const hostCaches = new Map<string, HostCache>();
 
 /** Creates a host. `nameFor` derives a name that is unique among the hosts from the host's own name. */

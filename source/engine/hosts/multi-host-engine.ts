@@ -54,7 +54,7 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): Engine {
     return found && cacheContainer(host, found);
   }
 
-  /** Returns null only if every possible host confirms the container is gone: an unreachable one may have a fault to undo. */
+  /** Returns null only if the container is confirmed gone. On an unreachable host, it may still have a fault to undo. */
   async function inspect(id: string): Promise<ContainerDetails | null> {
     const known = hostOf(id);
     if (known !== undefined) return reachableOwner(id).then(() => inspectOn(known, id));

@@ -5,7 +5,7 @@ export type PrivateListener = { readonly server: Server; readonly port: number }
 
 const browserPorts = new Set<number>();
 
-/** Lets the same user's other programs connect to this listener. Only for linked web pages, never for a member. */
+/** Lets this user's other programs connect to the listener. Use it only for web pages, never for a member's port. */
 export function allowBrowserConnections(port: number): void {
   browserPorts.add(port);
 }

@@ -36,7 +36,7 @@ export async function runSetupAction(
   log(`${failed} (${lastOutputLines(result, 1)}); continuing`);
 }
 
-/** Returns a parser that turns apt-get output into progress text, or null for other lines. The package count comes first. */
+/** Returns a parser that turns a line of apt-get output into progress text; it returns null for irrelevant lines. */
 function createAptProgressParser(): (line: string) => string | null {
   let total = 0;
   let steps = 0;

@@ -16,7 +16,6 @@ export type StartDockerdOptions = {
   readonly signal?: AbortSignal | undefined;
   /** The filesystem root; tests pass their own. */
   readonly root?: string;
-  /** How long to wait for dockerd to respond. */
   readonly timeoutMs?: number;
 };
 
@@ -52,8 +51,8 @@ export async function startDockerd(options: StartDockerdOptions): Promise<void> 
 }
 
 /**
- * If dockerd stopped during a container start, the next dockerd binds that container's ports, drops the container as
- * stale and keeps the ports, so it cannot start (tested on Docker 20.10). A second restart releases them.
+ * If dockerd was stopped while starting a container, the next dockerd binds that container's ports and never releases
+ * them, so the container cannot start (tested on Docker 20.10). Restarting dockerd once more releases the ports.
  */
 const staleEndpointPattern = /Removing stale endpoint/;
 

@@ -11,7 +11,6 @@ export type MachineInfo = {
   readonly systemd: boolean;
   /** From os-release; empty strings if the file is missing. `codename` is, for example, `bookworm` or `noble`. */
   readonly os: Readonly<{ id: string; like: readonly string[]; version: string; codename: string }>;
-  /** Programs that are installed. */
   readonly has: Readonly<Record<'dockerd' | 'docker' | 'podman' | 'apt', boolean>>;
   /** True if Docker was installed from Docker's own packages, where the Compose package has a different name. */
   readonly dockerCe: boolean;

@@ -77,8 +77,8 @@ function cliPackages(machine: MachineInfo): string[] {
 }
 
 /**
- * Selects the Compose v2 package. Debian has it since 13; Debian 12 takes just that package from 13, pinned below its
- * own packages. Returns null on older Debian versions, where the package is incompatible.
+ * Selects the Compose v2 package. Debian has it since 13; on Debian 12, only that package is installed from
+ * Debian 13. Returns null on older Debian versions, where the package is incompatible.
  */
 function composeSource(machine: MachineInfo): { packages: readonly string[]; actions: readonly SetupAction[] } | null {
   if (machine.dockerCe) return { packages: ['docker-compose-plugin'], actions: [] };

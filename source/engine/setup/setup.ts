@@ -10,7 +10,6 @@ import { appendSystemDirsToPath, type MachineInfo, readMachineInfo } from './set
 import { finishInterruptedDpkgCommand, type MissingComponents, planInstall } from './setup-plan.ts';
 
 export type SetupOptions = {
-  /** `--host`, or null. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
   readonly log: (line: string) => void;
@@ -19,7 +18,7 @@ export type SetupOptions = {
   readonly connect: (options: { host: string | null; env: NodeJS.ProcessEnv }) => Promise<Engine>;
   /** Called repeatedly with the current step of the running subprocess. */
   readonly onDetail?: ((text: string) => void) | undefined;
-  /** Work that needs no engine. If the engine is missing, `packages` are installed before it and then `begin` is called. */
+  /** If the engine must be installed, `packages` are installed first; `begin` then starts work that needs no engine. */
   readonly early?: { readonly packages: readonly string[]; readonly begin: () => void } | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly machine?: MachineInfo;
@@ -27,7 +26,6 @@ export type SetupOptions = {
   readonly start?: typeof startDockerd;
 };
 
-/** A connected engine and the programs that control it. */
 export type EngineWithTools = {
   readonly engine: Engine;
   /** Runs `docker` or `podman` against this engine. */

@@ -22,7 +22,7 @@ export async function openRelay(currentPath: () => string | null): Promise<numbe
   return port;
 }
 
-/** Pipes one direction, flushing pending data after `from` closes. Only the client's own socket keeps the process alive. */
+/** Pipes one direction and flushes pending data after `from` closes. The relay does not keep the process alive. */
 function pipeSocket(from: Socket, to: Socket): void {
   from.on('error', () => from.destroy());
   from.on('close', () => to.destroySoon());

@@ -12,7 +12,7 @@ export type RemoteHostInfo = {
   readonly port: number | null;
 };
 
-/** `engineCandidates` as a remote `sh` script. The docker CLI starts slowly, so it runs only if a context is set. */
+/** Finds the engine's socket on the remote host. The docker CLI starts slowly, so it runs only if a context is set. */
 export const remoteDiscoveryScript = `
 named=\${DOCKER_HOST:-}
 if [ -z "$named" ] && { [ -n "\${DOCKER_CONTEXT:-}" ] || grep -qs currentContext "\${DOCKER_CONFIG:-$HOME/.docker}/config.json"; }; then

@@ -51,7 +51,7 @@ export async function* watchSwarmEvents(
   }
 }
 
-/** Maps an event to its slot. Swarm creates and removes containers long before and after they run; both become `update`. */
+/** Renames an event after its slot. `create` and `destroy` become `update`: they occur long before or after a task runs. */
 export function toSlotEvent(event: EngineEvent): EngineEvent {
   const task = event.attributes[taskNameLabel];
   if (task === undefined) return { ...event, name: event.name.replace(/(\.\w+)\.[a-z\d]{25}(@.*)?$/, '$1') };

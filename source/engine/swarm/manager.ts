@@ -91,7 +91,10 @@ export function createManagerClient(engines: () => readonly Engine[]): SwarmMana
 
   async function queryManager<T>(request: (docker: Docker) => Promise<T>): Promise<T> {
     const managers = engines().flatMap(({ node }) => (node?.isManager ? node.docker : []));
-    let failure = new StackError('precondition.swarm-worker', 'this node is a worker; select a manager with --host');
+    let failure = new StackError(
+      'precondition.swarm-worker',
+      'this node is a worker; connect to a manager with --host',
+    );
     for (const docker of managers.toSorted((a, b) => Number(b === lastGood) - Number(a === lastGood))) {
       try {
         const response = await request(docker);

@@ -17,7 +17,7 @@ export type RemoteTaskAccess = {
   readFile(slot: SwarmSlot, path: string): Promise<string | null>;
 };
 
-/** Starts a forwarder and waits until it runs or exits. On a busy node the engine returns the stream seconds earlier. */
+/** Starts a forwarder and waits until it runs or exits, which on a busy node can be seconds after the exec call returns. */
 export async function startForwarder(
   engine: Engine,
   id: string,
@@ -43,7 +43,7 @@ export function createRemoteTaskAccess(view: SwarmView, engine: Engine, manager:
   const running = (): readonly SwarmSlot[] =>
     view.slots().filter(({ isOnConnectedNode, details }) => isOnConnectedNode && details.container.state === 'running');
 
-  /** Lists routes, best first. A connection dies with its neighbour, so prefer one unlikely to fail with the member. */
+  /** Lists the neighbours that can reach the slot. Those least likely to fail together with it come first. */
   function routesTo({ details: target }: SwarmSlot) {
     const routes = running().flatMap(({ details: { container, networks, labels } }) => {
       const address = target.networks.find(({ name }) => networks.some((own) => own.name === name))?.address;
@@ -66,7 +66,10 @@ export function createRemoteTaskAccess(view: SwarmView, engine: Engine, manager:
     async dial(slot, port) {
       const [route] = routesTo(slot);
       if (route === undefined)
-        throw new StackError('unreachable.swarm-no-route', 'no task on a connected node is on the same network');
+        throw new StackError(
+          'unreachable.swarm-no-route',
+          'no task on a connected node shares a network with this task',
+        );
       return startForwarder(engine, route.container.id, portForwardCommand(port, route.address), {
         onExit: (code) => void ((code === 126 || code === 127) && unusableImages.add(route.container.image)),
       });

@@ -99,11 +99,11 @@ function refusal(slot: SwarmSlot | undefined, action: string): string | null {
   if (!slot.isOnConnectedNode)
     return `${name} runs on node ${host}; connect to that node too, for example with --host ssh://${host}`;
   if (action === 'isolate')
-    return `${name} is a Swarm task and could not be reconnected to its network afterwards; use a partition instead`;
+    return `${name} is a Swarm task, which cannot rejoin its network after being isolated; use a partition instead`;
   const condition = slot.task?.Spec.RestartPolicy?.Condition ?? 'any';
   const wouldNotBeReplaced =
     action === 'kill' ? condition === 'none' : (action === 'stop' || action === 'restart') && condition !== 'any';
-  return wouldNotBeReplaced ? `Swarm would not replace ${name}: its restart condition is ${condition}` : null;
+  return wouldNotBeReplaced ? `Swarm would not replace ${name}: its restart condition is "${condition}"` : null;
 }
 
 /** Checks that the action is allowed and returns the container's ID on its own engine. @throws StackError `precondition` */
