@@ -2,7 +2,7 @@ import type { ContainerDetails } from '../engine/types.ts';
 import type { CheckProblem } from '../systems/kit/check.ts';
 
 const secretKey = /(PASSWORD|PASSWD|PASS|PWD|SECRET|REQUIREPASS|MASTERAUTH|PRIMARYAUTH)$/;
-/** Variables that are not passwords themselves, such as paths of secret files and switches. */
+/** Matches variables that do not hold a password, such as on/off switches and the paths of secret files. */
 const nonSecretKey = /(_FILE|_PATH|_COMMAND|_MODE|_ENABLED)$|^PWD$|^OLDPWD$/;
 const passwordlessSetting =
   /^(POSTGRES_HOST_AUTH_METHOD)=trust$|^(ALLOW_EMPTY_PASSWORD|ALLOW_NONE_AUTHENTICATION)=(?:yes|true|1)$/i;

@@ -18,7 +18,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     id: 'containers.ended',
     area: 'containers',
     what: 'every container of the stack is running',
-    why: 'A stopped member reduces the cluster’s failure tolerance. After `docker kill` or `docker stop`, the restart policy stays off until the container is started manually.',
+    why: 'A stopped member reduces the cluster’s failure tolerance. After `docker kill` or `docker stop`, the engine does not restart the container; you must start it manually.',
     fix: 'paws-top up',
     source: 'moby daemon/kill.go; docs.docker.com/engine/containers/start-containers-automatically',
     find: ({ containers, lastLogLines }) =>
@@ -61,7 +61,7 @@ export const containerChecks: readonly DoctorCheck[] = [
   {
     id: 'containers.memory',
     area: 'containers',
-    what: 'containers stay below their memory limit',
+    what: 'no container is close to its memory limit',
     why: 'When a container reaches its memory limit, the kernel kills its largest process.',
     fix: memoryAdvice,
     source: 'docs.docker.com/engine/containers/resource_constraints',
@@ -75,7 +75,7 @@ export const containerChecks: readonly DoctorCheck[] = [
   {
     id: 'containers.memory-limit',
     area: 'containers',
-    what: 'a stack that uses most of the machine’s memory has memory limits',
+    what: 'memory limits are set if the stack uses most of the machine’s memory',
     why: 'Without limits, one container can use up the memory that the others need.',
     fix: 'Give each service a mem_limit (or deploy.resources.limits.memory) in the compose file.',
     source: 'docs.docker.com/reference/compose-file/services/#mem_limit',
@@ -94,7 +94,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     id: 'containers.open-ports',
     area: 'containers',
     what: 'ports are published on loopback only',
-    why: 'A port published without an address is open to anyone who can reach this machine. Docker’s rules take precedence over most firewalls.',
+    why: 'A port published without an address is open to anyone who can reach this machine. Docker’s published ports bypass most firewalls.',
     fix: 'Publish the port as 127.0.0.1:PORT:PORT in the compose file.',
     source: 'docs.docker.com/engine/network/packet-filtering-firewalls, port-publishing',
     find: ({ containers }) => containers.flatMap(findExposedPorts),
@@ -104,7 +104,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     area: 'containers',
     what: 'no default or easily guessed passwords are in use',
     why: 'Attackers who scan for open databases try these passwords first.',
-    fix: 'Set a random password (`openssl rand -hex 16`). Change it inside the database too, which otherwise keeps the old one.',
+    fix: 'Set a random password (`openssl rand -hex 16`). Also change it inside the database, or the old password stays valid.',
     source: 'OWASP WSTG, testing for default credentials',
     find: ({ containers }) => containers.flatMap(findDefaultPasswords),
   },
@@ -112,7 +112,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     id: 'containers.drift',
     area: 'containers',
     what: 'containers match the compose file',
-    why: 'The next `up` will recreate such a container with the changed configuration, possibly when you do not expect it.',
+    why: 'The next `up` will recreate every container whose configuration has changed, possibly when you do not expect it.',
     fix: `${driftAdvice}\npaws-top up`,
     customStackFix: `${driftAdvice}\ndocker compose up --detach`,
     source: 'docs.docker.com/reference/cli/docker/compose (--dry-run); docker/compose pkg/compose/hash.go',
@@ -151,7 +151,7 @@ function findOomKills({ container, oomKilled }: ContainerDetails, kills: number)
   const { name, memoryLimitBytes } = container;
   const limit = memoryLimitBytes === null ? '' : ` (limit ${formatBytes(memoryLimitBytes)})`;
   if (oomKilled) {
-    const text = `the kernel killed the container because it ran out of memory${limit}`;
+    const text = `the container ran out of memory${limit} and was killed by the kernel`;
     return [{ level: 'bad', subject: name, text, how: `docker inspect ${name}: State.OOMKilled` }];
   }
   if (kills === 0) return [];

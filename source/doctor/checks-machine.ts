@@ -8,7 +8,7 @@ import { membersListedByAddress } from './doctor.ts';
 import { subnetsOfContainers } from './facts-engine.ts';
 import type { DoctorFacts, EngineFacts } from './facts-types.ts';
 
-/** Covers members that are listed by address. The container checks report other members that are down. */
+/** Covers members that are listed by address. Members that run in containers are covered by the container checks. */
 const listedMemberCheck: DoctorCheck = {
   id: 'machine.listed-member',
   area: 'machine',
@@ -31,7 +31,7 @@ const withEngineFacts =
   (facts: DoctorFacts): readonly CheckProblem[] =>
     facts.engine === null ? [] : find(facts.engine, facts);
 
-/** The checks on the host machine, its container engine, and conflicts with other software on it. */
+/** Checks the host machine and its container engine, and looks for conflicts with other software on the machine. */
 export const machineChecks: readonly DoctorCheck[] = [
   {
     id: 'machine.engine',
@@ -65,7 +65,7 @@ export const machineChecks: readonly DoctorCheck[] = [
     area: 'machine',
     what: 'Docker Compose v2 is installed',
     why: 'Starting, changing or stopping a profile requires Compose.',
-    fix: 'Install Docker Compose v2 with your system’s package manager, or run `paws-top up --install` on Debian and Ubuntu.',
+    fix: 'Install Docker Compose v2 with your system’s package manager, or, on Debian and Ubuntu, run `paws-top up --install`.',
     source: 'docs.docker.com/compose/install',
     find: withEngineFacts(({ compose }) => {
       const how = 'neither `docker compose version` nor `docker-compose version` reported v2 or newer';
@@ -131,7 +131,7 @@ export const machineChecks: readonly DoctorCheck[] = [
     why: 'If two networks share an address, packets reach only one of them, so either the members or the other network become unreachable.',
     fix: 'Take the stack down, set PAWS_SUBNET_PREFIX to a different prefix in ./.env, and run `paws-top up`.',
     customStackFix:
-      'Take the stack down, give its network another subnet in the compose file (networks, ipam, config), and start it again.',
+      'Take the stack down, set a different subnet for its network in the compose file (under ipam.config), and start it again.',
     source: 'docs.docker.com/engine/network/#subnet-allocation',
     find: withEngineFacts(findSubnetOverlaps),
   },
@@ -158,12 +158,12 @@ export const machineChecks: readonly DoctorCheck[] = [
     what: 'no NAT rules remain from removed networks',
     why: 'With stale NAT rules, connections appear to come from the gateway, so clients cannot be identified and address-based access rules fail.',
     fix: 'paws-top up',
-    customStackFix: 'Delete the stale rules (iptables -t nat -D, followed by each rule), or restart the machine.',
+    customStackFix: 'Delete each stale rule with `iptables -t nat -D CHAIN RULE`, or restart the machine.',
     source:
       'observed with Docker 20.10: after a restart, the engine leaves these rules behind when it removes the network',
     find: withEngineFacts(({ staleNatRules }) => {
       if (staleNatRules.length === 0) return [];
-      const text = `removed networks left ${plural(staleNatRules.length, 'NAT rule')} on the stack’s subnet`;
+      const text = `networks that no longer exist left behind ${plural(staleNatRules.length, 'NAT rule')} for the stack’s subnet`;
       return [{ level: 'warning', subject: null, text, how: `iptables-save -t nat: ${staleNatRules[0]}` }];
     }),
   },
@@ -190,7 +190,7 @@ export const machineChecks: readonly DoctorCheck[] = [
   listedMemberCheck,
 ];
 
-/** True if a busy engine timed out or was unreachable, which does not indicate a cgroup problem. */
+/** Whether a metrics request failed because the engine did not answer. That is not a sign of a cgroup problem. */
 const isEngineUnresponsive = ({ problem }: Pick<Reading<unknown>, 'problem'>): boolean =>
   problem !== null && ['timeout', 'closed', 'refused', 'no-engine', 'unreachable'].includes(problem.kind);
 
@@ -250,7 +250,7 @@ export const journalChecks: readonly DoctorCheck[] = [
     id: 'machine.unhealed',
     area: 'machine',
     what: 'every fault and temporary change is undone',
-    why: 'A drill or an action ended without confirming its undo, so the stack may still be affected.',
+    why: 'A drill or an action ended without confirming that its changes were undone, so they may still affect the stack.',
     fix: 'paws-top heal',
     source: 'verified by experiment',
     find: ({ stackState }) =>

@@ -18,7 +18,7 @@ export const crashLoopChecks: readonly DoctorCheck[] = [
   },
 ];
 
-/** `lastLogLines` also covers stopped containers and members that follow no primary; other checks report those. */
+/** Skips the logs of stopped containers and of replicas that are not replicating, because other checks report those. */
 function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts): readonly CheckProblem[] {
   return assignReplicaNames(containers).flatMap(({ container }) => {
     const { name, service, replica, restarts, startedAt } = container;
@@ -43,6 +43,6 @@ const shellExitDescriptions: Readonly<Record<number, string>> = {
   127: 'its command was not found (exit code 127)',
 };
 
-/** The exit code is known only if the container was inspected between two starts. */
+/** Describes an exit code. `code` is null unless the container was inspected after it exited and before it restarted. */
 const describeExit = (code: number | null): string | null =>
   code === null ? null : (shellExitDescriptions[code] ?? `it exits with code ${code}`);

@@ -13,7 +13,7 @@ export const unverifiedConnectionCheck: DoctorCheck = {
   area: 'machine',
   what: 'connections that leave this machine verify the server',
   why: 'Anyone on the network path can pose as the member, receive its password and forge its answers.',
-  fix: 'Enable TLS on the member and pass its CA with --sslrootcert FILE --sslmode verify-full, or with the same keys in .paws-top.yaml. For containers, --host ssh://HOST protects all connections.',
+  fix: 'Enable TLS on the member and pass --sslrootcert CA_FILE --sslmode verify-full, or set both in .paws-top.yaml. For members in containers, --host ssh://HOST sends all connections through SSH instead.',
   source: 'https://www.postgresql.org/docs/current/libpq-ssl.html#LIBPQ-SSL-PROTECTION',
   find: ({ unverified = [] }) =>
     unverified.map(({ member, target, address, mode, hasPassword }) => ({
@@ -47,7 +47,7 @@ export function findUnverifiedConnections(
   });
 }
 
-/** Returns null if the connection stays on this machine, or is tunneled through verified SSH or engine TLS. */
+/** Returns the remote address of a connection; null if it stays on this machine or uses an SSH or engine TLS tunnel. */
 function remoteAddress(engine: Engine, { member }: MemberAccess, { via, host, port }: Endpoint): string | null {
   if (via === 'ssh') return null;
   if (via === 'exec') {

@@ -26,7 +26,7 @@ export type DoctorFactsDependencies = {
   readonly connect: () => Promise<Engine>;
   /** Returns the monitor's current state, or null if it has none yet. */
   readonly stackState: () => Promise<DoctorFacts['stackState']>;
-  /** Loads these containers' Compose file, or the shipped one if there are none. @throws StackError if it is unknown */
+  /** Loads the containers' Compose file, or the shipped file if there are no containers. @throws StackError if not found */
   readonly compose: (containers: readonly ContainerDetails[], project: string | null) => Promise<ComposeProject>;
 };
 
@@ -91,7 +91,7 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
   };
 }
 
-/** Names the project and files explicitly: Compose only finds them if they are the defaults of the current directory. */
+/** Builds the `up` command with an explicit project name and files, so that it works from any directory. */
 const composeUpCommand = ({ name, path, overrides }: ComposeProject): string =>
   `docker compose --project-name ${name} ${[path, ...overrides].map((each) => `--file ${each}`).join(' ')} up --detach`;
 

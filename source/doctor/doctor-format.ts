@@ -3,7 +3,7 @@ import type { Diagnosis, Finding } from '../systems/kit/check.ts';
 
 /** One labeled line of the formatted findings. */
 export type FindingLine = {
-  /** Null marks the problem line, which shows its level instead. An empty string continues the previous line. */
+  /** Null for the line that states the problem, which is labeled with its level. '' for a continuation line. */
   readonly label: 'check' | 'found' | 'why' | 'fix' | 'see' | '' | null;
   readonly level: Finding['level'];
   readonly text: string;
@@ -11,7 +11,7 @@ export type FindingLine = {
   readonly isCommand: boolean;
 };
 
-/** Formats findings as one block per check. Findings of the same check share its explanation and, if equal, its fix. */
+/** Formats findings as one block per check. A block shows the explanation once, and also the fix if all fixes are equal. */
 export function formatFindings(findings: readonly Finding[]): readonly (readonly FindingLine[])[] {
   return [...Map.groupBy(findings, ({ check }) => check).values()].map((group) => {
     const [first] = group;
@@ -38,7 +38,7 @@ export function formatFindings(findings: readonly Finding[]): readonly (readonly
   });
 }
 
-/** Sentences begin with a capital letter; commands do not. */
+/** Tells a command from a sentence: a command begins in lower case or with a path, and has no final period. */
 const isCommand = (text: string): boolean => /^\s*[a-z./]/.test(text) && !/[.…]$/.test(text);
 
 /** Returns text such as `22 checks, 2 findings, in 1.4 s`. */

@@ -16,7 +16,7 @@ export function suggestFixForReason(reason: Reason, { report, findings, allowsAc
   return row === undefined ? null : knownRemedy(row, allowsActions, isShippedStack(report));
 }
 
-/** A connected engine either runs no stack, or its containers cannot be read. */
+/** Suggests a fix for an engine problem. Returns null if the engine is connected but its containers cannot be read. */
 function engineRemedy({ state, error }: Report['engine']): string | null {
   if (state !== 'connected') return 'start the engine; press D for instructions';
   return error === undefined ? 'run paws-top up to start a stack' : null;
@@ -47,8 +47,8 @@ function knownRemedy(row: ContainerRow, allowsActions: boolean, isShipped: boole
     case 'missing':
       return `run ${isShipped ? 'paws-top up' : `docker compose up --detach ${service ?? name}`} to recreate it`;
     case 'restarting':
-      return 'check its logs to see why it exits (l)';
+      return 'press l to see why it exits';
     default:
-      return health === 'unhealthy' ? 'check its logs to see what is failing (l)' : null;
+      return health === 'unhealthy' ? 'press l to read its logs' : null;
   }
 }

@@ -26,7 +26,7 @@ export function evaluateChecks(
   };
 }
 
-/** Skips systems that the stack does not have. If the monitor has no state, any system may be present. */
+/** Whether the stack has anything for this area's checks. If the monitor has no state, every system counts as present. */
 function isAreaPresent(area: Exclude<CheckArea, 'machine'>, { stackState, containers }: DoctorFacts): boolean {
   return area === 'containers' ? containers.length > 0 : stackState === null || stackState.snapshot[area] != null;
 }
@@ -41,7 +41,7 @@ export const membersListedByAddress = ({ stackState }: DoctorFacts): readonly Pr
 const hasStack = (facts: DoctorFacts): boolean =>
   facts.containers.length > 0 || membersListedByAddress(facts).length > 0;
 
-/** False if there is no stack at all, so that fixes then assume the shipped one. */
+/** Whether the stack is not the shipped one. False if there is no stack, so that fixes for the shipped stack are shown. */
 const isCustomStack = (facts: DoctorFacts): boolean =>
   hasStack(facts) && !facts.containers.some(({ labels }) => isShippedStackContainer(labels));
 

@@ -30,7 +30,7 @@ export async function readStaleImages(
     ...outdated.map(({ name }) => ({ image: name, why: 'the image’s source files have changed since it was built' })),
     ...[...Map.groupBy(replaced, ({ container }) => container.image)].map(([image, users]) => ({
       image,
-      why: `the image was replaced after ${users.map(({ container }) => container.name).join(', ')} ${users.length === 1 ? 'was' : 'were'} created from it`,
+      why: `the image has changed since ${users.map(({ container }) => container.name).join(', ')} ${users.length === 1 ? 'was' : 'were'} created from it`,
     })),
   ];
 }
@@ -43,8 +43,8 @@ type InspectedContainer = {
 };
 
 /**
- * Drops the suspects that still run the current image, by asking the engine which image each was created from. The
- * label alone proves nothing: since Compose 5.4 it is the digest of one platform's manifest (pkg/compose/images.go),
+ * Returns the suspects whose image really was replaced, by asking the engine which image each was created from.
+ * Compose's image label is not enough: since Compose 5.4 it is one platform's manifest digest (pkg/compose/images.go),
  * while the containerd store uses the index digest as the image id (moby daemon/containerd/image_inspect.go).
  */
 async function filterReplaced(
@@ -67,7 +67,7 @@ async function filterReplaced(
   return suspects.filter((_, index) => !isCurrent[index]);
 }
 
-/** Returns the image's manifest digest for one platform. Null before Docker 28.1 (API 1.49), which lacks `--platform` here. */
+/** Returns the image's manifest digest for one platform. Null before Docker 28.1, which added `inspect --platform`. */
 async function manifestDigest(cli: RunSubprocess, image: string, target: Platform): Promise<string | null> {
   const platform = [target.os, target.architecture, target.variant].filter(Boolean).join('/');
   const { stdout } = await cli(['image', 'inspect', '--platform', platform, image]);

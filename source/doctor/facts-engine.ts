@@ -25,7 +25,7 @@ export type EngineFactsDependencies = {
   readonly project: ComposeProject | null;
 };
 
-/** An idle machine responds within a second; the rest is margin for a busy one. */
+/** Commands finish within a second on an idle machine; the longer timeout allows for a busy one. */
 const commandTimeoutMs = 5_000;
 
 /** Wraps `run` to throw on timeout, so that the partial output of a killed program never becomes a finding. */

@@ -13,7 +13,6 @@ type StackFactsDependencies = {
   readonly engine: Engine;
   readonly access: readonly MemberAccess[];
   readonly details: readonly ContainerDetails[];
-  /** Returns the current time in epoch ms. */
   readonly now?: () => number;
 };
 
@@ -22,7 +21,7 @@ export const emptyMemberFacts = Object.fromEntries(
   systemNames.map((name) => [name, []]),
 ) as unknown as MemberFactsBySystem;
 
-/** Queries all running members concurrently for the checks' input. Never throws: failures are listed in `readFailures`. */
+/** Reads the facts of all running members and the logs of crashed containers. Failures are listed in `readFailures`. */
 export async function readMemberAndLogFacts(dependencies: StackFactsDependencies): Promise<MemberAndLogFacts> {
   const { engine, access, details, now = Date.now } = dependencies;
   const readFailures = createReadFailures();

@@ -14,7 +14,7 @@ export type DoctorFacts = {
   readonly engine: EngineFacts | null;
   /** Why no engine responds, and how to get one. Absent if an engine responds. */
   readonly noEngine?: { readonly message: string; readonly advice: string };
-  /** The stack's containers. They contain secrets, which only the password checks read; those report names, never values. */
+  /** The stack's containers. Their details include secrets, so a check may report a variable's name but never its value. */
   readonly containers: readonly ContainerDetails[];
   readonly compose: {
     readonly file: ComposeFile;
@@ -34,7 +34,6 @@ export type UnverifiedConnection = {
   /** The connection's destination, such as `db1` or `PostgreSQL of db1`. */
   readonly target: string;
   readonly address: string;
-  /** Null if no sslmode is set. */
   readonly mode: SslMode | null;
   readonly hasPassword: boolean;
 };
@@ -44,7 +43,7 @@ type MemberFactsOf<S> = S extends { readonly doctorFacts: infer Facts } ? Facts 
 /** For each system, the facts of every member that was queried. */
 export type MemberFactsBySystem = { readonly [Kind in SystemName]: readonly MemberFactsOf<TypesBySystem[Kind]>[] };
 
-/** Null means unknown on this machine. */
+/** Facts about this machine. A value is null if it cannot be read here. */
 export type MachineFacts = {
   readonly platform: string;
   readonly memoryBytes: number;

@@ -2,7 +2,6 @@ import type { SystemName as Name } from '../base/topology.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import { type BySystem, coreSystems, type ProbeResults, systems } from './systems.ts';
 
-/** System names in registration order. */
 export const systemNames = Object.keys(systems) as readonly Name[];
 
 /** Returns the system that a member belongs to; null if the snapshot has no such member. */

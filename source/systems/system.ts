@@ -47,13 +47,12 @@ export type SystemTypes = {
  * need a client library are functions that load it lazily, when the first member appears.
  */
 export type System<S extends SystemTypes = SystemTypes> = {
-  /** The display name, such as `Patroni`. */
   readonly title: string;
   /** An abbreviation for narrow layouts. Defaults to the system's key in `systems`. */
   readonly shortTitle?: string;
   /** How to recognize the system's members and connect to them. */
   readonly discovery: DiscoveryRules;
-  /** The systems that this one needs to work or to fail over. They are assessed first and their results passed to `assess`. */
+  /** The systems without which this one cannot work or fail over. They are assessed first, and `assess` gets the results. */
   readonly dependsOn?: readonly Name[];
   /** Splits the snapshot into this system's named clusters. Omit it if there can only be one. Pure. */
   clusters?(snapshot: Snapshot): readonly Cluster[];
@@ -93,7 +92,7 @@ export type System<S extends SystemTypes = SystemTypes> = {
     connections: MemberAccessList,
     emit: EmitPushNotification,
   ) => Promise<{ close(): void }>;
-  /** A member's answers can be up to `ms` out of date. `of` names the source of that information, if it is also polled. */
+  /** Members report a change up to `ms` late. `of` is the system they learn it from, such as Sentinel for Redis. */
   readonly reportingDelay?: { readonly ms: number; readonly of?: Name };
   /** How a drill measures writes. Set for systems that accept writes and for proxies. */
   readonly writes?: DirectWriteSupport | ProxyWriteSupport;
@@ -110,13 +109,13 @@ export type System<S extends SystemTypes = SystemTypes> = {
   readonly drills?: () => Promise<DrillSupport>;
 };
 
-/** Undoes one change and verifies it; idempotent. Returns what it did, or null if nothing was left. @throws StackError */
+/** Undoes one change and verifies it; idempotent. Returns what it did, or null if already undone. @throws StackError */
 export type RunUndo = (
   step: SystemUndo,
   context: { readonly engine: Engine; readonly access: MemberAccessList },
 ) => Promise<string | null>;
 
-/** Defines how a drill writes to a system and which targets the system must meet. */
+/** Defines how a drill writes to a system, and how much downtime and data loss are acceptable. */
 export type DirectWriteSupport = {
   readonly backend?: undefined;
   /** The name of the role that accepts writes. */
@@ -176,7 +175,7 @@ export type DependencyAssessments = { readonly [Kind in Name]?: SystemAssessment
 export type SystemRequestFault = {
   /** Describes the fault in one sentence, given the names of the affected members. */
   readonly describe: (memberNames: string) => string;
-  /** The clock of the result's `at`, the time when the fault took effect. If omitted, the fault starts with the request. */
+  /** Which clock measures `at` (when the fault took effect) in the result of `run`. If omitted, the request time is used. */
   readonly timestampClock?: 'ours' | 'engine';
   /** The fault moves leadership to another member. */
   readonly movesLeader?: true;
@@ -202,7 +201,7 @@ export type ExaminedMember = Omit<RunningMember, 'details'> & { readonly details
 
 export type SystemDoctor<Facts extends object> = {
   readonly checks: readonly DoctorCheck[];
-  /** Reads extra facts; omit it if the snapshot suffices. Null if unreadable (see `readFailures`). `members`: all examined members. */
+  /** Reads facts that the snapshot lacks. Returns null on failure, which it records in `readFailures`. */
   read?(
     member: ExaminedMember,
     context: { readonly members: readonly ExaminedMember[]; readonly now: number; readonly readFailures: ReadFailures },

@@ -35,7 +35,7 @@ export async function doctor({ flags, env, stdout, openDrillMonitor }: CommandDe
 
 const colours: Readonly<Record<FindingLine['level'], Colour>> = { bad: 'red', warning: 'yellow' };
 
-/** Formats the output of `paws-top doctor`, without a trailing newline. Commands are never wrapped. */
+/** Formats the output of `paws-top doctor`, without a trailing newline. Suggested commands are never wrapped. */
 export function formatDoctorOutput(diagnosis: Diagnosis, options: TextOptions): string {
   const { color } = options;
   const width = Math.max(40, options.width);

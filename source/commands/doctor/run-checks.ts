@@ -7,7 +7,7 @@ import type { Diagnosis } from '../../systems/kit/check.ts';
 import { resolveComposeProject } from '../action-dependencies.ts';
 import type { Flags } from '../flags.ts';
 
-/** Runs all doctor checks on its own connection. @throws StackError only if the engine's responses are malformed */
+/** Connects to the engine and runs all checks. @throws StackError if the project file or an engine response is invalid */
 export async function runDoctorChecks(options: {
   readonly flags: Flags;
   readonly env: NodeJS.ProcessEnv;

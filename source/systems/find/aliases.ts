@@ -86,7 +86,7 @@ function ambiguousAmong(members: readonly Member[]): (member: Member, alias: str
 /** A container with its effective network settings, and whether other containers share its addresses. */
 export type NetworkedContainer = { readonly details: ContainerDetails; readonly shared: boolean };
 
-/** Gives a container in another container's network namespace the addresses and published ports of that container. */
+/** Creates a lookup that gives a container with `network_mode: container:X` the addresses and published ports of X. */
 export function createSharedNetworkResolver(
   all: readonly ContainerDetails[],
 ): (details: ContainerDetails) => NetworkedContainer {

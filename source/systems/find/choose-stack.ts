@@ -3,13 +3,12 @@ import { isOneOffContainer } from '../../engine/replicas.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { recogniseContainerRole } from './recognise.ts';
 
-/** The containers of one stack, each with its role. */
 export type ContainerGroup = {
   readonly name: string;
   readonly containers: readonly { readonly details: ContainerDetails; readonly role: ContainerRole }[];
 };
 
-/** The project name of the shipped stack, which is preferred in a tie. */
+/** The project name of the shipped stack. It is chosen if another stack has the same number of members. */
 const shippedProject = 'paws';
 
 /** Chooses the stack to monitor: the requested project, or else the group of containers with the most members. */
@@ -36,7 +35,7 @@ function groupsOf(all: readonly ContainerDetails[]): ContainerGroup[] {
   return standalone.length === 0 ? projects : [...projects, groupWithoutProject(standalone)];
 }
 
-/** Groups the members without a project and the containers on their custom networks, named after the main network. */
+/** Groups members that have no Compose project with other containers on their networks. Uses the main network's name. */
 function groupWithoutProject(containers: ContainerGroup['containers']): ContainerGroup {
   const networks = new Map<string, number>();
   for (const { details, role } of containers) {

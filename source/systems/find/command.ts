@@ -7,7 +7,7 @@ export const withoutScriptExtension = (command: ProgramCommand): ProgramCommand 
   program: command.program.replace(/\.(py|sh)$/, ''),
 });
 
-/** Wrapper programs that only start another program, each with its options that take a value. */
+/** Maps each wrapper (a program that only starts another program) to those of its options that take a value. */
 const wrappers: Readonly<Record<string, readonly string[]>> = {
   tini: ['-p'],
   'tini-static': ['-p'],

@@ -8,10 +8,10 @@ import type { CertificateFiles, DiscoveryRules } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
 import { cachePerContainerStart } from './start-cache.ts';
 
-/** A member's configuration, from every source that can be read from outside. Contains secrets. */
+/** A member's configuration, collected from its arguments, environment and files. Contains secrets. */
 export type MemberConfig = {
   readonly args: readonly string[];
-  /** Environment, with the content of `NAME_FILE` under `NAME`. */
+  /** The environment. If `NAME_FILE` points to a secret file, `NAME` holds the content of that file. */
   readonly env: Readonly<Record<string, string>>;
   /** The parsed configuration file: a tree for YAML, directive → value for line formats; null if none could be read. */
   readonly file: Readonly<Record<string, unknown>> | null;
@@ -85,7 +85,7 @@ async function load(engine: Engine, details: ContainerDetails, discovery: Discov
     ...(await certificateIn('own', own, read)),
     ...(await certificateIn('postgres', postgres, read)),
   };
-  // The shipped stack has no TLS, and each file costs the engine some 45 ms.
+  // The shipped stack has no TLS, and reading a file through the engine takes about 45 ms.
   const files = isShipped ? undefined : await discovery.serverFiles?.(config, read);
   const servers =
     files === undefined ? {} : { servers: await (await import('./server-trust.ts')).readServerTrust(files, read) };
@@ -144,7 +144,7 @@ async function readProcessEnv(
 
 type LaunchDetails = Pick<ContainerDetails, 'argv' | 'env' | 'processes'>;
 
-/** Returns the arguments of the member's program, or else of the last command, since an entrypoint forwards its own. */
+/** Returns the arguments of the member's program. Falls back to the last command, as entrypoints pass arguments on. */
 function argsOf(discovery: DiscoveryRules, { argv, env, processes = [] }: LaunchDetails): readonly string[] {
   const commands = extractCommands(argv, env);
   const running = processes.flatMap((process) => extractCommands(process.argv, {}));
@@ -164,7 +164,7 @@ async function runInside({ control }: Engine, id: string, argv: readonly string[
   return exitCode === 0 ? output : null;
 }
 
-/** Returns null if the engine rejects the request: a missing file, an image without `cat`, or without `ps` for `top`. */
+/** Returns null if the engine rejected the request, as it does when a file, `cat` or `ps` is missing; otherwise rethrows. */
 function nullIfRejected(error: unknown): null {
   if (error instanceof StackError && error.kind === 'rejected') return null;
   throw error;

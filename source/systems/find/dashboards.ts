@@ -4,7 +4,7 @@ import { publishedEndpoint } from './endpoints.ts';
 
 /** The name of the Compose project that `up --observe` starts next to a stack. */
 export const observabilityProjectName = (stack: string): string => `${stack}-observe`;
-/** The label set in compose/observe.yaml. It is needed because an unrelated project may have the same name. */
+/** The label that compose/observe.yaml sets. It tells that project apart from an unrelated one with the same name. */
 export const observabilityProjectLabel = 'paws-top.observe';
 
 const graphServices = [

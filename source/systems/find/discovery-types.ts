@@ -8,14 +8,13 @@ import type { MemberConfig, ReadContainerFile } from './config.ts';
 export type DiscoveryRules = {
   /** Whether the command (without `.py` or `.sh`) is this system's program. A match is conclusive. */
   matchesCommand(command: ProgramCommand): boolean;
-  /** Keywords that appear in the system's image names. */
   readonly imageKeywords: readonly string[];
   /** Checks for other evidence, such as an environment variable that only this system reads. */
   matchesClues?(clues: DiscoveryClues): boolean;
   /** A combination of ports that is specific to this system; the last resort, for custom images. */
   readonly ports?: readonly number[];
 
-  /** The system is also configured by environment variables, which an entrypoint may add to those of the container. */
+  /** Set if the system reads settings from environment variables, including any that an entrypoint script adds. */
   readonly readsEnvironment?: true;
   /** Finds and parses the configuration file; null if there is none or it is not needed (each read costs about 45 ms). */
   readConfigFile(given: Omit<MemberConfig, 'file'>, read: ReadContainerFile): Promise<MemberConfig['file']>;
@@ -37,18 +36,18 @@ export type DiscoveryRules = {
   listenConfig(config: MemberConfig): ListenConfig | null;
   /** Whether the member gives full access without authentication; omitted if unknown. */
   allowsUnauthenticated?(given: Pick<ContainerDetails, 'argv' | 'env'>): boolean;
-  /** Lists members from the system's external store, each with its address and equivalent environment variables. */
+  /** Lists the members registered in the system's store (such as etcd), with their settings as environment variables. */
   members?(access: readonly MemberAccess[]): Promise<readonly RegisteredMember[]>;
-  /** Returns the credentials that the member uses to connect to other members, by their names or addresses. */
+  /** Returns the credentials that the member uses for other members, each with the names or addresses they apply to. */
   peerCredentials?(config: MemberConfig): readonly InheritedCredentials[];
   /** The PostgreSQL server behind the member, if it needs a separate connection. */
   postgres?(config: MemberConfig): ListenConfig & { readonly port: number; readonly database: string };
 };
 
-/** `key` is null if the key is in the certificate file. */
+/** The paths of a certificate and its private key. `key` is null if the certificate file also contains the key. */
 export type CertificateFiles = { readonly cert: string | null; readonly key: string | null };
 
-/** Paths in the container. */
+/** The paths of a server's TLS files inside its container. */
 export type ServerTlsFiles = {
   /** The certificate that the server presents. */
   readonly cert: string | null;

@@ -43,7 +43,6 @@ type Options = {
   /** The Compose project; null selects the one with the most members. */
   readonly project: string | null;
   readonly expectedServices?: ExpectedServices | null;
-  /** The project file, whose settings override auto-discovery. */
   readonly projectFile?: ProjectFile | null;
 };
 
@@ -101,7 +100,7 @@ export async function discoverTopology(
   };
 }
 
-/** Retry delay while passwords are withheld, so that they do not have to wait for the next engine event. */
+/** While a member's passwords are withheld, discovery is repeated after this delay instead of at the next engine event. */
 const rereadAfterMs = 2_000;
 
 type MemberPlacement = MemberNetworkPlacement & { readonly cluster: ClusterConfig | undefined };
@@ -135,7 +134,7 @@ async function resolveAccess(
 ): Promise<ResolvedAccess | null> {
   const { system, name, overrides, settings, defaults } = member;
   const { discovery }: System = systems[system];
-  // If a file cannot be read right now, keep the member and only go without its password.
+  // If a file cannot be read right now, keep the member, although its password may then be unknown.
   const fallback = configWithoutFiles(details, discovery);
   const config = await readMemberConfig(engine, details, discovery).catch(fallbackOnStackError(fallback));
   const found = resolveListenConfig(system, config, shared);
@@ -153,7 +152,7 @@ async function resolveAccess(
     defaults,
     hasTls,
     servers: config === fallback ? await fallbackServerTrust(discovery, fallback) : config.servers,
-    // A published port or a tunnel is not the address that the certificate was issued for.
+    // Accept any of the member's names, because its certificate was not issued for a published port or a tunnel.
     hostNames: [...new Set([...aliases.map(hostOfAddress), 'localhost', '127.0.0.1'])],
   });
   const isSecured = usesTls(policies.own, hasTls);
@@ -231,7 +230,7 @@ function missingContainer(name: string, service: string, project: string, role: 
 
 export type ClusterConfig = ReturnType<NonNullable<DiscoveryRules['cluster']>>;
 
-/** Sets the configured `cluster` and `keptBy` (the members that store its state) where they differ between members. */
+/** Sets `cluster` if the system has several clusters, and `keptBy` if a member uses only some of the store's members. */
 function assignClusters(
   members: readonly Member[],
   configured: (member: Member) => ClusterConfig | undefined,

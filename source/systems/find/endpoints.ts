@@ -1,7 +1,7 @@
 import { ensureExecTunnel } from '../../engine/tunnel.ts';
 import type { ContainerDetails, Endpoint, Engine } from '../../engine/types.ts';
 
-/** Reaches a container's port through its published port, else its address, else a tunnel. Null if there is no route. */
+/** Returns the endpoint for a container's port: its published port, else its IP address, else a tunnel; null if none. */
 export async function resolveContainerEndpoint(
   engine: Engine,
   details: ContainerDetails,

@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
 import type { ReadContainerFile } from './config.ts';
 
-/** PgBouncer's own limit (libusual, cfparser.c). */
+/** The maximum nesting depth of includes, which is the same as in PgBouncer (libusual, cfparser.c). */
 const maxDepth = 10;
 
-/** Replaces each line that matches `directive` with the file that its first group names. */
+/** Replaces each line that matches `directive` with the content of the file named by the first capture group. */
 export async function expandIncludes(
   text: string,
   directive: RegExp,
@@ -21,8 +21,8 @@ export async function expandIncludes(
 }
 
 /**
- * Expands `include` in redis.conf or sentinel.conf. Since Redis 7, the name may have wildcards, whose files are loaded in
- * alphabetical order (redis.conf, "INCLUDES"). A relative path starts at a working directory that is not known here.
+ * Expands `include` in redis.conf or sentinel.conf. Since Redis 7, a path may have wildcards; matching files are loaded
+ * alphabetically (redis.conf, "INCLUDES"). Relative paths are skipped, because Redis's working directory is unknown.
  */
 export const expandRedisIncludes = (text: string, read: ReadContainerFile): Promise<string> =>
   expandIncludes(text, /^\s*include\s+["']?(\/.*?)["']?\s*$/i, async (path) => {

@@ -7,7 +7,7 @@ import { readMemberConfig } from './config.ts';
 
 type DiscoveredMember = { readonly details: ContainerDetails; readonly access: MemberAccess };
 
-/** Fills in missing passwords from other members' configuration, such as a Redis master's from its replicas. */
+/** Fills in missing passwords from other members' configuration; a Redis replica, for example, knows its master's. */
 export async function inheritCredentials(
   engine: Engine,
   found: readonly DiscoveredMember[],

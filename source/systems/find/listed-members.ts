@@ -13,7 +13,7 @@ import { resolveMemberTlsPolicies } from './member-policies.ts';
 import { joinHostPort } from './ports.ts';
 import { usesTls, withSslPolicy } from './ssl-policy.ts';
 
-/** Builds a stack from a member list file. Resolves host names, as members refer to peers by IP. @throws StackError `usage` */
+/** Builds a stack from a member list file. Host names are resolved because peers use IPs. @throws StackError `usage` */
 export async function discoverListedMembers({ stack, systems: listed, ssl }: ProjectFile): Promise<DiscoveredStack> {
   const accessOfSystem = (system: Name) => {
     const { members = [], settings = {} } = listed[system] ?? {};

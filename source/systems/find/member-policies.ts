@@ -10,9 +10,8 @@ type PolicyInput = {
   /** `settings` is the member's entry in the project file; `defaults` is that file's top level. */
   readonly settings: ConfiguredSettings | undefined;
   readonly defaults: SslSettings | undefined;
-  /** Whether the member's own port has TLS. */
   readonly hasTls: boolean;
-  /** TLS settings from the member's configuration. `unknown`: it has no container, so a given CA implies PostgreSQL TLS. */
+  /** The member's own TLS settings; `unknown` if it has no container. Its PostgreSQL is then assumed to support TLS. */
   readonly servers: ServerTrust | undefined | 'unknown';
   readonly hostNames: readonly string[];
 };

@@ -21,7 +21,7 @@ export const composeFolderOf = (containers: readonly ContainerDetails[]): string
 export const projectFileIn = (folder: string): string | null =>
   projectFileNames.map((name) => join(folder, name)).find(existsSync) ?? null;
 
-/** True for the shipped stack, whose directory is inside the installed package, and for containers not made by Compose. */
+/** Whether the project file is read from the current directory, as for the shipped stack and non-Compose containers. */
 export const usesProjectFileInCwd = ({ labels }: ContainerDetails): boolean =>
   isShippedStackContainer(labels) || labels[folderLabel] === undefined;
 
@@ -63,7 +63,7 @@ function projectFilesOf(
   if (owner === undefined && containers.some(usesProjectFileInCwd)) return [...adjacent, current];
   const reason =
     owner === undefined
-      ? `the monitored stack reads its project file from ${[...folders].join(', ')}`
+      ? `the project file for the monitored stack must be in ${[...folders].join(', ')}`
       : `it belongs to the project "${owner.container.project}"`;
   warnOnce(sanitizeLine(`${current} is ignored: ${reason}`));
   return adjacent;
@@ -71,7 +71,7 @@ function projectFilesOf(
 
 const isMember = (details: ContainerDetails): boolean => ![null, 'backend'].includes(recogniseContainerRole(details));
 
-/** Returns a container's entry in the project file, but only for the file's own project: others may have a `db` too. */
+/** Returns a container's entry in the project file. Containers of other projects get none, even if their name matches. */
 export function serviceConfigOf(
   { path, services, isInCurrentFolder }: ProjectFile,
   details: ContainerDetails,

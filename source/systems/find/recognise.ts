@@ -35,7 +35,7 @@ export function recogniseContainerRole(details: Recognisable): ContainerRole {
   );
 }
 
-/** Returns the role that the label, command or processes prove; undefined if they are inconclusive. */
+/** Returns the role if the container's label, command or processes identify it for certain; otherwise undefined. */
 export function conclusiveContainerRole(details: Recognisable): ContainerRole | undefined {
   const { argv, env, labels, processes = [] } = details;
   const label = labels[systemLabel];
@@ -69,14 +69,14 @@ function mainOf(found: readonly Name[]): Name | undefined {
   return dependent ?? own[0] ?? found[0];
 }
 
-/** Whether the container's processes are known and any startup script has had time to finish. False once it stops. */
+/** Whether a running container is past its startup and its processes are known, so a member would have been seen. */
 const runsOtherProgram = ({ processes = [], container: { startedAt = null } }: Recognisable): boolean =>
   processes.length > 0 && startedAt !== null && !isRecentlyStarted({ startedAt });
 
 const isRole = (label: string): label is NonNullable<ContainerRole> =>
   label === 'backend' || (systemNames as readonly string[]).includes(label);
 
-/** Returns the last matching system, because a later one may support an earlier one and match its keywords too. */
+/** Returns the last system that matches. A later system can also match an earlier one, as `redis-sentinel` does Redis. */
 const findLastSystem = (matches: (rules: DiscoveryRules) => boolean): Name | undefined =>
   systemNames.findLast((name) => matches((systems[name] as System).discovery));
 
@@ -96,7 +96,7 @@ function systemOfCommand(command: ProgramCommand): Name | undefined {
   );
 }
 
-/** Whether the command is certainly not a member. */
+/** Whether the command is known to run something other than a member. */
 const isNonMember = (command: ProgramCommand): boolean =>
   bitnamiName(command) !== undefined ||
   nonMemberPrograms.has(command.program) ||

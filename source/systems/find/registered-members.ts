@@ -8,7 +8,7 @@ import { conclusiveContainerRole } from './recognise.ts';
 
 type MemberRegistration = Pick<ContainerDetails, 'env' | 'labels'> & { readonly container: string };
 
-/** Members by name. Entries are kept, because a dead member's key expires and etcd may be unreachable. */
+/** Registered members by name. Entries are never removed, since etcd may be unreachable or expire a dead member's key. */
 const registrations = new Map<string, MemberRegistration>();
 
 /** Labels the unidentified containers that a system lists as members. Returns all containers, or null if none matches. */

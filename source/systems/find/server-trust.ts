@@ -26,12 +26,12 @@ export async function fallbackServerTrust(rules: DiscoveryRules, config: MemberC
   return { ...(own ? { own: trust(own) } : {}), ...(postgres ? { postgres: trust(postgres) } : {}) };
 }
 
-/** Withholds the passwords of a remote member whose files could not be read, since those files may require a CA check. */
+/** Removes the passwords for a remote member whose files are unreadable; they may name a CA for verifying the server. */
 export function withholdPasswordsIfUnverified(access: MemberAccess): MemberAccess {
   function protect<Port extends Pick<MemberAccess, 'endpoint' | 'credentials'>>(port: Port): Port {
     if (port.endpoint === null || isTunnel(port.endpoint.via)) return port;
     const { mode, ca } = port.endpoint.ssl ?? {};
-    // The files cannot override a verifying mode, or a mode with which the user has turned verification off.
+    // The files do not matter if the sslmode already verifies the server, or if the user has turned verification off.
     const isDecided = verifiesCertificate(mode) || (mode !== undefined && mode !== 'require' && ca === undefined);
     return isDecided ? port : { ...port, credentials: { ...port.credentials, password: null } };
   }
@@ -42,8 +42,8 @@ export function withholdPasswordsIfUnverified(access: MemberAccess): MemberAcces
  * Returns the CAs in a member's own configuration that verify its certificate; undefined if there are none.
  *
  * A server's CA setting (`ssl_ca_file`, `tls-ca-cert-file`, `trusted-ca-file`) names the issuer of client certificates,
- * which may differ from its own issuer. That CA is therefore only used if it issued the certificate in the member's
- * files. The files come through the engine, so the peer on the member's port cannot influence whether it is verified.
+ * which need not have issued the server's certificate. That CA is therefore used only if it did. Both files are read
+ * through the engine, so an impostor on the member's port cannot turn verification off.
  */
 async function readServerCa(files: ServerTlsFiles, read: ReadContainerFile): Promise<readonly string[] | undefined> {
   const certificatesIn = async (path: string | null | undefined) =>

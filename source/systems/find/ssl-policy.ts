@@ -9,7 +9,6 @@ import type { Endpoint, MemberAccess, SslPolicy } from '../../engine/types.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** The TLS-related facts about one of a member's ports. */
 export type PortTlsConfig = {
   /** Whether the member's configuration enables TLS on this port. */
   readonly hasTls: boolean;
@@ -27,7 +26,7 @@ export type PortTlsConfig = {
 
 /**
  * Decides how a port is secured: flags override the project file, which overrides libpq's variables, which override the
- * member's own CA. undefined: nothing is configured. @throws StackError `usage`
+ * member's own CA. Returns undefined if none of these is set. @throws StackError `usage`
  */
 export async function resolveSslPolicy(
   listener: PortTlsConfig,
@@ -41,7 +40,7 @@ export async function resolveSslPolicy(
   if (chosen === 'disable') return { mode: chosen, hostNames };
 
   const rootCert = layers.find((layer) => layer?.sslrootcert !== undefined)?.sslrootcert;
-  // `prefer` and `allow` are the user's way to turn off the verification that a member's own CA turns on.
+  // A CA in the member's configuration enables verification, unless the user chose sslmode `prefer` or `allow`.
   const found = chosen === undefined || requiresTls(chosen) ? listener.ca : undefined;
   const ca = rootCert === undefined ? found : [await readRootCert(rootCert)];
   if (ca === undefined) {
@@ -50,16 +49,16 @@ export async function resolveSslPolicy(
     const home = join(homedir(), '.postgresql', 'root.crt');
     return { mode: chosen, ca: usesLibpqDefaults && existsSync(home) ? [await readRootCert(home)] : [], hostNames };
   }
-  // A CA for the whole stack does not make a plaintext member speak TLS; a CA for this member does.
+  // A CA that is set for this member implies that it uses TLS. A CA that is set for the whole stack does not.
   const expectsTls = hasTls || settings.some((layer) => layer?.sslrootcert !== undefined);
   return { mode: modeWithCa(chosen ?? (expectsTls ? 'require' : 'prefer'), rootCert, chosen), ca, hostNames };
 }
 
 function modeWithCa(mode: SslMode, rootCert: string | undefined, chosen: SslMode | undefined): SslMode {
   if (rootCert !== 'system') return mode === 'require' ? 'verify-ca' : mode;
-  // Anyone can get a certificate from a public CA, so libpq refuses this too (manual, "sslrootcert").
+  // Anyone can get a certificate from a public CA, so the host name must be checked (libpq manual, "sslrootcert").
   if (chosen === undefined || chosen === 'verify-full') return 'verify-full';
-  const message = `sslmode "${chosen}" is too weak for sslrootcert "system": use verify-full`;
+  const message = `sslmode "${chosen}" is too weak for sslrootcert "system": use "verify-full"`;
   throw new StackError('usage.weak-sslmode', message);
 }
 
@@ -98,7 +97,7 @@ export const withSslPolicy = (endpoint: Endpoint | null, ssl: SslPolicy | undefi
 export const usesTls = (ssl: SslPolicy | undefined, hasTls: boolean): boolean =>
   ssl === undefined ? hasTls : requiresTls(ssl.mode) || (hasTls && ssl.mode !== 'disable');
 
-/** Makes a proxy's TCP port accept any certificate that is valid for one of these servers, or for the proxy's names. */
+/** Gives a proxy's endpoint the TLS policy of the servers behind it, accepting their host names and the proxy's own. */
 export function withProxySslPolicy(
   endpoint: Endpoint | null,
   proxy: MemberAccess,

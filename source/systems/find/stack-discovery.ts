@@ -29,7 +29,7 @@ type StackDiscoveryOptions = {
   readonly project: string | null;
   /** Do not wait for files that only Compose can parse; request another discovery instead. */
   readonly skipSlowCompose?: boolean;
-  /** Replaces the current directory, as in `loadStackProjectFile`. */
+  /** The directory to search for a project file instead of the current directory; null to search neither. */
   readonly folder?: string | null;
 };
 
@@ -75,7 +75,7 @@ export async function runStackDiscovery(
   };
 }
 
-/** Compose takes about 100 ms to parse a project. */
+/** The delay before discovery is repeated while Compose is still parsing the project, which takes about 100 ms. */
 const composeRetryMs = 300;
 
 type ParsedCompose = { readonly file: ComposeFile; readonly active: readonly string[] };
@@ -98,7 +98,7 @@ function expectedServicesFrom(
   return { profile, expected: roles };
 }
 
-/** `known` is set once parsed. It is null if the files are unreadable; then only observed services are expected. */
+/** `known` holds the result once parsing has finished. If the files are unreadable it is null, and no service is expected. */
 type ComposeLoad = { known?: ParsedCompose | null; readonly parsed: Promise<ParsedCompose | null> };
 const composeLoads = new Map<string, Promise<ComposeLoad>>();
 
@@ -138,7 +138,6 @@ async function loadCompose(files: ComposeFilePaths, project: string | null): Pro
   }
 }
 
-/** Identifies the role of a Compose service, whether or not it has a container. */
 export function roleOfComposeService({ name, image, argv, environment, labels, ports }: ComposeService): ContainerRole {
   return recogniseContainerRole({ argv, env: environment, labels, ports, container: { image: image ?? name } });
 }
@@ -154,7 +153,7 @@ const processCache = cachePerContainerStart<readonly ContainerProcess[], []>(
 
 /**
  * Adds the process list to containers whose command does not reveal whether they are members. Other projects are
- * skipped, because each container costs the engine a run of `ps`. A stopped container keeps its last process list.
+ * skipped, because the engine runs `ps` for each container. A stopped container keeps its last process list.
  */
 export function attachProcessLists(
   engine: Engine,

@@ -10,7 +10,7 @@ const settledAfterMs = 15_000;
 export const isRecentlyStarted = ({ startedAt }: Pick<ContainerDetails['container'], 'startedAt'>): boolean =>
   startedAt !== null && Date.now() - startedAt < settledAfterMs;
 
-/** Caches a value per container start, reloading it until the container settles. A failed reload keeps the old value. */
+/** Caches a value until its container restarts. Soon after a start it is reloaded; a failed reload keeps the old value. */
 export function cachePerContainerStart<T, More extends readonly unknown[]>(
   load: (engine: Engine, details: ContainerDetails, ...more: More) => Promise<T>,
   waits = { settledAfterMs, rereadAfterMs: 2_000 },

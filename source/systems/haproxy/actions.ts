@@ -76,7 +76,7 @@ const serverNameOf = ({ route, server }: BackendServer): BackendServerName => ({
 async function run(context: ActionRunContext, { action: state, result }: AdminActionSpec): Promise<string> {
   const { dependencies, targets, stackState } = context;
   const [entry, member] = [selectedServer(context, dependencies.stackState() ?? stackState), targets[0]?.member ?? ''];
-  const missing = new StackError('precondition.unknown-server', `${member} no longer has the selected server`);
+  const missing = new StackError('precondition.unknown-server', `${member} no longer lists the selected server`);
   if (entry === null) throw missing;
   const name = serverNameOf(entry);
   // Re-enabling a server uses neither the journal nor its lock, so that nothing can block it.
@@ -92,7 +92,7 @@ async function run(context: ActionRunContext, { action: state, result }: AdminAc
     : withRollback(dependencies, { what, steps, undo: (step) => restoreAdminState(access, step) }, apply));
   await waitForPollToShow(context, (now) => adminStateOf(selectedServer(context, now)?.server ?? before) === state);
   const isHidden = state === 'drain' && !after.status.startsWith('DRAIN');
-  return `${formatServerName(name)} ${result}${isHidden ? '; HAProxy itself shows it as DOWN until it passes its health check' : ''}`;
+  return `${formatServerName(name)} ${result}${isHidden ? '; the stats page shows it as DOWN instead of DRAIN until it passes its health check' : ''}`;
 }
 
 export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => ({
@@ -128,6 +128,6 @@ export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => 
 export const haproxyOperations: SystemOperations = {
   actions: { below: haproxyActions },
   describeImpact: (names) =>
-    `${formatList(names)}: open sessions are closed, and the remaining HAProxy instances accept new ones.`,
+    `${formatList(names)}: open sessions are closed, and new sessions need another HAProxy instance.`,
   describeOutage: (left) => (left > 0 ? null : 'No HAProxy would be left, so its clients could not reach any database'),
 };

@@ -35,13 +35,13 @@ export async function readHaproxyServer(
 }
 
 /**
- * Returns the form actions that put a server into a state. A server leaves maintenance as UP until its next check
- * (src/server.c, srv_update_status), which would send writes to a replica, so it is drained and marked down first.
+ * Returns the form actions that put a server into a state. After maintenance, a server counts as UP until its next check
+ * (src/server.c, srv_update_status), so a replica could get writes. To prevent that, it is first drained and marked down.
  */
 export const adminActionsForState = (server: HaproxyServer, state: AdminState): readonly string[] =>
   state === 'ready' && adminStateOf(server) === 'maint' ? ['drain', 'hdown', 'ready'] : [state];
 
-/** Sets the state and reads it back. A DOWN server hides `drain`, so HAProxy's reply is trusted. @throws StackError */
+/** Sets the state and verifies it, except a drain of a DOWN server, which HAProxy does not show. @throws StackError */
 export async function setAdminState(
   access: MemberAccess,
   name: BackendServerName,

@@ -29,12 +29,11 @@ export type StatsListenConfig = {
   readonly password: string | null;
 };
 
-/** The role that passes a backend's check: the primary (`writes`) or replicas (`reads`); null if any or unknown. */
+/** Which servers pass a backend's health check: the primary (`writes`) or replicas (`reads`); null if both or unknown. */
 export type BackendRole = 'writes' | 'reads' | null;
 
 export type BackendConfiguration = {
   readonly role: BackendRole;
-  /** Maps each server name to its address and port. */
   readonly servers: Readonly<Record<string, string>>;
   /** Maximum time until a server that passes its checks gets traffic. */
   readonly markUpMs: number;
@@ -54,7 +53,7 @@ export function parseHaproxyConfig(text: string, env: HaproxyEnvironment): Hapro
   return { stats: statsOf(sections), routes: Object.fromEntries(routes) };
 }
 
-/** Finds the stats endpoint, preferring a proxy with its own `stats` lines. Those of `defaults` apply only in HTTP mode. */
+/** Finds the stats page, preferring a proxy with its own `stats` lines. Inherited `stats` lines apply only in HTTP mode. */
 function statsOf(sections: readonly HaproxySection[]): StatsListenConfig | null {
   const hasStats = (lines: readonly HaproxyConfigLine[]) => directiveArguments(lines, 'stats').length > 0;
   const isHttp = ({ lines }: HaproxySection) => directiveArguments(lines, 'mode').at(-1)?.[0] === 'http';
@@ -146,7 +145,7 @@ function pathsIn(args: readonly string[]): readonly string[] {
 
 /** Reads a file or a directory. From a directory, HAProxy loads the non-hidden `.cfg` files in lexical order. */
 async function readPath(path: string, read: ReadContainerFile): Promise<readonly (string | null)[]> {
-  // Reading a directory through the engine returns its first file, so only a listing distinguishes the two.
+  // Reading a directory through the engine returns its first file, so list the path to see if it is a directory.
   const listed = path.endsWith('.cfg') ? [] : ((await read.list?.(path)) ?? []);
   const names = listed.filter((name) => /^[^.].*\.cfg$/.test(name)).toSorted();
   return Promise.all(names.length === 0 ? [read(path)] : names.map((name) => read(posix.join(path, name))));

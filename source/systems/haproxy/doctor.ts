@@ -11,7 +11,7 @@ const checks: readonly DoctorCheck[] = [
     area: 'haproxy',
     what: 'HAProxy detects a new leader faster than Patroni elects one',
     why: 'The time that HAProxy’s health checks take is added to the downtime of every failover.',
-    fix: 'Run health checks more often: default-server inter 1s fall 2 rise 1, without a longer downinter or fastinter.',
+    fix: 'Run health checks more often: set `default-server inter 1s fall 2 rise 1`, and remove any longer downinter or fastinter.',
     source: `${manual}#5.2-inter; Patroni's ttl`,
     find(facts) {
       const settings = probeResultsOf(facts, 'patroni').flatMap(({ status }) => status.settings ?? [])[0];

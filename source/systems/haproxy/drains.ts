@@ -8,7 +8,7 @@ import { adminStateOf, type HaproxyServer, type HaproxyStatus, hidesAdminState }
 
 export type BackendServerName = { readonly backend: string; readonly server: string };
 
-/** The computed start time varies, because uptime is in whole seconds and requesting it takes time. */
+/** HAProxy's start time is computed from its uptime in whole seconds, so two results may differ by this much. */
 const startToleranceMs = 3_000;
 
 /**
@@ -35,9 +35,9 @@ export function openDrainTracker({ member, endpoint }: MemberAccess, readStartTi
     async delete(name: BackendServerName): Promise<void> {
       await Promise.all((await list()).filter((file) => file.startsWith(keyOf(name))).map(remove));
     },
-    /** Marks the drained servers that are DOWN, and forgets drains that have visibly ended. */
+    /** Sets `isDrained` on the servers that paws-top drained, and forgets the drains that HAProxy shows as ended. */
     async annotate(read: () => Promise<HaproxyStatus>): Promise<HaproxyStatus> {
-      // List the files first, so that statistics read before a drain cannot delete its file.
+      // List the files before reading the statistics, or a drain that starts in between would be forgotten as ended.
       const files = (await list()).filter((file) => /-\d+$/.test(file));
       const stats = await read();
       if (files.length === 0) return stats;

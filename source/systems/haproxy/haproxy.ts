@@ -23,7 +23,6 @@ export const haproxyDiscovery: DiscoveryRules = {
   port: 8404,
   serverFiles: async ({ file }) => ({ own: (file as HaproxyConfiguration | null)?.stats?.files ?? null }),
   listenConfig({ file }) {
-    // `file` is the result of `readConfigFile`, or null.
     const { stats, routes } = (file ?? { stats: null, routes: {} }) as HaproxyConfiguration;
     if (stats === null) return null;
     const { port, tls, uri, username, password } = stats;

@@ -8,7 +8,7 @@ export function roleSelectedByHealthCheck(lines: readonly HaproxyConfigLine[]): 
   if (kind !== 'httpchk') return redisRole(lines);
   const sent = directiveArguments(lines, 'http-check', 'send').flatMap((args) => lastOptionValue(args, 'uri') ?? []);
   const role = patroniRole(sent.at(-1) ?? request.find((arg) => arg.startsWith('/')) ?? '/');
-  // A check that expects a failure status passes all other members, including those that are not running.
+  // If a check expects a failure status, every member without that role passes it, even if its database is down.
   const expected = directiveArguments(lines, 'http-check', 'expect').map(expectationOf).at(-1);
   const isInverted = expected?.match === 'status' && expected.pattern === (expected.isNegated ? '200' : '503');
   return isInverted ? (role === 'writes' ? 'reads' : null) : role;
@@ -20,7 +20,7 @@ function patroniRole(path: string): BackendRole {
   return /^\/(replica|read-only|sync|async|quorum)/.test(path) ? 'reads' : null;
 }
 
-/** Any `expect` may name the role, not just the last: the manual's Redis check ends with QUIT ("option tcp-check"). */
+/** Finds the role in any `expect` line, since the last one may be the reply to QUIT (manual, "option tcp-check"). */
 function redisRole(lines: readonly HaproxyConfigLine[]): BackendRole {
   const roles = directiveArguments(lines, 'tcp-check', 'expect').flatMap((args): BackendRole[] => {
     const { match, pattern, isNegated } = expectationOf(args);

@@ -75,7 +75,7 @@ const fieldsOf = (line: string): readonly string[] =>
     ([, quoted, plain]) => quoted?.replaceAll('""', '"') ?? plain ?? '',
   );
 
-/** Whether the server gets traffic now: it is `UP` (even if going down) or has no check. */
+/** Whether the server can take traffic: it is `UP` (even with some failed checks) or has no health check. */
 export const getsTraffic = ({ status }: HaproxyServer): boolean => /^(UP|no check)/.test(status);
 
 /** Returns the servers that get new sessions. A backup is used only if no other server is up. */
@@ -85,10 +85,10 @@ export function activeServersOf({ servers }: HaproxyBackend): readonly HaproxySe
   return first.length > 0 ? first : up.slice(0, 1);
 }
 
-/** The action names of the stats page (HAProxy src/stats-html.c). */
+/** A server state that an operator can set, named after the stats page's form action (HAProxy src/stats-html.c). */
 export type AdminState = 'drain' | 'maint' | 'ready';
 
-/** Returns the state set by an operator. `MAINT (resolution)`, `MAINT (via …)` and `DRAIN (agent)` have other causes. */
+/** Returns the state set by an operator. `MAINT (resolution)`, `MAINT (via …)` and `DRAIN (agent)` count as `ready`. */
 export function adminStateOf({ status, isDrained }: HaproxyServer): AdminState {
   if (status === 'MAINT') return 'maint';
   return isDrained || /^DRAIN(?! \(agent)/.test(status) ? 'drain' : 'ready';

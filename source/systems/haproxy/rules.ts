@@ -106,9 +106,9 @@ function routeReasons(name: string, route: ResolvedRoute): readonly Reason[] {
   const backend = sanitizeLine(route.name);
   if (to.length === 0) {
     const [code, why] = areAllServersDisabled(route)
-      ? (['haproxy.all-servers-disabled', 'all are drained or in maintenance'] as const)
-      : (['haproxy.no-server', 'none passes its health check'] as const);
-    const text = `${name} has no server${route.wants === null ? '' : ` for ${route.wants}`} in backend ${backend}: ${why}`;
+      ? (['haproxy.all-servers-disabled', 'all servers are drained or in maintenance'] as const)
+      : (['haproxy.no-server', 'no enabled server passes its health check'] as const);
+    const text = `${name} has no available server${route.wants === null ? '' : ` for ${route.wants}`} in backend ${backend}: ${why}`;
     return [createReason(code, route.wants === 'reads' ? 'degraded' : 'down', name, text)];
   }
   if (leader === null || route.wants !== 'writes') return [];

@@ -14,7 +14,7 @@ const proxyKinds = /^(frontend|backend|listen)$/;
 const otherKinds =
   /^(global|defaults|userlist|resolvers|peers|program|cache|ring|mailers|http-errors|log-forward|log-profile|fcgi-app|crt-store|traces|acme)$/;
 
-/** Parses the proxy sections. A section inherits the `defaults` named by `from`; otherwise a proxy inherits the last one. */
+/** Parses the proxy sections. Each inherits from the `defaults` section named after `from`, or else the latest one. */
 export function parseProxySections(text: string, environment: HaproxyEnvironment): readonly HaproxySection[] {
   const env = { ...environment };
   const found: { kind: string; name: string; lines: HaproxyConfigLine[]; ownLines: HaproxyConfigLine[] }[] = [];

@@ -37,7 +37,7 @@ export function openStatsPage(access: MemberAccess): StatsPageClient {
     return text;
   }
   const drains = openDrainTracker(access, async () => {
-    // Only the HTML page has the uptime. A scope that matches no proxy keeps it short.
+    // Only the HTML page has the uptime. A scope that matches no proxy keeps the page short.
     const uptime = /uptime = <\/b> *(\d+)d (\d+)h(\d+)m(\d+)s/.exec(await get('norefresh;scope=:none:'));
     if (uptime === null)
       throw createProbeError('garbage.not-stats', subject, undefined, 'the stats page shows no uptime');
@@ -57,7 +57,7 @@ export function openStatsPage(access: MemberAccess): StatsPageClient {
       const result = /[;?&]st=(\w+)/.exec(location)?.[1];
       if (result === 'DONE') return;
       if (result === 'DENY') throw createProbeError(deniedCode, subject, undefined, deniedMessage);
-      const why = `the stats page answered the change with ${result ?? `HTTP ${status}`}`;
+      const why = `the stats page did not apply the change and returned ${result ?? `HTTP ${status}`}`;
       throw createProbeError('rejected.stats-change', subject, undefined, why);
     },
     close: () => client.close(),

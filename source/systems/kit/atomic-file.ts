@@ -27,7 +27,7 @@ async function kindOf(path: string): Promise<'folder' | 'other' | null> {
 }
 
 const partFileExistsMessage = (path: string): string =>
-  `${path}.part already exists: another process is writing it or was interrupted; remove it and try again`;
+  `${path}.part already exists; if no other process is writing it, remove it and try again`;
 
 /** Writes an owner-only file through FILE.part, which is renamed on success and deleted on failure. @throws StackError */
 export async function writeFileAtomically<T>(path: string, fill: (file: Writable) => Promise<T>): Promise<T> {

@@ -13,7 +13,7 @@ export const createChangeEvent = (
   subject: string | null = null,
 ): ChangeEvent => ({ source: code.split('.', 1)[0] as SystemName, subject, level, code, text });
 
-/** Builds an event's `fact` field, which deduplicates events from several sources. `implies` lists derived facts. */
+/** Builds an event's `fact`, used to detect duplicates from several sources, and `implies`, the facts that follow from it. */
 export const eventFactFields = (topic: string, value: string | null, ...implies: readonly Fact[]) => ({
   fact: { topic, value },
   ...(implies.length === 0 ? {} : { implies }),

@@ -28,7 +28,7 @@ export type CheckProblem = {
   readonly text: string;
   /** How the problem was detected: a command or query, with its relevant output. */
   readonly how: string;
-  /** Overrides the check's fix when that does not apply. */
+  /** A fix for this particular problem, shown instead of the check's general fix. */
   readonly fix?: string;
 };
 
@@ -45,7 +45,6 @@ export type Finding = Omit<CheckProblem, 'fix'> & {
 /** The output format of `doctor --json`. */
 export type Diagnosis = {
   readonly schema: 1;
-  /** An ISO 8601 timestamp. */
   readonly at: string;
   readonly stack: string | null;
   readonly tookMs: number;

@@ -4,7 +4,7 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 /** One cluster of a system. Its snapshot contains only this cluster and the clusters that it depends on. */
 export type Cluster = { readonly name: string; readonly snapshot: Snapshot };
 
-/** Merges groups that share a name, transitively. Sorts by first name, so that a failover does not change the order. */
+/** Merges groups that have a name in common. Sorts the groups by their lowest name, so a failover keeps their order. */
 export const mergeOverlappingGroups = (groups: readonly (readonly string[])[]): readonly (readonly string[])[] =>
   groups
     .filter((names) => names.length > 0)
@@ -17,7 +17,7 @@ export const mergeOverlappingGroups = (groups: readonly (readonly string[])[]): 
 
 export const firstSortedName = (names: readonly string[]): string => names.toSorted()[0] ?? '';
 
-/** Drops the system's heartbeat unless it writes to one of these members, since it is no evidence for other clusters. */
+/** Returns the fields that remove the system's heartbeat from a cluster's snapshot if it was written to another cluster. */
 export function dropOtherClustersHeartbeat(
   { heartbeat }: Snapshot,
   system: SystemName,

@@ -7,7 +7,7 @@ import type { ClientName, ConnectionString } from './console-types.ts';
 
 export type ConnectionStringInput = {
   readonly access: readonly MemberAccess[];
-  /** All containers. Those of the shipped stack provide the application's database user. */
+  /** All containers. In the shipped stack, the application's database user is read from their environment. */
   readonly containers: readonly ContainerDetails[];
 };
 
@@ -56,7 +56,7 @@ export function buildConnectionString(
   };
 }
 
-/** A JSON string is a valid JavaScript literal and, for the characters used in passwords, a valid Python literal. */
+/** Quotes text as a JSON string, which is also a valid JavaScript literal and, for passwords, a valid Python literal. */
 export const toStringLiteral = (text: string): string => JSON.stringify(text);
 
 /** Returns the container port behind an endpoint. For a tunnel it is unknown, so the default port is used. */
@@ -102,7 +102,7 @@ export const networkAddressesOf = (
     return [{ name: member.member.name, host, port: containerPortOf(endpoint(member), details, defaultPort) }];
   });
 
-/** The name of a scaled service resolves to any of its replicas; Compose also registers each container's own name. */
+/** Returns the service name, or the container name if the service is scaled, since its name resolves to any replica. */
 function hostInside({ container, labels }: ContainerDetails, { containers }: ConnectionStringInput): string {
   const isScaled =
     labels['com.docker.compose.container-number'] !== undefined &&

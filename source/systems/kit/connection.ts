@@ -18,7 +18,7 @@ type PersistentProbeOptions<C extends ProbeConnection, T> = {
   /** Prepares a connection without connecting. `query` connects, so that the timeout covers it. */
   readonly open: (endpoint: Endpoint) => C;
   readonly query: (connection: C) => Promise<T>;
-  /** Converts a client library error to a StackError. Null falls back to the socket's error code. */
+  /** Converts a client library error to a StackError. If it returns null, the socket's error code is used. */
   readonly classifyError?: (error: unknown) => StackError | null;
 };
 

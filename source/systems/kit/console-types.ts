@@ -45,7 +45,7 @@ export type ConnectionString = {
   /** The clients that the string works with; test/advice/clients.long.ts tests it with each. */
   readonly clients: readonly ClientName[];
   readonly redacted: string;
-  /** Never displayed, unlike `redacted`, in which the password is `…`. */
+  /** The string with the real password. It is never displayed; `redacted`, which has `…` as the password, is shown. */
   readonly withPassword: string;
   readonly note: string | null;
 };

@@ -10,10 +10,10 @@ import type { MemberLogSource } from './sessions.ts';
 
 /** Log lines to read per container. A Redis replica in a resync loop logs about 30 lines per attempt. */
 const tailLineCount = 120;
-/** Generous, because a crash loop slows the engine and its log is the only evidence of the cause. */
+/** The timeout is long because a crash loop slows the engine, and the log is the only evidence of its cause. */
 const logTimeoutMs = 6_000;
 const maxBytes = 256 * 1024;
-/** A container in a crash loop runs between exits, and the restart delay grows to one minute (moby restartmanager). */
+/** After three restarts, an uptime below this counts as a crash loop. The restart delay can reach 1 min (moby restartmanager). */
 const crashLoopWindowMs = 120_000;
 /** After this uptime the engine considers a start successful and resets the restart delay (moby restartmanager). */
 const stableAfterMs = 10_000;

@@ -17,7 +17,7 @@ export function probeResultsOf<S extends SystemName>(
   );
 }
 
-/** Returns the number of a system's members according to any source, including unresponsive ones. */
+/** Counts a system's members, including unresponsive ones. Uses the doctor's or the monitor's count, whichever is higher. */
 export function memberCountOf(facts: Pick<DoctorFacts, 'stackState' | SystemName>, system: SystemName): number {
   return Math.max(facts[system].length, facts.stackState?.snapshot[system]?.length ?? 0);
 }
@@ -29,7 +29,7 @@ export function redisFactsByReplicationSet(facts: Pick<DoctorFacts, 'stackState'
   return sets.filter((set) => set.length > 1).map((set) => redis.filter(({ member }) => set.includes(member)));
 }
 
-/** Returns the verdict's reasons that currently block a system's clients, with their suggested fixes. */
+/** Converts a system's verdict reasons to doctor problems. Only the reasons that come with a suggested fix are included. */
 export const clientBlockingProblems = ({ stackState }: DoctorFacts, system: SystemName): readonly CheckProblem[] =>
   (stackState?.report.verdict.reasons ?? []).flatMap(({ system: source, member = null, level, text, mend }) =>
     source !== system || mend === undefined

@@ -61,7 +61,7 @@ export function toSocketError(subject: string, error: unknown): StackError {
  * garbage or closes the connection, and Redis does not respond at all; none of this means that the server is down.
  */
 export function explainAssumedTlsFailure(subject: string, error: StackError): StackError {
-  const hint = 'if the server does not use TLS, enable it there, or set "tls: false" for the member and omit --sslmode';
+  const hint = 'if TLS is off on the server, either turn it on, or set "tls: false" for the member and omit --sslmode';
   const { kind, cause } = error;
   if (kind === 'timeout') return new StackError('timeout.tls-handshake', `${error.message}; ${hint}`, { cause });
   if (!/wrong version number|packet length too long|before secure TLS/.test(errorMessageOf(cause))) return error;
@@ -73,8 +73,8 @@ export const tlsNotOfferedCode = 'TLS_NOT_OFFERED';
 
 /** Hints by Node's error code (Node manual, "X509 certificate error codes"); the first match wins. */
 const tlsHints: readonly (readonly [nodeCodes: RegExp, errorCase: string, hint: string])[] = [
-  [/^TLS_NOT_OFFERED$/, 'tls-not-offered', 'enable TLS on the server, or set sslmode to prefer for it'],
-  [/^ERR_TLS_CERT_ALTNAME/, 'tls-name-mismatch', 'use a host name from the certificate, or set sslmode to verify-ca'],
+  [/^TLS_NOT_OFFERED$/, 'tls-not-offered', 'enable TLS on the server, or set sslmode to "prefer" for this member'],
+  [/^ERR_TLS_CERT_ALTNAME/, 'tls-name-mismatch', 'use a host name from the certificate, or set sslmode to "verify-ca"'],
   [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/, 'tls-expired', "renew the certificate, or correct this machine's clock"],
   [
     /^(UNABLE_TO_|CERT_|DEPTH_ZERO_|SELF_SIGNED_|ERROR_IN_CERT_|INVALID_(CA|PURPOSE)$|PATH_LENGTH_|UNSPECIFIED$)/,
@@ -87,7 +87,7 @@ const tlsHints: readonly (readonly [nodeCodes: RegExp, errorCase: string, hint: 
 export function toTlsVerificationError(subject: string, error: unknown): StackError | null {
   const [, errorCase, hint] = tlsHints.find(([codes]) => codes.test(systemErrorCodeOf(error))) ?? [];
   if (hint === undefined) return null;
-  // Node appends advice on its own flags after a semicolon.
+  // Drop the text after the semicolon, where Node suggests its own command-line flags.
   const reason = oneLine(errorMessageOf(error).split(';', 1)[0] ?? '');
   return new StackError(`precondition.${errorCase}`, `TLS verification of ${subject} failed: ${reason}; ${hint}`);
 }

@@ -12,12 +12,12 @@ export type HeartbeatConnection = {
   check(): Promise<boolean>;
   /** Writes the heartbeat value. Call it only after `check`. Never rejects. */
   write(value: number): Promise<HeartbeatOutcome>;
-  /** Removes other processes' heartbeats for which `isAbandoned`, given their name and last value, is true. */
+  /** Removes the heartbeats that other processes left behind. `isAbandoned` decides from each one's name and last value. */
   sweep(isAbandoned: (name: string, value: number) => Promise<boolean>): Promise<void>;
   /** Removes our own heartbeat, and also the structure that held it if that is now empty. */
   remove(): Promise<void>;
   isDead(): boolean;
-  /** Called when the peer ends the connection. */
+  /** Registers a listener that is called when the server closes the connection. */
   onEnd(listener: () => void): void;
   close(): void;
 };

@@ -7,7 +7,7 @@ import { tlsOptions } from './tls.ts';
 export type HttpJsonResponse = { readonly status: number; readonly body: unknown };
 export type HttpTextResponse = { readonly status: number; readonly text: string };
 
-/** May be async; reading pauses until it resolves. */
+/** Handles one parsed line of a streamed response. If it returns a promise, reading pauses until that resolves. */
 type OnLine = (line: unknown) => void | Promise<void>;
 
 export type JsonClient = {
@@ -124,7 +124,7 @@ function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextR
   });
 }
 
-/** Patroni's two reasons for a 403, neither of which is the password (patroni/api.py, check_access). */
+/** Hints for the two causes of HTTP 403 in Patroni. Neither is a wrong password (patroni/api.py, check_access). */
 const forbiddenHints: ReadonlyMap<string, string> = new Map([
   ['Access is denied', "add this machine's address to restapi.allowlist"],
   ['client certificate required', 'set ctl.certfile and ctl.keyfile to a certificate that restapi.cafile accepts'],
@@ -156,7 +156,7 @@ function parseJsonLine(line: string, subject: string): unknown {
   try {
     return JSON.parse(line);
   } catch (error) {
-    throw createProbeError('garbage.not-json', subject, error, 'a line is not valid JSON');
+    throw createProbeError('garbage.not-json', subject, error, 'a line of the response is not valid JSON');
   }
 }
 

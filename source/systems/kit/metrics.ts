@@ -1,15 +1,15 @@
 /** A metric's unit, which determines its formatting. Rates are per second, times are ms, sizes are bytes. */
 export type MetricUnit = 'percent' | 'bytes' | 'bytes/s' | 'per-second' | 'ms' | 'count';
 
-/** A metric that every row of one kind has. */
+/** Describes a metric that is recorded for every container, or for every member of one system. */
 export type MetricDefinition = {
   /** The unique prefix of the series name, which is followed by the member's name: `cpu:paws-etcd1-1`. */
   readonly key: string;
-  /** The field's name in a report row, and in the underlying probe result if that has it. */
+  /** The name of the field that holds the value in a report row. A probe result with this value uses the same name. */
   readonly field: string;
   readonly label: string;
   readonly unit: MetricUnit;
-  /** The minimum top of the graph's scale, so that noise near zero does not look like a spike. */
+  /** The graph's scale extends to at least this value, so that noise near zero does not look like a spike. */
   readonly minScale: number;
   /** Changes matter more than the absolute value, so the scale need not start at 0. */
   readonly autoBaseline?: true;

@@ -29,7 +29,6 @@ export type PaneOptions = {
 
 /** A pane's content for one view. It is cheap to create, because rows are rendered on demand. */
 export type PaneContent = {
-  /** Overrides the pane's title. */
   readonly title?: string;
   /** Summary items for the title bar, most important first. The last ones are dropped in a narrow pane. */
   readonly facts: readonly TextSpan[];
@@ -37,7 +36,6 @@ export type PaneContent = {
   readonly sections: readonly TableSection[];
   /** Replaces `sections` when not all rows fit. */
   readonly compactSections?: () => readonly TableSection[];
-  /** The message shown when there are no rows. */
   readonly emptyMessage: string;
 };
 
@@ -61,7 +59,7 @@ export type SystemPane = Pane & {
 export type ListPeerReports = (snapshot: Snapshot, self: string) => readonly PeerReport[];
 export type PeerReport = readonly [peer: string, report: string];
 
-/** Returns the ms elapsed since the view was created. Short times are only rendering delay and count as 0. */
+/** Returns the age of the view in ms. An age of up to 1.5 s is normal rendering delay and is returned as 0. */
 export const viewAgeMs = (view: StackView, now: number): number => {
   const elapsedMs = now - view.snapshot.at;
   return elapsedMs > 1500 ? elapsedMs : 0;
@@ -104,7 +102,7 @@ function problemTextsOf(row: MemberRowBase, view: StackView, now: number): reado
 const memberCell = (name: string, isLeader: boolean): TextSpan =>
   isLeader ? span(`${sanitizeText(name)} ★`, 'strong') : span(sanitizeText(name));
 
-/** Returns a unique row key. The cluster is added only to repeats, so that a row stays selected when a cluster appears. */
+/** Returns a unique row key. It includes the cluster only if an earlier cluster has the same key, so keys stay stable. */
 function memberKey(system: SystemName, name: string, cluster: PaneOptions['cluster']): string {
   const key = `${system}:${name}`;
   return cluster?.above.includes(key) ? `${key}${clusterSeparator}${cluster.name}` : key;
@@ -150,7 +148,7 @@ export const memberNameColumn = <Row extends Named>(isLeader: (row: Row) => bool
 /** The number of history points in five minutes, at one point per five seconds. */
 export const fiveMinutePoints = 60;
 
-/** A column with a sparkline of up to five minutes of a member's metric; `floor` is as in `sparkline`. */
+/** A column with a sparkline of up to five minutes of a member's metric; its scale reaches at least `floor`. */
 export const sparklineColumn = (
   title: string,
   history: MetricHistory,

@@ -1,7 +1,7 @@
 /** A known cause of a crash loop, matched against the last log lines. The first match wins, so specific ones go first. */
 export type RestartCause = {
   readonly pattern: RegExp;
-  /** A sentence fragment, such as `the disk is full`. `$1` is replaced by the first group of the pattern that matched. */
+  /** A sentence fragment, such as `the disk is full`. `$1` is replaced by the first capture group that matched. */
   readonly cause: string;
   readonly fix: string;
   readonly source: string;
@@ -15,12 +15,12 @@ export const restartCauses: readonly RestartCause[] = [
   {
     pattern: /Can't resolve (?:instance|master) hostname|Failed to resolve hostname '([^']+)'/,
     cause: 'Sentinel cannot resolve the host name of the master',
-    fix: 'Monitor a static IP address instead of a host name. Also change the Sentinel configuration stored on the volume.',
+    fix: 'Use a static IP address instead of a host name in `sentinel monitor`, including in the copy of the configuration on the volume.',
     source: 'https://github.com/redis/redis/issues/12753',
   },
   {
     pattern: /data directory "([^"]+)" has invalid permissions/,
-    cause: 'PostgreSQL requires permissions 0700 or 0750 on its data directory $1',
+    cause: 'the data directory $1 has the wrong permissions; PostgreSQL requires 0700 or 0750',
     fix: 'Run chmod 0700 on the data directory, as the user that runs PostgreSQL.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, checkDataDir',
   },
@@ -101,7 +101,7 @@ export const restartCauses: readonly RestartCause[] = [
   {
     pattern: /database files are incompatible with server|initialized by PostgreSQL version (\d+)/,
     cause: 'its data directory was created by a different PostgreSQL version',
-    fix: 'Start the version that created the data, then dump and restore it; or empty the volume.',
+    fix: 'Dump the data with the version that created it and restore it into the new version, or empty the volume to discard the data.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, ValidatePgVersion',
   },
   {
@@ -125,7 +125,7 @@ export const restartCauses: readonly RestartCause[] = [
   },
   {
     pattern: /[Pp]ermission denied|EACCES/,
-    cause: 'permission denied on one of its files',
+    cause: 'permission denied while accessing a file',
     fix: 'Make the container’s user the owner of the files on its volumes.',
     source: 'PAWS360 troubleshooting',
   },

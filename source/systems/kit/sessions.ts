@@ -13,7 +13,7 @@ export type Session = {
   /** The client's address; null if it connected from inside the member's container. */
   readonly address: string | null;
   readonly port: number | null;
-  /** Lower bound of the connection's age, in ms. */
+  /** The connection has been open for at least this many ms. */
   readonly ageMs: number;
   /** Age of the open transaction in ms; absent if there is none. */
   readonly transactionMs?: number | undefined;
@@ -23,7 +23,6 @@ export type Session = {
   readonly sinceMs: number;
   /** The wait event, such as `Lock relation`; null if the session is not waiting. */
   readonly waits: string | null;
-  /** Ids of the sessions that block this one. */
   readonly blockedBy: readonly string[];
   /** The current or most recent query. */
   readonly query: string;
@@ -66,7 +65,7 @@ export type ClientQueries = {
   readonly refusals?: OpenProbe<readonly RefusalCounter[]>;
   /** Finds the largest keys. Each call continues the scan. */
   readonly keys?: OpenProbe<KeyScanResult>;
-  /** Return a session's full query text (`fullQuery`) and its query plan (`explain`), with passwords redacted. */
+  /** `fullQuery` returns a session's full query text, and `explain` returns its query plan. Both redact passwords. */
   readonly fullQuery?: (access: MemberAccess, session: Session) => Promise<string>;
   readonly explain?: (access: MemberAccess, session: Session) => Promise<string>;
   /** Returns the sessions that are trying to write to a member that is not the leader. */
@@ -89,7 +88,7 @@ export type RowMember = {
   readonly role: string;
 };
 
-/** Names the client by its container, or else by its local program, or else by its address. */
+/** A client's display name: its container name, else the name of its local program, else its address. */
 export type RowClient = { readonly client: string };
 
 export type SessionRow = Session & RowMember & RowClient;

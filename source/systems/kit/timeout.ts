@@ -3,8 +3,8 @@ import { StackError } from '../../base/errors.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 
 /**
- * Settles with `work`, or rejects with `timeout` after `timeoutMs` (longer on an overloaded machine) or with `closed`
- * on abort. The work is not cancelled; the caller must drop its connection. `subject` names the member in the message.
+ * Waits for `work`. Rejects with a `timeout` error after `timeoutMs` (longer on an overloaded machine), or a `closed` error
+ * on abort. The work is not cancelled, so the caller must drop its connection. `subject` names the member in messages.
  */
 export function withMemberTimeout<T>(
   work: Promise<T>,

@@ -70,7 +70,6 @@ export type ActionContext = {
 };
 
 export type ActionRunContext = ActionContext & {
-  /** Id of the option that the user chose. */
   readonly choice: string;
   /** Reports that a step has started or finished, such as `patroni2 restarted`. */
   readonly log: (text: string) => void;
@@ -114,10 +113,10 @@ export type SystemUndo = {
   /** Stored on disk, so it must not contain secrets. */
   readonly data: Readonly<Record<string, string | number | boolean | null>>;
 };
-/** An undo step for a container. `end` kills a container that then removes itself. */
+/** An undo step for a container. `start` starts it; `end` kills a temporary container, which the engine then removes. */
 export type ContainerUndo = { readonly op: 'start' | 'end'; readonly container: string; readonly name: string };
 
-/** The dependencies of actions. Connections are opened on first use. */
+/** The services that actions use to read and change the stack. Connections are opened on first use. */
 export type ActionDependencies = {
   readonly engine: Engine;
   readonly env: NodeJS.ProcessEnv;
@@ -142,7 +141,7 @@ export type ActionDependencies = {
   /**
    * Undoes earlier changes that could not be undone at the time because a member did not answer. Call it before making
    * a temporary change, or a leftover value would be saved as the original. @throws StackError if the undo still fails.
-   * A failed `SystemUndo` does not throw, because it affects no such setting; it stays in the journal.
+   * A failed `SystemUndo` only stays in the journal, because it cannot leave such a value behind.
    */
   readonly undoLeftovers: () => Promise<void>;
   /**
@@ -169,7 +168,6 @@ export type ActionProgress = {
   readonly action: Pick<Action, 'id' | 'label' | 'danger'>;
   readonly targets: readonly ActionTarget[];
   readonly commands: readonly string[];
-  /** The start time in epoch ms. */
   readonly startedAt: number;
   readonly steps: readonly { readonly at: number; readonly text: string }[];
   readonly stage: 'running' | 'stopping' | 'done' | 'failed';
@@ -177,7 +175,7 @@ export type ActionProgress = {
   readonly endedAt: number | null;
   /** The result message, or the reason for the failure. */
   readonly result: string | null;
-  /** Set if the action did not start because its preview, given here, is no longer the one that the user confirmed. */
+  /** The new preview. Set if the action did not start because its preview changed after the user confirmed it. */
   readonly changedPreview?: ActionPreview;
 };
 

@@ -48,7 +48,7 @@ async function pause(context: ActionRunContext): Promise<string> {
     await withAdminConsole(access, pauseAll, { timeoutMs: pauseTimeoutMs, signal }).catch((cause: unknown) => {
       if (signal.aborted) throw new StackError('closed', 'cancelled', { cause });
       if (!(cause instanceof StackError) || cause.kind !== 'timeout') throw cause;
-      const message = `${cause.message}: PAUSE waits for open transactions to end`;
+      const message = `${cause.message}, probably because PAUSE was waiting for open transactions to end`;
       throw new StackError('timeout.open-transactions', message, { cause });
     });
     const after = await readPgbouncerStatus(access);
@@ -60,7 +60,7 @@ async function pause(context: ActionRunContext): Promise<string> {
   return `${name} is paused; its clients are waiting`;
 }
 
-/** Uses neither the journal nor its lock, so that nothing can block ending a pause. */
+/** Ends every pause. It uses neither the journal nor the journal's lock, so that nothing can block it. */
 async function resumeAll(context: ActionRunContext): Promise<string> {
   const name = nameOf(context.targets);
   const access = await findMemberAccess(context.dependencies, 'pgbouncer', name);
@@ -93,7 +93,7 @@ export const pgbouncerActions: readonly Action[] = [
           `The pause is rolled back if open transactions do not end within ${pauseTimeoutMs / 1_000} s.`,
           ...(status.isGlobalPauseUnknown
             ? [
-                `This version does not report a global pause, so its ${plural(status.databases.length, 'listed database')} will be paused by name. A database that is first used later, through "*", is not paused.`,
+                `This PgBouncer version does not report a global pause, so its ${plural(status.databases.length, 'listed database')} will be paused by name. Databases that clients open later through the "*" entry are not paused.`,
               ]
             : []),
         ],
@@ -134,7 +134,7 @@ export const pgbouncerActions: readonly Action[] = [
     preview: async () =>
       createActionPreview({
         effects: [
-          'Clients are not interrupted. New server connections go to the current target of the configured host.',
+          'Clients are not interrupted. New server connections go to the server that the configured host now points to.',
         ],
         commands: ['RECONNECT'],
         choices: [{ id: 'go', label: 'reconnect' }],

@@ -4,7 +4,7 @@ import { expandIncludes } from '../find/includes.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
-/** The parsed configuration, in addition to the settings of the [pgbouncer] section. */
+/** The fields that the parsed configuration has besides the settings of the [pgbouncer] section. */
 export type PgbouncerFile = {
   /** The names in [databases], including `*` if present. */
   readonly databases: readonly string[];

@@ -13,7 +13,7 @@ export type AdminConsole = ProbeConnection & {
   read(): Promise<PgbouncerStatus>;
 };
 
-/** SHOW CONFIG has about a hundred rows and rarely changes. */
+/** How long the result of SHOW CONFIG is cached. It has about a hundred rows and rarely changes. */
 const configMaxAgeMs = 30_000;
 const commandTimeoutMs = 5_000;
 

@@ -28,7 +28,7 @@ const checks: readonly DoctorCheck[] = [
         // There is one pool per user and database.
         const wanted = pools.reduce((sum, { database }) => sum + sizeOf(database), 0);
         if (wanted <= maxConnections - reservedConnections) return [];
-        const text = `${plural(pools.length, 'pool')} may open ${wanted} connections, but the database allows ${maxConnections}, of which ${reservedConnections} are reserved for superusers`;
+        const text = `${plural(pools.length, 'pool')} can open up to ${wanted} connections, but the database allows only ${maxConnections}, of which ${reservedConnections} are reserved for superusers`;
         return [{ level: 'warning' as const, subject: member, text, how: 'SHOW POOLS and SHOW DATABASES' }];
       });
     },
@@ -51,7 +51,7 @@ const checks: readonly DoctorCheck[] = [
         }).filter(([, ms]) => ms > maxReconnectMs);
         if (slow.length === 0) return [];
         const values = slow.map(([name, ms]) => `${name} is ${Number.isFinite(ms) ? formatDuration(ms) : 'disabled'}`);
-        const text = `${values.join(' and ')}, so clients can wait that long after the database has recovered`;
+        const text = `${values.join(' and ')}, so clients may keep waiting after the database has recovered`;
         return [{ level: 'warning' as const, subject: member, text, how: 'SHOW CONFIG' }];
       });
     },

@@ -22,7 +22,7 @@ export type PgbouncerDatabase = {
   readonly poolSize: number;
 };
 
-/** `server_connect_timeout` and `server_login_retry`: how long a pool waits after a hung and a failed connection attempt. */
+/** How long a pool waits for a connection attempt (`server_connect_timeout`) and before a retry (`server_login_retry`). */
 export type ReconnectSettings = { readonly connectTimeoutMs: number; readonly loginRetryMs: number };
 
 export type PgbouncerStatus = {
@@ -38,7 +38,7 @@ export type PgbouncerStatus = {
   readonly open: Readonly<Record<string, number>>;
 };
 
-/** The admin console is a virtual database that holds no user data. */
+/** The name of the virtual database that serves as PgBouncer's admin console. */
 export const consoleDatabase = 'pgbouncer';
 const serverCountColumns = ['sv_active', 'sv_idle', 'sv_used', 'sv_tested', 'sv_login'];
 

@@ -16,7 +16,7 @@ export const formatPauseCommand = (verb: 'PAUSE' | 'RESUME', scope: PauseScope):
 export const isScopePaused = (status: PgbouncerStatus, scope: PauseScope): boolean =>
   scope === null ? status.paused : status.databases.some(({ name, paused }) => name === scope && paused);
 
-/** If this version cannot report a global pause, each database is paused by name, which every version reports. */
+/** Returns the scopes that still need pausing: the whole pooler, or each database if a global pause cannot be verified. */
 export const scopesToPause = (status: PgbouncerStatus): readonly PauseScope[] =>
   (status.isGlobalPauseUnknown ? status.databases.map(({ name }) => name) : [null]).filter(
     (scope) => !isScopePaused(status, scope),
@@ -34,7 +34,7 @@ export function whyCannotPause(status: PgbouncerStatus): string | null {
   if (pools.length > 0) {
     const clients = pools.reduce((sum, { sessionClients = 0 }) => sum + sessionClients, 0);
     const databases = formatList([...new Set(pools.map(({ database }) => sanitizeLine(database)))]);
-    return `a pause would wait for ${plural(clients, 'client')} of ${databases} to disconnect (session mode) and block new clients meanwhile: disconnect them first, or use pool_mode = transaction`;
+    return `in session mode, a pause would block new clients while it waits for ${plural(clients, 'client')} of ${databases} to disconnect; end those sessions first, or set pool_mode = transaction`;
   }
   if (scopesToPause(status).length > 0) return null;
   return status.paused || status.databases.length > 0

@@ -19,7 +19,7 @@ const attemptTimeoutMs = 3_000;
 const searchTimeoutMs = 15_000;
 const maxLogins = 4;
 
-/** The start time, in microseconds, identifies a server uniquely, even among clones. Any user may read it. */
+/** Selects a primary's start time in microseconds, which identifies it even among clones. Any user may read it. */
 const primaryQuery = 'select extract(epoch from pg_postmaster_start_time())::text as id where not pg_is_in_recovery()';
 
 /** Finds a database and login that reach the primary through each pooler. @throws StackError if no pooler has any */
@@ -57,7 +57,10 @@ async function findRoute(
       try {
         const id = await readPrimaryId(postgres, access.member.name);
         if (id !== null && primaries.includes(id)) return { ...access, postgres };
-        reasons.set(database, id === null ? 'connects to a standby' : 'connects to a different server');
+        reasons.set(
+          database,
+          id === null ? 'connects to a standby' : 'connects to a different server than the primary',
+        );
         break;
       } catch (error) {
         const { kind, message } = toProblem(error);

@@ -10,7 +10,7 @@ import type { PgbouncerStatus } from './parse-status.ts';
 
 export type PgbouncerRow = MemberRowBase & {
   readonly paused: boolean | null;
-  /** PgBouncer before 1.19 reports only the pause of a single database. */
+  /** Set for PgBouncer before 1.19, which reports paused databases but not a global pause. */
   readonly isGlobalPauseUnknown?: true;
   readonly clients: number | null;
   readonly waiting: number | null;
@@ -28,7 +28,6 @@ type PgbouncerNode = MemberWithAvailability<ProbedMember<PgbouncerStatus>>;
 /** Shorter client waits are normal for a working pool. */
 const longWaitMs = 1_000;
 
-/** Returns null if the stack has no PgBouncer. */
 export function assessPgbouncer(
   snapshot: Snapshot,
   assessments: DependencyAssessments,

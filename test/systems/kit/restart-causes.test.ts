@@ -7,7 +7,7 @@ type LogSample = readonly [origin: 'observed' | 'source', cause: RegExp, ...line
 const samples: readonly LogSample[] = [
   ['observed', /cannot resolve/, '*** FATAL CONFIG FILE ERROR (Redis 8.0.2) ***', "Can't resolve instance hostname."],
   ['observed', /cannot resolve/, "1:X 24 Nov 2026 00:55:27.269 # Failed to resolve hostname 'nosuchhost'"],
-  ['observed', /0700 .* \/tmp\/pg$/, '2026-11-24 UTC [1] FATAL:  data directory "/tmp/pg" has invalid permissions'],
+  ['observed', /\/tmp\/pg .* 0700/, '2026-11-24 UTC [1] FATAL:  data directory "/tmp/pg" has invalid permissions'],
   ['source', /\/data .* owned/, 'FATAL:  data directory "/data" has wrong ownership'],
   ['source', /disk is full/, 'FATAL:  could not write lock file "postmaster.pid": No space left on device'],
   [

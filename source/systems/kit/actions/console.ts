@@ -1,6 +1,6 @@
 import type { ContainerDetails, MemberAccess } from '../../../engine/types.ts';
 
-/** A command to run inside a container. Secrets appear only in `env`; the command line contains just their names. */
+/** A command to run inside a container. Secrets appear only in `env`; `argv` refers to them by variable name. */
 export type ConsoleCommand = {
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
@@ -16,7 +16,6 @@ export type ConsoleContext = {
   readonly details: ContainerDetails;
   /** The client program found in the image. */
   readonly client: string;
-  /** Null if the image has no shell. */
   readonly shell: readonly string[] | null;
 };
 
@@ -29,7 +28,7 @@ export type SystemConsole = {
 
 export const shellExitHint = 'exit or Ctrl+D';
 
-/** Runs the commands in sequence and then starts a shell. Without a shell, only the first command runs. */
+/** Builds a command line that runs `commands` in order and then opens a shell. Without a shell, it runs only the first. */
 export function commandsThenShell(
   commands: readonly string[],
   { shell }: ConsoleContext,

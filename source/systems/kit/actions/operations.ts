@@ -10,7 +10,7 @@ import type { ScaleDownRules } from './scale-down.ts';
 export type SystemOperations = {
   /** The system's own actions, listed above and below the rolling restart that every system has. */
   readonly actions?: { readonly above?: readonly Action[]; readonly below?: readonly Action[] };
-  /** Returns a sentence on the impact on clients while other members take over from these. */
+  /** Returns a sentence about how clients are affected when the named members go down and others take over. */
   readonly describeImpact: (names: readonly string[], outage: MemberOutage, state: StackState) => string;
   /** Describes what fails when only `remaining` members respond, as a clause without a period; null if the system keeps working. */
   readonly describeOutage: (remaining: number, outage: MemberOutage, state: StackState) => string | null;
@@ -26,7 +26,7 @@ export type SystemOperations = {
     readonly isRecovering?: (report: Report) => boolean;
   };
   readonly leadership?: LeadershipOperations;
-  /** Rules for restarting from existing data with only some of the members. */
+  /** Determines which members must run for the system to restart from its existing data. */
   readonly restartRequirements?: ColdStartRequirements;
   /** Rules for adding and removing members permanently. */
   readonly scaleDown?: ScaleDownRules;
@@ -61,7 +61,6 @@ export const inPlaceChoice: ActionChoice = { id: 'in-place', label: 'drop the ol
 
 /** Describes a system's leader, its failover candidates, and how to do a graceful switchover. */
 export type LeadershipOperations = {
-  /** Null if there is no leader. */
   readonly leader: (report: Report) => string | null;
   /** Returns the failover candidates that could take over now, best first, excluding those in `without`. */
   readonly candidates: (state: StackState, without: readonly string[]) => readonly string[];
@@ -101,6 +100,6 @@ export type MemberOutage = {
 export const describeToleratedLoss = (names: readonly string[], what: string, { isTemporary }: MemberOutage): string =>
   `${formatList(names)}: ${what}${isTemporary ? '' : ', but redundancy is reduced'}.`;
 
-/** Describes how long the downtime lasts when no member takes over. */
+/** Returns the phrase that says when downtime ends if no member can take over, such as `until it is back`. */
 export const describeDowntimeEnd = ({ isTemporary }: MemberOutage): string =>
   isTemporary ? 'until it is back' : 'until a failover candidate is available';

@@ -18,7 +18,7 @@ export type DeclaredMember = {
 /** Members outside the profile that must be started so that the profile's members can elect a leader. */
 export type RequiredMembers = {
   readonly services: readonly string[];
-  /** A message with the reason, or with the data that is lost; null if there is nothing to report. */
+  /** Explains why these members are needed, or which data will be lost; null if there is nothing to report. */
   readonly why: string | null;
 };
 

@@ -44,7 +44,7 @@ export async function withRollback<T>(
   return result;
 }
 
-/** Wraps the undo of an in-memory change. It is skipped if the container has stopped, because the change is then gone. */
+/** Wraps an undo function so that it does nothing if the container has stopped, which already ends an in-memory change. */
 export const undoIfStillRunning =
   (undo: (access: MemberAccess, step: SystemUndo) => Promise<string | null>): RunUndo =>
   async (step, { engine, access }) => {

@@ -36,9 +36,8 @@ export type ScaleDownRules = {
 
 export type ScaleDownContext = {
   readonly stackState: StackState;
-  /** Whether the member with this name remains. */
   readonly remains: (name: string) => boolean;
-  /** True if members of a system that depends on this one remain. */
+  /** Whether a system that depends on this one still has members after the change. */
   readonly hasDependents: boolean;
   /** Empty if the settings were not queried. */
   readonly settings: UnknownRecord;
@@ -51,7 +50,6 @@ export type MemberCountChange = {
   readonly remaining: number;
 };
 
-/** A planned switchover. `from` and `to` are member names. */
 export type PlannedSwitchover = {
   readonly system: SystemName;
   readonly from: string;
@@ -70,7 +68,7 @@ export type PlannedSwitchover = {
 export type PreparedSwitchover = {
   /** The journal step that undoes the temporary changes; null if there are none. */
   readonly undo: ActionUndo | null;
-  /** Reverts the temporary changes, whatever the outcome. Returns a message, or null if not needed. @throws StackError */
+  /** Reverts the temporary changes, even after a failure. Returns what it did, or null if nothing. @throws StackError */
   readonly revert: () => Promise<string | null>;
   /** Resolves once the new leader has taken over. @throws StackError */
   readonly run: (context: SwitchoverDependencies) => Promise<void>;
@@ -86,7 +84,7 @@ export type SwitchoverDependencies = {
   readonly waitForTurn: () => Promise<void>;
 };
 
-/** Makes the remaining members forget the members that were permanently removed. */
+/** The step that removes departed members from the member lists that the remaining members keep. */
 export type ForgetRemovedMembers = {
   readonly kind: string;
   /** `names` are the remaining running services. Returns null if there is nothing to forget. */

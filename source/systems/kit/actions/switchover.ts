@@ -2,7 +2,7 @@ import { StackError } from '../../../base/errors.ts';
 import type { ActionRunContext, StackState } from '../types.ts';
 import type { LeadershipOperations, SwitchoverContext } from './operations.ts';
 
-/** Patroni needs one or two loops to make another replica the synchronous standby. */
+/** Patroni needs one or two `loop_wait` cycles to make another replica the synchronous standby. */
 const candidateTimeoutMs = 45_000;
 export const takeoverTimeoutMs = 45_000;
 
