@@ -21,7 +21,7 @@ const program = [process.execPath, process.argv[1] ?? ''];
 const reportTimeoutMs = 2_000;
 const printNotice = (line: string): void => void process.stderr.write(`paws-top: ${line}\n`);
 const isInteractive = process.stdin.isTTY === true && process.stdout.isTTY === true;
-/** Whether `--json` was given. Until the arguments are parsed, which may fail, it is taken from the raw command line. */
+/** Whether `--json` was given. It starts as a guess from the raw command line, so that parse errors can be JSON too. */
 let wantsJson = /^--json/.test(process.argv.find((arg) => /^--(json(=true)?)?$/.test(arg)) ?? '');
 
 /** Dispatches to a command or the terminal UI. Heavy modules are imported lazily. */
@@ -124,7 +124,7 @@ async function down(flags: Flags): Promise<number> {
   return down({ ...mutatingCommandOptions(flags), volumes: flags.volumes, openDependencies });
 }
 
-/** Returns a function that opens the dependencies for a switchover; it is called only if a leader has to move. */
+/** Returns a function that opens the dependencies for a switchover, so that they load only if a leader has to move. */
 function switchoverDependencies(flags: Flags) {
   return async (project: string) => {
     const { openActionDependencies } = await import('./commands/action-dependencies.ts');
@@ -182,7 +182,7 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
   restore: withCommandDependencies(async () => (await import('./commands/stack/restore.ts')).restoreCommand),
 };
 
-/** Opens a monitor for drills. It polls twice as often as the UI, with a timeout that a busy machine can meet. */
+/** Opens a monitor for drills. It polls at least every 500 ms, with a probe timeout long enough for a busy machine. */
 async function openDrillMonitor(flags: Flags): Promise<DrillMonitor> {
   const { startDrillMonitor } = await import('./commands/drill/drill-context.ts');
   const interval = Math.min(flags.interval, 500);
@@ -222,7 +222,7 @@ async function logs(flags: Flags, services: readonly string[]): Promise<number> 
   return (await import('./commands/logs/logs.ts')).logsCommand(options);
 }
 
-/** Returns the shared options of commands that change the stack. Throws with `--read-only`. */
+/** Returns the options shared by the commands that change the stack. Throws if `--read-only` is set. */
 function mutatingCommandOptions(flags: Flags) {
   rejectIfReadOnly(flags);
   return {

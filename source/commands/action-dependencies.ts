@@ -27,7 +27,7 @@ export type ActionDependenciesOptions = {
   readonly composeFile: string | null;
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
-  /** Opens the monitor; `close` stops it. */
+  /** Opens the monitor. It is stopped when the action dependencies are closed. */
   readonly openDrillMonitor: () => Promise<DrillMonitor>;
 };
 
@@ -78,7 +78,7 @@ export async function openActionDependencies(
   };
 }
 
-/** Opens the given compose file, else the files in the containers' labels, else the shipped one. @throws StackError */
+/** Loads `composeFile` if given. Otherwise loads the files that a container's labels name or, without containers, the shipped file. */
 export async function resolveComposeProject(
   { composeFile, env, project }: Pick<ActionDependenciesOptions, 'composeFile' | 'env' | 'project'>,
   [container]: readonly ContainerDetails[],
@@ -89,7 +89,7 @@ export async function resolveComposeProject(
   if (composeFile !== null || container === undefined) return loadComposeProject({ project, env, composeFile });
   const files = composeFilesFromLabels(container.labels);
   if (files === null)
-    throw new StackError('precondition.no-compose-file', `the container labels of "${project}" name no compose file`);
+    throw new StackError('precondition.no-compose-file', `no compose file is recorded in the labels of "${project}"`);
   return loadComposeProject({ project, env, composeFile: files }).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;
     throw new StackError('precondition.invalid-compose-file', error.message, { cause: error });

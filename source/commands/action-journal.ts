@@ -34,14 +34,14 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
     if (users > 0) return;
     const lock = held;
     held = null;
-    await lock?.then(({ release }) => release()).catch(() => {}); // the lock was never acquired
+    await lock?.then(({ release }) => release()).catch(() => {}); // rejects if the lock was never acquired
   }
 
   return {
     async pendingChanges() {
       const { entries, unreadable } = await journal.list();
       const holder = await findLockHolder(folder);
-      // Entries left by a finished action do not block the next action, which undoes them itself.
+      // Entries left by a finished action do not count as pending, because the next action undoes them first.
       const open = entries.filter(
         (entry) =>
           isEntryOnEngine(env, entry, engine) &&
@@ -60,14 +60,14 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
       ];
     },
     async undoLeftovers() {
-      if (users === 0 && (await findLockHolder(folder)) !== null) return; // `journalUndo` reports the lock's holder
+      if (users === 0 && (await findLockHolder(folder)) !== null) return; // `journalUndo` will report who holds the lock
       const isLeftover = (entry: JournalEntry): boolean =>
         entry.drill === action && !ownEntryIds.has(entry.id) && isEntryOnEngine(env, entry, engine);
       const healOptions = { ...healing, env, journals: [journal], now: Date.now, print: () => {}, noWait: true };
       await healJournals({ ...healOptions, selection: isLeftover }).catch(async (error: unknown) => {
         const left = (await journal.list()).entries.filter(isLeftover).flatMap(({ undo }) => undo);
         if (left.length > 0 && left.every(({ op }) => op === 'system')) return;
-        // Use the error kind of a member that does not respond yet, so that callers may retry.
+        // Report this as `unreachable`, because callers treat that kind of error as temporary and may retry.
         throw new StackError('unreachable.undo-pending', toProblem(error).message, { cause: error });
       });
     },
@@ -116,7 +116,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
 
 /** The `drill` field of the journal entries that actions write. */
 const action = 'action';
-/** Far longer than any action takes. Until then, this process is responsible for the undo as long as it is alive. */
+/** How long other processes leave an entry alone while its owner is alive. No action takes nearly this long. */
 const defaultMaxMs = 3_600_000;
 
 async function acquireLock(folder: string): Promise<FileLock> {

@@ -61,9 +61,9 @@ export function parseArguments(
   if (notify.some((channel) => !allowedChannels.includes(channel)))
     throw invalidValueError(`--notify must be one of: ${allowedChannels.join(', ')}`);
   if (terminalNotificationKinds.filter((notice) => notify.includes(notice)).length > 1)
-    throw conflictingFlagsError(`--notify accepts only one of: ${terminalNotificationKinds.join(', ')}`);
+    throw conflictingFlagsError(`--notify cannot combine any two of: ${terminalNotificationKinds.join(', ')}`);
   const hostFlag = flags.host?.length ? joinEngineAddresses(flags.host) : undefined;
-  const conflict = 'cannot use --host with --config, which connects to members without a container engine';
+  const conflict = 'cannot use --host with --config, because --config bypasses the container engine';
   if (flags.config !== undefined && hostFlag !== undefined) throw conflictingFlagsError(conflict);
   const host = flags.config === undefined ? hostFlag : toMembersFileAddress(resolve(flags.config));
   const { app = [], appHeader = [] } = flags;
@@ -142,7 +142,7 @@ function checkFlags(command: string | null, argv: readonly string[]): void {
     throw new StackError('usage.missing-value', `${flagWithoutValue} requires a value`);
 }
 
-/** Whether this is a flag that is accepted although help omits it, such as `--color`, which restates a default. */
+/** Whether the flag is valid but not listed in the help, such as `--color`, which only restates a default. */
 function isUnlistedFlag(flag: string, own: readonly (keyof Flags)[]): boolean {
   if (/^--(no-)?follow$/.test(flag)) return own.includes('follow');
   return /^--(heal|color|mouse|dead-man)$/.test(flag);

@@ -11,13 +11,13 @@ export type CommandDependencies = {
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
   readonly version: () => string;
-  /** Opens an unstarted monitor of the stack. A continuous one also subscribes to the systems' notifications. */
+  /** Creates a monitor without starting it. With `isContinuous`, it also subscribes to the systems' notifications. */
   readonly openMonitor: (isContinuous: boolean) => Promise<Monitor>;
-  /** Opens a started monitor of a project (default: from the flags) that polls twice as often as the UI. */
+  /** Creates and starts a fast-polling monitor for `project`, or by default for the project that the flags select. */
   readonly openDrillMonitor: (project?: string) => Promise<DrillMonitor>;
   readonly stdout: TextOptions & {
     readonly write: (text: string) => Promise<void>;
-    /** For streaming output that continues until the reader closes it. */
+    /** The underlying stream, for commands that keep writing until the reading process closes the pipe. */
     readonly stream: NodeJS.WritableStream;
   };
   readonly stderr: ProgressOutput;
@@ -25,8 +25,8 @@ export type CommandDependencies = {
   readonly printError: (error: unknown) => Promise<void>;
   /** Whether stderr supports colour. */
   readonly color: boolean;
-  /** Returns a signal that aborts when the process is interrupted. Throws a `usage` error with `--read-only`. */
+  /** Returns a signal that aborts when the process is interrupted. Throws a `usage` error if `--read-only` is set. */
   readonly createMutationSignal: () => AbortSignal;
-  /** Like `createMutationSignal`, but for commands that only read: it also works with `--read-only`. */
+  /** Returns a signal that aborts when the process is interrupted. It is for commands that `--read-only` allows. */
   readonly createInterruptSignal: () => AbortSignal;
 };

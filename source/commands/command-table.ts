@@ -40,7 +40,9 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     maxArgs: 0,
     flags: ['volumes', 'swarm'],
     description: 'stop the stack and remove its containers',
-    details: ['Leaders first move to the members that are in every profile, so that the next start is quick.'],
+    details: [
+      'Before stopping, moves leadership to the members that every profile includes, so that the next start is quick.',
+    ],
     exitCodes: mutatingExitCodes,
     examples: ['paws-top down', 'paws-top down --volumes'],
   },
@@ -62,7 +64,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     flags: ['json', 'wait', 'timeout', 'from', 'at', 'heartbeat'],
     description: 'print the health of the stack',
     details: ['Shows the verdict with its reasons, how many members each system can still lose, and every member.'],
-    exitCodes: { ...verdictExitCodes, 3: 'unknown, also when no engine answers' },
+    exitCodes: { ...verdictExitCodes, 3: 'unknown (including when no engine answers)' },
     examples: [
       'paws-top status',
       'paws-top status --wait --timeout 60',
@@ -96,10 +98,10 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
       'history',
       'from',
     ],
-    flagOverrides: { from: { description: 'show the drills in a recording' } },
-    description: 'inject a fault, measure downtime and data loss, and undo it',
+    flagOverrides: { from: { description: 'show the drill reports stored in a recording' } },
+    description: 'inject a fault, measure downtime and data loss, then undo the fault',
     details: [
-      'ID is a drill from --list, or "random". The fault is undone even if paws-top is killed. Ctrl+C undoes it and ends the drill.',
+      'ID is a drill from --list, or "random". The fault is undone even if paws-top is killed. Ctrl+C undoes the fault and ends the drill.',
     ],
     exitCodes: { 0: 'passed', 1: 'failed', 2: 'not run', 3: 'inconclusive', 69: 'no engine', 130: 'interrupted' },
     examples: [
@@ -114,7 +116,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     flags: [],
     description: 'undo every fault that is still in the journal',
     details: [
-      'The journal lists the faults and temporary changes that are not undone yet. An entry stays until its undo is confirmed.',
+      'The journal lists the faults and temporary changes that have not been undone yet. An entry is removed only after paws-top has confirmed that the change is undone.',
     ],
     exitCodes: { 0: 'done', 1: 'failed', 69: 'no engine' },
     examples: ['paws-top heal'],
@@ -144,7 +146,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'print and follow the logs of all services, merged in time order',
     details: [],
     exitCodes: {
-      0: 'done, also when the output pipe is closed',
+      0: 'done or the output pipe was closed',
       1: 'some logs could not be read',
       69: 'no engine',
       130: 'interrupted',
@@ -166,7 +168,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     },
     description: 'print the events of the stack in time order',
     details: ["Past events come from the container engine, Patroni's history and saved drill reports."],
-    exitCodes: { 0: 'done; with --follow also when interrupted', 69: 'no engine', 130: 'interrupted' },
+    exitCodes: { 0: 'done (or interrupted during --follow)', 69: 'no engine', 130: 'interrupted' },
     examples: ['paws-top events --since 21:10', 'paws-top events --follow --json'],
   },
   record: {
@@ -194,7 +196,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'serve Prometheus metrics and send alerts, without a screen',
     details: [
       'While the stack is healthy, members are polled every 3 s unless --interval is given.',
-      'Receivers come from PAWS_WEBHOOK_URL, PAWS_NTFY_URL, PAWS_SLACK_URL, PAWS_TEAMS_URL and PAWS_NOTIFY_COMMAND, or from notify in .paws-top.yaml. Press Ctrl+C to stop.',
+      'Configure alert receivers with the environment variables PAWS_WEBHOOK_URL, PAWS_NTFY_URL, PAWS_SLACK_URL, PAWS_TEAMS_URL and PAWS_NOTIFY_COMMAND, or under "notify" in .paws-top.yaml. Press Ctrl+C to stop.',
     ],
     exitCodes: { 0: 'done', 1: 'failed' },
     examples: ['paws-top metrics', 'paws-top metrics --notify slack --notify command --listen none'],
@@ -204,9 +206,11 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     maxArgs: 1,
     completion: 'file',
     flags: ['at', 'speed', 'json', 'mouse'],
-    flagOverrides: { json: { description: 'print the report for that moment as JSON instead of opening the screen' } },
-    description: 'play a recording, or the built-in "demo"; needs no engine',
-    details: ['Without a terminal, it prints the report for the moment given by --at.'],
+    flagOverrides: { json: { description: 'print the recorded status as JSON instead of opening the screen' } },
+    description: 'play back a recording (or the built-in "demo") without an engine',
+    details: [
+      'Without a terminal, it prints the status at the time given by --at, or by default at the end of the recording.',
+    ],
     exitCodes: { ...verdictExitCodes, 0: 'the screen was closed, or the report is ok' },
     examples: ['paws-top replay demo', 'paws-top replay outage.paws --at 21:04:11 --speed 4'],
   },
@@ -215,7 +219,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     maxArgs: 0,
     flags: ['json'],
     description: 'check the machine and the stack for problems, and suggest fixes',
-    details: ['Each finding says how it was found and why it matters. Nothing is changed.'],
+    details: ['Each finding says how the problem was detected and why it matters. This command changes nothing.'],
     exitCodes: { 0: 'no problems found', 1: 'problems found', 69: 'no engine' },
     examples: ['paws-top doctor'],
   },
@@ -225,7 +229,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     flags: [],
     description: 'write a configuration file from what auto-discovery found',
     details: [
-      'Writes .paws-top.yaml beside the compose file, or into the current directory for the shipped stack. It lists services with their ports and passwords, and members without a container. Its settings override auto-discovery.',
+      'Writes .paws-top.yaml beside the compose file, or into the current directory for the shipped stack. The file lists each discovered service with its system. Commented examples show how to set ports and passwords, and how to add members that do not run in a container. Settings in the file override auto-discovery.',
     ],
     exitCodes: { 0: 'done', 1: 'failed', 69: 'no engine' },
     examples: ['paws-top init'],
@@ -250,7 +254,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     flags: ['yes', 'inPlace'],
     description: 'restore all PostgreSQL databases from a backup to the primary',
     details: [
-      'Lists the databases that will be replaced and asks for confirmation. Loads the backup alongside the old data and swaps them at the end, so an interrupted restore changes nothing. Existing roles keep their passwords.',
+      'Lists the databases that will be replaced and asks for confirmation. Loads the backup alongside the old data and switches to it only at the end, so an interrupted restore changes nothing. Existing roles keep their passwords.',
     ],
     exitCodes: mutatingExitCodes,
     examples: ['paws-top restore stack.sql.gz'],
@@ -271,7 +275,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     flags: [],
     description: 'print the tab completion script for bash, zsh or fish',
     details: [
-      'Tab then completes commands, flags, files, drills, profiles, and the services of the running stack. Add the line for your shell to its start-up file.',
+      'With the script loaded, the Tab key completes commands, flags, files, drills, profiles, and the services of the running stack. To load it, add the matching example line to the start-up file of your shell.',
     ],
     exitCodes: { 0: 'done' },
     examples: [
@@ -285,8 +289,8 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     maxArgs: 1,
     completion: 'topic',
     flags: [],
-    description: 'show the help of a command, or a page of the manual',
-    details: ['TOPIC is a command, or a page that "paws-top help manual" lists.'],
+    description: 'show help for a command, or a page of the manual',
+    details: ['TOPIC is a command, or a page of the manual. Run "paws-top help manual" to list the pages.'],
     exitCodes: { 0: 'done' },
     examples: ['paws-top help drill', 'paws-top help troubleshooting'],
   },

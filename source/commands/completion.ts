@@ -7,7 +7,7 @@ import { type Flags, globalFlags, screenFlags } from './flags.ts';
 
 type FlagName = keyof typeof flagTable;
 type Candidate = readonly [value: string, description: string];
-/** The flags typed so far; they determine where names are looked up. */
+/** The flags typed so far. They select the engine, project and compose file in which names are looked up. */
 type TypedFlags = Partial<Record<FlagName, string>>;
 /** Looks up names that depend on the stack, such as services and profiles. */
 export type CompletionLookup = (what: LookupKind, typedFlags: TypedFlags) => Promise<readonly string[]>;
@@ -86,7 +86,7 @@ async function candidatesFor(
 /** The longest that a user should have to wait for a completion. */
 const lookupTimeoutMs = 2_000;
 
-/** Creates a lookup on the engine and compose file named by the flags. It silently returns nothing if they fail. */
+/** Creates a lookup that reads names from the engine or the compose file. It returns no names on an error or timeout. */
 export function createCompletionLookup(env: NodeJS.ProcessEnv): CompletionLookup {
   return async (what, typedFlags) => {
     const timeout = new Promise<readonly string[]>((resolve) => setTimeout(resolve, lookupTimeoutMs, []).unref());

@@ -4,7 +4,7 @@ import { createEngineCliRunners } from '../engine/setup/setup.ts';
 import type { Engine } from '../engine/types.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 
-/** Opens the dependencies of consoles and connection strings: a new engine connection and the engine's CLI. */
+/** Opens what consoles and connection strings need: a new engine connection and access to the engine's CLI. */
 export async function openConsoleDependencies(options: {
   /** The value of `--host`; null to auto-detect the engine. */
   readonly host: string | null;

@@ -5,7 +5,7 @@ export const alertReceiverKinds = ['webhook', 'ntfy', 'slack', 'teams', 'command
 export type ReceiverKind = (typeof alertReceiverKinds)[number];
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
-/** How an argument is completed: with a kind of name that is looked up, or from a fixed list. */
+/** Where the completions for an argument come from: a kind of path or name, or a fixed list. */
 export type CompletionSource = 'file' | 'directory' | 'command' | 'topic' | LookupKind | readonly string[];
 /** The kinds of names that have to be looked up in the stack or the drill catalogue. */
 export type LookupKind = 'service' | 'project' | 'profile' | 'drill';
@@ -45,7 +45,7 @@ export const flagTable = {
     type: 'string',
     isMultiple: true,
     placeholder: 'URL',
-    description: 'use this engine, such as ssh://HOST (repeatable; default: same as docker)',
+    description: 'use this engine, such as ssh://HOST (repeatable; default: the one that docker uses)',
   },
   sslmode: {
     type: 'string',
@@ -56,7 +56,7 @@ export const flagTable = {
   sslrootcert: {
     type: 'string',
     placeholder: 'FILE',
-    description: 'verify members against this CA file, or "system"',
+    description: 'verify TLS certificates against this CA file; "system" uses the system CAs',
     completion: 'file',
   },
   composeFile: {
@@ -70,13 +70,13 @@ export const flagTable = {
   heartbeat: {
     type: 'boolean',
     default: false,
-    description: 'send test writes to your own stack, to prove that it accepts writes',
+    description: 'check availability with test writes (on by default only for the shipped stack)',
   },
   heal: { type: 'boolean', default: true, description: 'do not undo faults left by an earlier run' },
   color: { type: 'boolean', default: true, description: 'disable colours, like NO_COLOR' },
   json: { type: 'boolean', default: false, description: 'print JSON' },
   wait: { type: 'boolean', default: false, description: 'wait until the stack is ok' },
-  timeout: { type: 'number', default: 120, placeholder: 'S', description: 'give up --wait after this many seconds' },
+  timeout: { type: 'number', default: 120, placeholder: 'S', description: 'limit --wait to this many seconds' },
   volumes: { type: 'boolean', default: false, description: "also remove the stack's data and secrets" },
   markdown: { type: 'boolean', default: false, description: 'print a Markdown table' },
   swarm: { type: 'boolean', default: false, description: 'use Docker Swarm; give one --host for each node' },
@@ -92,7 +92,7 @@ export const flagTable = {
   inPlace: {
     type: 'boolean',
     default: false,
-    description: 'drop the old data first, for a disk without room for both copies',
+    description: 'drop the old data first; use this if the disk cannot hold both copies',
   },
   yesRemote: { type: 'boolean', default: false, description: 'do not ask for confirmation, even on a remote engine' },
   app: {
@@ -111,9 +111,9 @@ export const flagTable = {
     type: 'string',
     isMultiple: true,
     placeholder: 'H',
-    description: "send this header, 'Name: value', to --app (repeatable)",
+    description: "add this header ('Name: value') to --app requests (repeatable)",
   },
-  appBody: { type: 'string', placeholder: 'TEXT', description: 'send this request body to --app' },
+  appBody: { type: 'string', placeholder: 'TEXT', description: 'send this body in --app requests' },
   appStatus: {
     type: 'string',
     placeholder: 'N',
@@ -125,7 +125,7 @@ export const flagTable = {
     type: 'number',
     default: 1,
     placeholder: 'N',
-    description: 'seed "drill random"; the same seed selects the same drills',
+    description: 'use this seed for "drill random"; the same seed selects the same drills',
   },
   steps: { type: 'number', default: 5, placeholder: 'K', description: 'run this many drills in "drill random"' },
   rate: {
@@ -136,11 +136,11 @@ export const flagTable = {
   },
   junit: { type: 'string', placeholder: 'F', description: 'write the result as JUnit XML', completion: 'file' },
   html: { type: 'string', placeholder: 'F', description: 'write the result as an HTML page', completion: 'file' },
-  history: { type: 'boolean', default: false, description: 'compare earlier runs' },
+  history: { type: 'boolean', default: false, description: 'compare the results of earlier runs' },
   since: {
     type: 'string',
     placeholder: 'T',
-    description: 'start at this time: 10m or 1h30m ago, a time of day (21:10) or an ISO time',
+    description: 'start at this time: a duration before now (10m, 1h30m), a time of day (21:10) or an ISO time',
   },
   tail: {
     type: 'string',
@@ -150,7 +150,7 @@ export const flagTable = {
   grep: {
     type: 'string',
     placeholder: 'RE',
-    description: 'show lines that match a regular expression; ignores case unless it has a capital letter',
+    description: 'show lines that match this regular expression (case-insensitive if it is all lowercase)',
   },
   context: {
     type: 'number',
@@ -161,7 +161,7 @@ export const flagTable = {
   level: {
     type: 'string',
     placeholder: 'L',
-    description: `show this level and more severe ones: ${logLevels.join(', ')}`,
+    description: `show only lines at or above this level: ${logLevels.join(', ')}`,
     completion: logLevels,
   },
   follow: { type: 'boolean', description: 'keep printing new output' },
@@ -176,7 +176,7 @@ export const flagTable = {
   from: {
     type: 'string',
     placeholder: 'FILE',
-    description: 'read a recording instead of the stack',
+    description: 'read from a recording instead of the live stack',
     completion: 'file',
   },
   at: {
@@ -196,7 +196,7 @@ export const flagTable = {
     type: 'string',
     default: '127.0.0.1:9464',
     placeholder: 'ADDRESS',
-    description: 'serve metrics at this address; "none" disables them',
+    description: 'serve metrics at this address; "none" turns the metrics server off',
   },
   observe: {
     type: 'boolean',

@@ -12,12 +12,11 @@ type ParsedFlags = {
   readonly notify: readonly string[];
   readonly app: readonly string[];
   readonly appHeader: readonly string[];
-  /** In bytes, like `logBytes`. */
   readonly archiveSize: number;
   readonly logBytes: number;
 };
 
-/** The parsed value of every flag in the table. Durations are in ms. */
+/** The parsed value of every flag in the table. Durations are in ms and sizes are in bytes. */
 export type Flags = ParsedFlags & {
   readonly [Name in Exclude<keyof FlagDefinitions, keyof ParsedFlags>]:
     | Values[FlagDefinitions[Name]['type']]
@@ -26,7 +25,7 @@ export type Flags = ParsedFlags & {
 
 const { help: _, version: __, ...valueFlags } = flagTable;
 
-/** The flags of a bare `paws-top`. They are available without loading the parser, which would delay the first frame. */
+/** The flag values when no arguments are given. Using them avoids loading the parser, which would delay the first frame. */
 export const defaultFlags = {
   ...Object.fromEntries(
     Object.entries(valueFlags).map(([name, spec]) => [name, 'default' in spec ? spec.default : undefined]),
@@ -52,7 +51,7 @@ export const globalFlags = [
   'heal',
   'color',
 ] as const;
-/** Flags that the bare command accepts in addition to the global ones. */
+/** Flags that `paws-top` accepts without a subcommand, in addition to the global ones. */
 export const screenFlags = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
 
 export const invalidValueError = (message: string): StackError => new StackError('usage.invalid-value', message);

@@ -54,7 +54,7 @@ export async function resolveEngineHosts(
   return { ...flags, host };
 }
 
-/** Prints a notice, since a silent host takes 10 s to time out, and preloads the UI's modules during the login. */
+/** Announces the login, because an unresponsive host takes 10 s to time out, and preloads the UI's modules meanwhile. */
 function announceLoginAndPreload(address: string, loadScreen: () => void): void {
   process.stderr.write(`paws-top: logging in to ${address}\n`);
   loadScreen();
@@ -93,7 +93,7 @@ async function loadProjectHosts(command: string | null, env: NodeJS.ProcessEnv):
     return await readProjectFileHosts(env);
   } catch (error) {
     if (command !== 'heal' || !(error instanceof StackError)) throw error;
-    (await import('../base/warnings.ts')).warnOnce(`${error.message}; healing without this file`);
+    (await import('../base/warnings.ts')).warnOnce(`${error.message}; ignoring this file and continuing to heal`);
     return undefined;
   }
 }

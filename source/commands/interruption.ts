@@ -3,7 +3,7 @@ import process from 'node:process';
 /** Returns a signal that aborts on SIGINT, SIGTERM or SIGHUP. A second signal exits the process immediately. */
 export function createInterruptSignal(): AbortSignal {
   const interrupted = new AbortController();
-  // Do not use `once`: execa also listens, and as the only listener it would exit before anything is printed.
+  // Do not use `once`. If execa's listener were the only one left, it would end the process before anything is printed.
   const interrupt = (): void => {
     if (interrupted.signal.aborted) process.exit(130);
     interrupted.abort();

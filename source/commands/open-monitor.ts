@@ -6,7 +6,7 @@ import type { Flags } from './flags.ts';
 export type OpenMonitorOptions = {
   /** Timeout for one probe of a member, ms. By default it is derived from the poll interval. */
   readonly timeoutMs?: number;
-  /** Enables push notifications and event attribution, for continuous monitoring as opposed to a one-off report. */
+  /** True for continuous monitoring, which also subscribes to the systems' notifications and attributes events to drills. */
   readonly isContinuous?: boolean;
   /** Keeps the metric series for graphs. Defaults to the value of `isContinuous`. */
   readonly keepsMetrics?: boolean;

@@ -10,5 +10,5 @@ export const resolveRecordingPath = (name: string): string =>
 /** Rejects the name `demo`, which `replay` would resolve to the bundled recording. @throws StackError `usage` */
 export function validateNewRecordingName(name: string): void {
   if (name !== demo) return;
-  throw new StackError('usage.reserved-name', `"${demo}" names the built-in recording: use another name, or ./${demo}`);
+  throw new StackError('usage.reserved-name', `"${demo}" is the built-in recording: use ./${demo} or another name`);
 }

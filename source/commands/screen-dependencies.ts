@@ -70,7 +70,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   };
 }
 
-/** Returns '' while no stack has been found. */
+/** Returns the project name, or '' if no stack has been found yet. */
 const projectNameOf = ({ flags, monitor }: ScreenDependenciesOptions): string =>
   flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
 
@@ -207,7 +207,7 @@ function once<T>(make: () => Promise<T>): () => Promise<T> {
   };
 }
 
-/** The doctor only reads, so it is also available with --read-only. */
+/** Creates the doctor for the UI. Its checks change nothing, so it is also available with --read-only. */
 async function createScreenDoctor({ flags, env, monitor }: ScreenDependenciesOptions): Promise<Doctor> {
   const { createDoctor } = await import('../doctor/doctor.ts');
   return createDoctor(async () => {

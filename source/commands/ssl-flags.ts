@@ -4,9 +4,9 @@ import { sslVariables } from '../base/ssl-modes.ts';
 import { resolveSslPolicy } from '../systems/find/ssl-policy.ts';
 import type { Flags } from './flags.ts';
 
-/** Exports `--sslmode` and `--sslrootcert` for discovery, and checks them before anything connects. @throws StackError `usage` */
+/** Validates `--sslmode` and `--sslrootcert` and stores them in `env`, where discovery reads them. @throws StackError `usage` */
 export async function applySslFlags({ sslmode, sslrootcert }: Flags, env: NodeJS.ProcessEnv): Promise<void> {
-  // An unset shell variable must not turn verification off.
+  // Reject an empty value, such as from an unset shell variable, because it would silently turn verification off.
   if (sslmode === '' || sslrootcert === '')
     throw new StackError('usage.missing-value', `${sslmode === '' ? '--sslmode' : '--sslrootcert'} requires a value`);
   if (sslmode !== undefined) env[sslVariables.mode] = sslmode;

@@ -20,14 +20,14 @@ type StackCommandRun = {
   readonly stderr: ProgressOutput;
   readonly signal?: AbortSignal | undefined;
   readonly progress: Progress;
-  /** After an interrupt, the command waits until this has reverted its temporary changes. */
+  /** After an interrupt, the command waits for the leadership mover to revert its temporary changes. */
   readonly mover?: { settled(): Promise<void> };
   readonly interruptHint: string;
-  /** Error kinds that indicate a problem with the stack rather than with the invocation. Other errors are rethrown. */
+  /** The kinds of error that are printed and result in exit code 1. Other errors are rethrown. */
   readonly failureKinds?: readonly StackError['kind'][];
 };
 
-/** Runs the work of `up` or `down` and closes `progress`. Prints a failure and returns 1, or 130 if interrupted. */
+/** Runs `work` and returns its exit code. Returns 1 after printing a failure, or 130 if interrupted. Closes `progress`. */
 export async function runStackCommand(run: StackCommandRun, work: () => Promise<number>): Promise<number> {
   const { stderr, signal, progress, mover, failureKinds = ['precondition', 'rejected', 'timeout'] } = run;
   try {

@@ -15,14 +15,14 @@ export type LogLevelCache = {
   oldest(slot: number): void;
 };
 
-/** `parseOwnLevel` parses a slot's level from its text. A continuation line inherits its entry's level. */
+/** Creates the cache. `parseOwnLevel` parses the level from a line's text; a continuation line inherits its entry's level. */
 export function createLogLevelCache(
   { level, continues, entryMs, entryNs, source }: LogColumns,
   order: SortedSlots,
   before: SlotComparator,
   parseOwnLevel: (slot: number) => LogLevel | null,
 ): LogLevelCache {
-  /** `last` is the last evicted line; `head` is the first line of its entry that was evicted in this round. */
+  /** `last` is the slot evicted last. `head` is the first slot of the same entry that the current eviction removed. */
   let last = -1;
   let head = -1;
 
@@ -30,7 +30,7 @@ export function createLogLevelCache(
     readColumnValue(entryMs, a) === readColumnValue(entryMs, b) &&
     readColumnValue(entryNs, a) === readColumnValue(entryNs, b) &&
     readColumnValue(source, a) === readColumnValue(source, b);
-  /** Level code of an entry's first buffered line. A continuation line here has lost its first line, so it has no level. */
+  /** Returns the level code of an entry's oldest buffered line. A continuation line whose start was evicted has no level. */
   const first = (slot: number) => {
     const known = readColumnValue(level, slot);
     if (known !== unknown) return known;

@@ -80,7 +80,7 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
     if (waiting === batch.lines || waitingBytes >= batch.bytes) autoMergedCount += mergePending().length;
   };
 
-  /** Evicts the oldest lines, merged or pending; call it before the merge. Returns the number of pending ones evicted. */
+  /** Evicts the oldest lines until the bounds are met, and returns how many of them were pending. Call it before merging. */
   const evict = (): number => {
     let old = 0;
     let fresh = 0;
@@ -103,7 +103,7 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
     keptBytes = bytes;
     return fresh;
   };
-  /** Merges the pending lines into the sort order. Returns the slots of those not evicted, valid until the next `add`. */
+  /** Merges the pending lines into the sort order and returns the slots that were kept. The array is valid until the next `add`. */
   const mergePending = (): Int32Array => {
     sortRuns(pending, waiting);
     const kept = pending.subarray(evict(), waiting);

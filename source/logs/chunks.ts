@@ -3,14 +3,14 @@ import { type LogColumns, readColumnValue } from './buffer-columns.ts';
 /** The chunk size, which also limits a text's length. It is many times the longest line, so little space is wasted. */
 export const chunkBytes = 1024 * 1024;
 
-/** Number of surplus chunks allowed before compaction, and of chunks of new text required before the next one. */
+/** Compaction runs only if at least this many chunks are wasted and this many were filled since the last compaction. */
 const slack = 2;
 
 /** Stores line texts in shared memory chunks. A chunk is reused once all its lines have been evicted. */
 export type ChunkedTextStore = {
   /** All allocated chunks. The list never shrinks. */
   readonly all: readonly SharedArrayBuffer[];
-  /** Copies in a slot's text, at most `chunkBytes`. The caller sets the slot's seq afterwards. */
+  /** Stores a copy of a slot's text, which must not exceed `chunkBytes`. The caller sets the slot's seq afterwards. */
   put(slot: number, text: Uint8Array): void;
   /** Frees a slot. Its text remains readable until the next `put`. */
   free(slot: number): void;

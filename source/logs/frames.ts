@@ -11,9 +11,9 @@ export type LogMessageCallback = (
 ) => void;
 
 export type FrameReader = {
-  /** Parses a chunk. Returns -1, or the offset where the data is not a valid frame; `push` must not be called after that. */
+  /** Parses a chunk and returns -1. If it finds invalid data, it returns that offset instead and must not be called again. */
   push(chunk: Uint8Array): number;
-  /** The bytes of an incomplete frame buffered before `push` found invalid data, so that they can be read as plain text. */
+  /** The bytes that were still buffered when `push` found invalid data. The caller can read them as plain text. */
   readonly rest: Uint8Array;
 };
 

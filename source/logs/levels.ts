@@ -13,7 +13,6 @@ const namesByLevel: Readonly<Record<LogLevel, string>> = {
 const levelsByName = new Map(logLevels.flatMap((level) => namesByLevel[level].split(' ').map((name) => [name, level])));
 const redisMarks: Readonly<Record<string, LogLevel>> = { '.': 'debug', '-': 'info', '*': 'notice', '#': 'warning' };
 const klogLetters: Readonly<Record<string, LogLevel>> = { I: 'info', W: 'warning', E: 'error', F: 'fatal' };
-/** JSON keys that hold a log level. */
 export const jsonLevelKeys: ReadonlySet<string> = new Set(
   'level severity lvl levelname loglevel log_level log.level Level Severity @level @l'.split(' '),
 );
@@ -31,7 +30,7 @@ const klogHead = /^([IWEF])\d{4} \d\d:\d\d:\d\d/;
 const logfmt = /(?:^|\s)(?:level|lvl|severity|loglevel)="?([A-Za-z]{3,13})"?(?:\s|$)/;
 const names =
   'TRACE|DEBUG|VERBOSE|INFO|NOTICE|WARN|WARNING|ERROR|ERR|SEVERE|CRIT|CRITICAL|FATAL|PANIC|ALERT|EMERG|EMERGENCY';
-// `[WARN]`, `<error>`, `|info|`.
+// Matches a level in brackets or bars, such as `[WARN]`, `<error>` or `|info|`.
 const bracketed = new RegExp(`[[(<|] ?(${names}) ?[\\])>|:]`, 'i');
 const capital = new RegExp(`(?:^|[\\s\\]|:])(${names})(?=[\\s:|\\],!]|$)`);
 const opening = new RegExp(`^(?:[\\w./-]{1,40}: )?(${names}): |^npm (err)(?:or|!) `, 'i');

@@ -6,7 +6,7 @@ import type { LogBufferBounds, LogLine, LogPipeline, LogSink, LogTimestamp, Stac
 
 /** Minimum interval between notifications to subscribers. */
 const notifyIntervalMs = 100;
-/** Time slice for computing log levels, and thus the longest that this can delay a key press. */
+/** Log levels are computed in slices of this duration, so that a key press is never delayed for longer. */
 const levelSliceMs = 3;
 
 export type LogPipelineOptions = Pick<StackLogFollowerOptions, 'connect' | 'project' | 'now' | 'after'> & {

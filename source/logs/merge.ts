@@ -18,9 +18,7 @@ export type QueuedLogLine = {
   level: LogLevel | null;
 };
 
-/** The input for the lines of one source. */
 export type LogMergeInput = {
-  /** Copies the line. */
   readonly add: LogSink;
   /** Signals that the source's history is complete and only live lines follow, so other sources stop waiting for it. */
   caughtUp(): void;
@@ -32,7 +30,7 @@ export type LogMergeOptions = {
   readonly out: (line: QueuedLogLine) => boolean;
   /**
    * How long a live line waits for earlier lines from other sources. While any source is still reading history, a line
-   * instead waits until all such sources have reached it, which gives the exact order.
+   * instead waits until all such sources have passed its timestamp, which gives the exact order.
    */
   readonly windowMs: number;
   /** Total bytes buffered for all sources before the ones that are ahead are paused. Default: 32 MiB. */
@@ -65,7 +63,7 @@ type Queue = {
   paused: boolean;
 };
 
-/** Allowed disorder within a source: stdout and stderr are timestamped separately, and continuation lines arrive late. */
+/** How far a source's lines may be out of order: stdout and stderr are timestamped separately, and continuation lines lag. */
 const slackMs = 250;
 const maxQueuedLines = 8_192;
 const chunkBytes = 64 * 1024;
@@ -129,7 +127,7 @@ export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: L
     return earliest;
   }
 
-  /** The latest position that must be emitted, because its lines have waited out the window or their queue is full. */
+  /** Returns the position up to which lines must be emitted, because they have waited long enough or their queue is full. */
   function due(before: number): Key | null {
     let latest: Key | null = null;
     for (const { lines, head, paused, high, source } of heap.items) {

@@ -4,8 +4,8 @@ import { readColumnValue, type SlotComparator } from './buffer-columns.ts';
 export type SlotSorter = (slots: Int32Array, count: number) => void;
 
 /**
- * Creates a natural merge sort. Each source's lines are mostly sorted, so sorted input costs one comparison per slot
- * and a few sources cost only a few. This beats `sort` with a comparator, which does not exploit the runs.
+ * Creates a natural merge sort. The lines of each source are mostly in order already, so merging these runs takes only
+ * a few comparisons per slot. This is faster than `sort` with a comparator, which does not exploit the runs.
  */
 export function createSlotSorter(capacity: number, before: SlotComparator): SlotSorter {
   const spare = new Int32Array(capacity);

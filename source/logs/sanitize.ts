@@ -1,7 +1,7 @@
 import { displayWidth } from '../base/format.ts';
 import { type AnsiSpan, parseAnsiSpans } from './ansi.ts';
 
-// Negated classes without a quantifier, because a quantifier uses stack for each character of a long line.
+// These patterns avoid quantifiers, because a quantifier uses stack space for each character of a long line.
 const notPrintable = /[^\x20-\x7e]/;
 const notAscii = /[^\x00-\x7f]/;
 // Matches anything except the letters, symbols and CJK characters that are safe to display unchanged.
@@ -21,7 +21,7 @@ const jamo = /[\u1100-\u11ff]{2,}/g;
 // Stray Hangul jamo, Kirat Rai vowel signs and signs that span the following text: terminals disagree on their width.
 const ambiguousWidth =
   /[\u1100-\u11ff\ua960-\ua97f\ud7b0-\ud7ff\u0600-\u0605\u06dd\u0890\u0891\u08e2\u{110bd}\u{110cd}\u{16d63}-\u{16d6a}]/gu;
-// Combining marks have no width, and more of them than any language needs only waste bytes.
+// Only four combining marks in a row are kept. No language needs more, and the rest would only waste bytes.
 const excessMarks = /([\p{Mn}\p{Me}]{4})[\p{Mn}\p{Me}]+/gu;
 // Marks without a suitable base letter. Terminals differ in whether they display the spacing ones.
 const orphanedMarks = /(^|[^\p{L}\p{M}]|[\uac00-\ud7a3])([\p{M}\uff9e\uff9f]+)/gu;

@@ -10,9 +10,9 @@ const lastFractionDigit = 28;
 /**
  * Splits the log stream of a container with a TTY into messages. The stream has no frames: a newline ends a message,
  * and within a long line a new timestamp follows every 16 KiB. An unterminated line (the process died, or Podman sent a
- * partial line) is followed directly by the next timestamp. That is detected when a chunk starts with one, because
- * engines send each message in its own chunk. In a flood, chunks can start anywhere, even at a time that the program
- * itself logged, but that rarely has nine digits and is older than the engine's preceding timestamp.
+ * partial line) is followed directly by the next timestamp. Engines usually send one message per chunk, so a timestamp
+ * at the start of a chunk begins a new message. Under load, a chunk may instead start at a timestamp that the program
+ * itself logged. To exclude those, it must have nine fractional digits and be no older than the previous timestamp.
  */
 export function createTtyStreamReader(message: LogMessageCallback): { push(chunk: Uint8Array): void; end(): void } {
   const stamp = createTimestampReader();

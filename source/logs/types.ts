@@ -49,9 +49,9 @@ export type LogBufferBounds = { readonly lines: number; readonly bytes: number }
 /** A ring buffer of all lines, sorted by entry timestamp, then source, then arrival. Position 0 is the oldest line. */
 export type LogBuffer = {
   readonly bounds: LogBufferBounds;
-  /** Copies the line in. It has no position until `settle` is called. */
+  /** Adds a copy of the line. The line has no position until `settle` is called. */
   readonly add: LogSink;
-  /** Sorts in the added lines and evicts any beyond the bounds. Returns the slots of the new lines that were kept. */
+  /** Merges the added lines into the sort order and evicts the excess. Returns the slots of the new lines that were kept. */
   settle(): Int32Array;
   /** Number of lines that have a position. */
   readonly size: number;
@@ -64,7 +64,7 @@ export type LogBuffer = {
   contains(line: LogLineId): boolean;
   /** The line's timestamp in epoch ms. */
   ms(slot: number): number;
-  /** Nanoseconds within that millisecond. */
+  /** The nanoseconds that the line's timestamp has beyond the whole millisecond. */
   ns(slot: number): number;
   source(slot: number): number;
   kind(slot: number): LineKind;
@@ -73,7 +73,7 @@ export type LogBuffer = {
   continues(slot: number): boolean;
   /** The log level, computed on first use. A continuation line has the level of its entry. */
   level(slot: number): LogLevel | null;
-  /** A view, not a copy: valid until the next `add` or `settle`. */
+  /** Returns the line's bytes without copying them. They are valid until the next `add` or `settle`. */
   bytes(slot: number): Buffer;
   /** The text decoded as UTF-8, with U+FFFD for invalid bytes. */
   text(slot: number): string;

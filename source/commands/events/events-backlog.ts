@@ -10,7 +10,6 @@ import { reconstructPastEvents } from './events-history.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
 
 export type PastEventsAndReports = {
-  /** The past events, sorted by time. */
   readonly events: readonly EventInput[];
   /** Reports of the drills that ended in the time range. */
   readonly reports: readonly DrillReport[];
@@ -44,7 +43,7 @@ export async function loadPastEvents(
   return { events, reports };
 }
 
-/** Adds the hour before monitoring began to a monitor's timeline. @throws StackError if the engine is unreachable */
+/** Adds the events from the hour before monitoring began to the timeline. @throws StackError if the engine is unreachable */
 export async function backfillLastHourOfEvents(
   monitor: Monitor,
   { host, env }: { readonly host: string | null; readonly env: NodeJS.ProcessEnv },

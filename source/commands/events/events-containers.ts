@@ -19,12 +19,12 @@ type Description = Pick<EventInput, 'level' | 'code' | 'text'>;
 /** The past participle for each fault kind that has one. */
 export const pastTenseOfFault: Readonly<Record<string, string>> = { kill: 'killed', stop: 'stopped', pause: 'paused' };
 
-/** Timestamps this close mean the same event: a container's own timestamp slightly precedes the engine's event. */
+/** Timestamps at most this far apart belong to the same event. A container's own timestamp precedes the engine's slightly. */
 const sameEventMs = 1_000;
 
 /**
- * Reconstructs past container events, worded as in the live timeline. Uses the engine's event log, and each container's
- * last exit and start time where the log does not reach back. `initiatorOf` finds the responsible drill.
+ * Reconstructs past container events from the engine's event log, worded as in the live timeline. Each container's last
+ * exit and start are added if the log no longer contains them. `initiatorOf` finds the drill that caused an event.
  */
 export function pastContainerEvents(
   { snapshot, engineEvents, containers }: Pick<EventHistorySources, 'snapshot' | 'engineEvents' | 'containers'>,
@@ -35,7 +35,7 @@ export function pastContainerEvents(
     const container = known ?? removedContainer(event, snapshot.stack);
     return container === null ? [] : [{ event, container, known }];
   });
-  // A replica that was scaled away is known only from its events. Existing containers keep their current names.
+  // A replica removed by scaling down appears only in the events. Existing containers keep their current names.
   const replicaOf = createReplicaNamer([...snapshot.containers, ...stackEvents.map(({ container }) => container)]);
   const labelled = stackEvents.map(({ event, container, known }) => ({
     event,
@@ -45,7 +45,7 @@ export function pastContainerEvents(
   const lifecycleEvents = labelled.filter(({ event: { action } }) =>
     /^(create|start|kill|stop|die|destroy)$/.test(action),
   );
-  /** Whether a network event is only a side effect of the container starting or exiting, however delayed it is. */
+  /** Whether a network event is only a side effect of the container starting or exiting. Such events can arrive late. */
   const isSideEffect = (event: EngineEvent): boolean => {
     const transitions = lifecycleEvents.filter((other) => other.event.containerId === event.containerId);
     const last = transitions.findLast((other) => other.event.at <= event.at)?.event.action;
@@ -98,7 +98,7 @@ type KnownContainer = Snapshot['containers'][number] | undefined;
 const findKnownContainer = ({ containerId, name }: EngineEvent, { containers }: Snapshot): KnownContainer =>
   containers.find(({ id }) => id === containerId) ?? containers.find((container) => container.name === name);
 
-/** Identifies an event's container that has since been removed; null if it did not belong to this stack. */
+/** Identifies a removed container from one of its events. Returns null if it did not belong to this stack. */
 function removedContainer(
   { containerId, name, project, attributes }: EngineEvent,
   stack: Snapshot['stack'],

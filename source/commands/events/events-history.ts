@@ -72,7 +72,7 @@ function pastDrillEvents(report: DrillReport, containers: readonly EventInput[])
   const by = byDrill(drill);
   const origin = { source: 'paws-top', subject: sanitizeLine(target) || null, by } as const;
   const faultAt = injectedAt === null ? Number.NaN : Date.parse(injectedAt);
-  // A stopped container takes time to exit, and the engine reports it only then.
+  // The engine reports a stop only when the container has exited, which can be well after the fault was injected.
   const reportedBy = (engineReportedFaults.has(fault) ? Date.parse(endedAt) : faultAt) + toleranceMs;
   const isCovered = containers.some(
     ({ by: cause, level, at }) => cause === by && level !== 'good' && at >= faultAt - toleranceMs && at <= reportedBy,

@@ -8,8 +8,8 @@ import { injectedFaultText } from './events-history.ts';
 const toleranceMs = 1_000;
 
 /**
- * Returns the incidents that drills caused and measured, sorted by end time, each linked to its `events`. A drill
- * yields no incident if its system never regained redundancy or stayed healthy throughout.
+ * Returns the incidents that drills caused, sorted by end time and linked to the matching `events`. There is no
+ * incident for a system that stayed healthy during the drill, or for one that never regained its redundancy.
  */
 export function incidentsFromDrills(reports: readonly DrillReport[], events: readonly StackEvent[]): Incident[] {
   return reports

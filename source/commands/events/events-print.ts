@@ -34,7 +34,7 @@ export async function printPastEvents(options: Omit<PrintEventsOptions, 'signal'
   return lines.length;
 }
 
-/** Prints past and then live events until aborted or the output closes. `onError` gets errors from loading past events. */
+/** Prints past events, then live ones until `signal` aborts. If past events cannot be loaded, calls `onError` and continues. */
 export async function followEvents(
   options: PrintEventsOptions & { readonly onError: (error: unknown) => void },
 ): Promise<void> {
@@ -78,7 +78,7 @@ function pastLines(monitor: Monitor, format: EventFormat): string[] {
   return formatTimelineLines(events.filter(isPast), incidents.filter(isPast), format);
 }
 
-/** Resolves with the event that marks the start of monitoring; every later change produces an event. */
+/** Resolves with the monitor's first event, which marks the boundary between past events and live events. */
 function firstEvent({ store }: Monitor): Promise<StackEvent> {
   return new Promise((resolve) => {
     const onChange = (): void => {

@@ -23,7 +23,7 @@ export const jsonEventFormat: EventFormat = {
   },
   incident(incident) {
     const { from, to, outageSince, outageMs, phases, open: _, id, system, symptom, hasFailedWrite, ...rest } = incident;
-    // `sign` and `proven` are the names in schema 1.
+    // Version 1 of the JSON schema calls these two fields `sign` and `proven`.
     const fields = { id, system, sign: symptom, ...rest, proven: hasFailedWrite };
     const spans = {
       outageMs: rounded(outageMs),
@@ -77,7 +77,6 @@ export function createTextEventFormat({ color, ascii = false }: Omit<TextOptions
 }
 
 const localIso = (at: number): string => iso(at - new Date(at).getTimezoneOffset() * 60_000);
-/** Formats the local date: `2026-11-23`. */
 const dayOf = (at: number): string => localIso(at).slice(0, 10);
 /** Formats the local time of day: `21:03:58.412`. */
 const timeOfDay = (at: number): string => localIso(at).slice(11, 23);

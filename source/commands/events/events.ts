@@ -37,7 +37,7 @@ export async function eventsCommand(dependencies: CommandDependencies): Promise<
     const { formatRecordedEvents } = await import('./events-recorded.ts');
     const lines = formatRecordedEvents(flags.from, { since: flags.since, format, print });
     void output.write(Buffer.from(lines.join('')));
-    if (lines.length === 0) await printEmptyNotice('the recording has no events in that time range');
+    if (lines.length === 0) await printEmptyNotice('the recording has no events in the selected time range');
     return await waitForFlush();
   }
   const engine = await Promise.race([connectEngine({ host: flags.host ?? null, env }), whenAborted(ended)]);
@@ -62,6 +62,6 @@ export async function eventsCommand(dependencies: CommandDependencies): Promise<
 }
 
 function noEventsText(stack: string, since: number): string {
-  if (stack === '') return 'no events: no stack was found';
+  if (stack === '') return 'no events to show, because no stack was found';
   return `no events found for "${sanitizeLine(stack)}" since ${new Date(since).toLocaleString('sv')}`;
 }

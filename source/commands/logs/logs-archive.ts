@@ -12,7 +12,7 @@ import { parseSince } from './logs-flags.ts';
 import { createLogSourceRegistry, type LogsCommandOptions, resolveLogSelection, whenAborted } from './logs-sources.ts';
 
 const flushMs = 1_000;
-/** Overlap at the archive's end that is checked for duplicates: stdout and stderr lines can arrive out of sequence. */
+/** How much of the archived log is read again on resuming, because stdout and stderr lines can arrive out of order. */
 const overlapMs = 1_000;
 
 /**
@@ -133,7 +133,7 @@ async function readArchiveEnds(archive: LogArchive, signal: AbortSignal): Promis
   return ends;
 }
 
-/** A numeric key, which is cheaper than a string: one second may contain hundreds of thousands of lines. */
+/** Identifies a line by a number, which is cheaper than a string. One second may hold hundreds of thousands of lines. */
 const keyOf = ({ ms, ns }: LogTimestamp, kind: LogLine['kind'], from: LogTimestamp): number =>
   2 * ((ms - from.ms) * 1e6 + ns) + (kind === 'err' ? 1 : 0);
 

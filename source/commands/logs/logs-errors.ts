@@ -4,7 +4,7 @@ import { isLogSourceSelected } from '../../logs/source-names.ts';
 
 /** Reports each engine or log error once, however often reading is retried. */
 export type LogErrorReporter = {
-  /** Reports a follower's errors whenever its state changes. Only `services` (null: all) count for the timeout. */
+  /** Prints the follower's errors as they occur. Only errors in `services` (null for all) can cause `timedOut` to reject. */
   watch(follower: HeadlessLogFollower, services: readonly string[] | null): void;
   /** Rejects with StackError `no-engine` if a one-off read makes no progress for too long. Never rejects when following. */
   readonly timedOut: Promise<never>;
@@ -20,7 +20,7 @@ export function createLogErrorReporter(print: (line: string) => void, follow: bo
   let lastReported: string | null = null;
   let timer: NodeJS.Timeout | null = null;
 
-  /** Whether a lost source could still deliver lines. Sources that the engine refuses never will, so they do not count. */
+  /** Whether reading is held up by an error that a retry may fix. Logs that the engine refuses to send do not count. */
   function isStuck({ sources, isRejected, error }: HeadlessLogFollower, services: readonly string[] | null): boolean {
     const wanted = sources.filter(({ source }) => isLogSourceSelected(source, services));
     if (wanted.length === 0) return error !== null;
@@ -47,7 +47,7 @@ export function createLogErrorReporter(print: (line: string) => void, follow: bo
         lastError = follower.error;
         if (lastError === lastReported) return;
         lastReported = lastError;
-        print(lastReported ?? 'all logs can be read again');
+        print(lastReported ?? 'all logs are readable again');
       });
     },
     timedOut: timeout.promise,

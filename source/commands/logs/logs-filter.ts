@@ -10,7 +10,7 @@ export type LogLineFilter = {
 export type LogFilterOptions = {
   /** The minimum log level; null for all. */
   readonly level: LogLevel | null;
-  /** Returns for each text whether it matches; null matches everything. */
+  /** Tests each text against the `--grep` pattern. Null if there is no pattern, in which case every line matches. */
   readonly test: ((texts: readonly string[]) => Promise<readonly boolean[]>) | null;
   /** The number of lines from the same source to include before and after each match. */
   readonly context: number;

@@ -25,16 +25,16 @@ export type LiveLogOptions = {
 };
 
 export type LogReadHandle = {
-  /** Resolves at the end of the logs, with whether all of them could be read. Never resolves while following. */
+  /** Resolves at the end of the logs, with true if all of them could be read. Never resolves while following. */
   readonly done: Promise<boolean>;
   setPaused(source: number, on: boolean): void;
 };
 
-/** Time after its timestamp by which a line is certain to be in the engine's log file. */
+/** A line that is at least this old has certainly been written to the engine's log file. */
 const settledMs = 2_000;
 /**
- * A followed source counts as caught up once no source has sent a past line for this long, since a busy engine delays
- * all sources, especially their first line. `unfollowed` is the limit for a source that cannot be followed.
+ * A source counts as caught up once no source at all has sent a past line for this long. The limit depends on whether
+ * the source has already sent a line (`nextLine`), has not (`firstLine`), or is not being followed yet (`unfollowed`).
  */
 const quietMs = { nextLine: 250, firstLine: 500, unfollowed: 3_000 } as const;
 const checkIntervalMs = 50;
@@ -99,7 +99,7 @@ function startPass(
   const numbers: number[] = [];
   const result = Promise.withResolvers<boolean>();
   const states = new Map<number, 'reading' | 'caught-up'>();
-  /** Source numbers that are being followed, that have sent a line, and that are paused by backpressure. */
+  /** `followed` sources are streaming, `active` ones have sent a line, and `held` ones are paused by backpressure. */
   const [followed, active, held] = [new Set<number>(), new Set<number>(), new Set<number>()];
   let pastAt = performance.now();
   let catchingUp: NodeJS.Timeout | undefined;
@@ -153,7 +153,7 @@ function startPass(
     clearInterval(catchingUp);
     catchingUp = undefined;
   };
-  // Use setImmediate to handle pending input first, so that a busy process does not mistake a source for silent.
+  // setImmediate lets pending input be handled first, so that a source does not seem idle when this process is just busy.
   if (range.follow) catchingUp = setInterval(() => setImmediate(catchUp), checkIntervalMs);
   signal.addEventListener('abort', () => result.resolve(false), { once: true });
   void reading.done.then(() => {

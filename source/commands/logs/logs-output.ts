@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 
 export type PipeOutput = {
-  /** Resolves when more may be written (immediately without backpressure). Never resolves after the reader has closed. */
+  /** Resolves as soon as the stream can accept more data. Never resolves after the reader has closed the stream. */
   write(bytes: Uint8Array): Promise<void>;
   /** Resolves when all output has been flushed. */
   flushed(): Promise<void>;

@@ -30,7 +30,7 @@ export type LogPrinterOptions = {
 /** Reordering window: how long a line waits for earlier lines from other sources. */
 const windowMs = 250;
 const flushIntervalMs = 50;
-/** The size of a batch that is filtered and printed together, and the backlog at which sources are paused. */
+/** Lines are filtered and printed in batches of this size. */
 const batchBytes = 256 * 1024;
 const maxPendingBytes = 2 * 2 ** 20;
 

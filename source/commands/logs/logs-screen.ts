@@ -3,7 +3,7 @@ import type { LogPipeline } from '../../logs/types.ts';
 import { setCancellableTimeout } from '../after.ts';
 import type { Flags } from '../flags.ts';
 
-/** The pipeline connects only when the logs are first viewed. */
+/** Creates the UI's log pipeline, which connects to the engine only when the logs are first viewed. */
 export function createScreenLogPipeline(
   { host, logLines, logBytes }: Flags,
   env: NodeJS.ProcessEnv,

@@ -8,7 +8,7 @@ import type { Flags } from '../flags.ts';
 
 export type LogsCommandOptions = {
   readonly flags: Flags;
-  /** Empty selects all services. */
+  /** The services to read. An empty list selects all services. */
   readonly services: readonly string[];
   readonly connect: () => Promise<Engine>;
   readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean };
@@ -47,7 +47,7 @@ export function reuseFirstConnection(engine: Engine, connect: () => Promise<Engi
   return async () => unused.pop() ?? connect();
 }
 
-/** Expands the names to those of the matching sources; null selects all. @throws StackError `usage` if one is unknown */
+/** Returns the source names that `wanted` selects, or null (all) if it is empty. @throws StackError `usage` for an unknown name */
 export function resolveLogServiceNames(wanted: readonly string[], available: readonly LogOrigin[]): string[] | null {
   const names = [...new Set(available.flatMap((origin) => [origin.service, logSourceName(origin)]))].sort();
   // A name without `@host` selects that service on every host.
@@ -78,7 +78,7 @@ export function createLogSourceRegistry(): LogSourceRegistry {
     numberOf(origin) {
       const index = numbers.get(origin.container) ?? sources.length;
       numbers.set(origin.container, index);
-      // A source becomes a replica when its service is scaled up.
+      // A source gets a replica name when its service is scaled up.
       if (index === sources.length || sources[index]?.replica !== origin.replica) {
         sources = sources.toSpliced(index, 1, { ...origin, index });
       }

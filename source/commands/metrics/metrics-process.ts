@@ -18,7 +18,7 @@ const pollIntervalMs = 50;
 
 const lockPath = (env: NodeJS.ProcessEnv, project: string): string => join(stackStateDir(env, project), 'watcher');
 
-/** Takes the process's lock. The returned signal aborts if the Prometheus container disappears. @throws StackError */
+/** Takes the lock that allows one metrics process per stack. The returned signal aborts if Prometheus is removed. */
 export async function lockMetricsProcess(
   store: MonitorStore,
   env: NodeJS.ProcessEnv,
@@ -36,7 +36,7 @@ export async function lockMetricsProcess(
   return orphaned.signal;
 }
 
-/** Starts the process, replacing a running (possibly older) one, and returns its pid. @throws StackError `rejected` */
+/** Stops any running metrics process, starts a new one and returns its pid. @throws StackError `rejected` */
 export async function startMetricsProcess(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: string;
@@ -45,7 +45,7 @@ export async function startMetricsProcess(options: {
 }): Promise<number> {
   const { env, project, host, address } = options;
   await stopMetricsProcess(env, project);
-  // Version 0.1.0 kept its lock here.
+  // Also stop a metrics process of paws-top 0.1.0, which kept its lock in this directory.
   await stopHolder(join(projectStateDir(env, project), 'watcher'));
   const folder = stackStateDir(env, project);
   const path = join(folder, 'watcher.log');

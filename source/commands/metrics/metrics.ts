@@ -44,14 +44,14 @@ export async function metricsCommand(dependencies: CommandDependencies): Promise
     if (verdict.level !== level) log([stack, verdict.level, verdict.reasons[0]?.text].filter(Boolean).join(': '));
     const isFirst = level === null;
     level = verdict.level;
-    // A `bad` event speeds up polling, so that the end of an incident that is already open is also timed precisely.
+    // If the stack is unhealthy from the start, add a `bad` event. It speeds up polling, so the recovery is timed precisely.
     if (!isFirst || level === 'ok') return;
     const text = `the stack was already ${level} when monitoring started`;
     const code = 'monitor.started-unhealthy';
     monitor.addEvent({ at: Date.now(), source: 'paws-top', subject: null, level: 'bad', code, text });
   });
   const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.recordDrill);
-  limitYoungGenerationSize(); // as in the UI: this process runs for days
+  limitYoungGenerationSize(); // keeps memory use low, because this process runs for days
   monitor.sampleOnly(new Set());
   monitor.start();
   try {

@@ -51,7 +51,7 @@ export async function runAlertNotifiers(receivers: readonly AlertReceiver[], opt
 
 const alertCodes = { info: 'monitor.alert-notice', warning: 'monitor.alert-problem' } as const;
 
-/** Sends alerts while the UI runs and logs deliveries to its timeline. Resolves with a function that stops it. */
+/** Sends alerts while the UI runs and logs deliveries to its timeline. Resolves with a function that stops the alerts. */
 export async function startBackgroundNotifiers(monitor: Monitor, context: NotifyContext): Promise<() => Promise<void>> {
   const receivers = await loadSelectedAlertReceivers(context);
   const closing = new AbortController();

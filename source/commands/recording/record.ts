@@ -35,7 +35,7 @@ export async function recordCommand(dependencies: CommandDependencies): Promise<
       failed.resolve();
     },
   });
-  limitYoungGenerationSize(); // long-running process, like the TUI
+  limitYoungGenerationSize(); // keeps memory use low, because this process may run for days
   monitor.start();
 
   const isInPlace = stderr.isTTY === true && env.TERM !== 'dumb';
@@ -45,7 +45,7 @@ export async function recordCommand(dependencies: CommandDependencies): Promise<
   const printProgress = (): void => {
     const level = store.get()?.report.verdict.level ?? 'unknown';
     const text = `${summary()}; the stack is ${level}`;
-    if (isInPlace) stderr.write(`\r\x1b[K${clip(`${text}; Ctrl+C stops`, (stderr.columns || 80) - 1)}`);
+    if (isInPlace) stderr.write(`\r\x1b[K${clip(`${text}; Ctrl+C to stop`, (stderr.columns || 80) - 1)}`);
     else if (printedLevel === null) stderr.write(`recording to ${path}; press Ctrl+C to stop\n`);
     else if (printedLevel !== level) stderr.write(`${text}\n`);
     printedLevel = level;

@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
 import { invalidValueError } from '../flags.ts';
 
-/** A time up to this long before the first snapshot still selects it, because typed times have no milliseconds. */
+/** Typed times have no milliseconds, so a time up to this long before the recording's start counts as the start. */
 const startToleranceMs = 1_000;
 
 /**

@@ -4,8 +4,8 @@ import type { DrillReport } from '../../systems/kit/drills/types.ts';
 const pollIntervalMs = 5_000;
 
 /**
- * Passes a recorder the report of each drill of the project that ends from now on, in any process. Polls the saved
- * report files, and once more on close. `project` returns '' while the project is unknown.
+ * Returns a function that watches for the project's drills to end, in any process, and passes on each new report. It
+ * polls the saved report files, for the last time on close. `project` returns '' while the project is unknown.
  */
 export function watchDrillReports(env: NodeJS.ProcessEnv, project: () => string) {
   return (onReport: (report: DrillReport) => void): { close(): Promise<void> } => {
@@ -16,7 +16,7 @@ export function watchDrillReports(env: NodeJS.ProcessEnv, project: () => string)
     async function poll(): Promise<void> {
       const name = project();
       if (name === '') return;
-      // Treat a read error as no reports.
+      // If the reports cannot be read, skip this poll.
       for (const report of await readDrillReportsSince(env, name, since).catch(() => [])) {
         const key = `${report.drill} ${report.startedAt}`;
         if (!reported.has(key)) onReport(report);

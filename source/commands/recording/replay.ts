@@ -14,7 +14,7 @@ export type Replay = {
   readonly timeTravel: TimeTravel;
   /** The message that explains why changes are disabled. */
   readonly readOnlyReason: string;
-  /** Returns the report of the last drill that had ended by `at`, else the first report. Null if none was recorded. */
+  /** Returns the latest drill report as of `at`, or the first one if no drill had ended yet. Null if there are no reports. */
   readonly reportAt: ((at: number) => DrillReport | null) | null;
   /** Warnings about parts of the recording that could not be read. */
   readonly notes: readonly string[];
@@ -40,7 +40,7 @@ export function openReplay(name: string, flags: Pick<Flags, 'at' | 'speed'>, clo
     return {
       monitor: { store: player.store, start() {}, refresh: async () => {}, sampleOnly() {} },
       timeTravel: player,
-      readOnlyReason: 'cannot change the stack in a recording',
+      readOnlyReason: 'cannot change the stack during replay',
       reportAt:
         reports.length === 0
           ? null

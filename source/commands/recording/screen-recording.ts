@@ -12,12 +12,12 @@ export type RecordingControlsOptions = {
   /** Returns the stack's project name, or '' if no stack has been found yet. */
   readonly project: () => string;
   readonly version: string;
-  /** Epoch ms. */
+  /** Returns the current time in epoch ms. */
   readonly now: () => number;
 };
 
 /**
- * Creates the recording control that the TUI starts and stops by key. Runs one recording at a time, each in a new file
+ * Creates the controls with which the UI starts and stops recordings. One recording runs at a time, each in a new file
  * in the project's state directory. The recorder module is loaded on first use.
  */
 export function createRecordingControls(options: RecordingControlsOptions): RecordingControls {

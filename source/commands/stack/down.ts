@@ -26,7 +26,6 @@ import { createProgress, type Progress } from './progress.ts';
 import type { StackCommandOptions } from './up.ts';
 
 export type DownOptions = StackCommandOptions & {
-  /** Remove the data too. */
   readonly volumes: boolean;
 };
 
@@ -98,7 +97,7 @@ async function removeObservability(
   progress.done(formatSummary(found, options.volumes));
 }
 
-/** Saves the passwords of the kept volumes: containers that another user created may hold the only copy. */
+/** Saves the passwords that the kept volumes need. If another user started the stack, only the containers may have them. */
 async function saveSecrets(
   env: NodeJS.ProcessEnv,
   engine: Engine,
@@ -108,7 +107,7 @@ async function saveSecrets(
 ): Promise<void> {
   const options = { file, project, env, engine, userVariables, containers, volumes: async () => volumes };
   await ensureSecrets(options).catch((error) => {
-    if (!(error instanceof StackError)) throw error; // a StackError means they are already lost; `up` reports that
+    if (!(error instanceof StackError)) throw error; // otherwise the passwords are already lost, which `up` reports
   });
 }
 
@@ -154,7 +153,8 @@ async function removeWithCompose(
     signal: options.signal,
     onLine: (line) => progress.detail(parseComposeProgressLine(line, project.name) ?? ''),
   });
-  if (result.exitCode !== 0) progress.note(`Compose failed (${lastOutputLines(result, 1)}); removing by label instead`);
+  if (result.exitCode !== 0)
+    progress.note(`Compose failed (${lastOutputLines(result, 1)}); removing the containers directly`);
   return result.exitCode === 0;
 }
 
@@ -203,7 +203,7 @@ export async function moveLeadersToCoreMembers(options: {
   } catch (error) {
     signal?.throwIfAborted();
     if (!(error instanceof StackError)) throw error;
-    const consequence = '`up` with a smaller profile will temporarily start extra members';
+    const consequence = 'if the next `up` uses a smaller profile, it will temporarily start extra members';
     progress.note(`cannot move the leaders (${error.message}); ${consequence}`);
     return;
   }

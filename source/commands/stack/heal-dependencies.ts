@@ -25,16 +25,16 @@ async function discoverMembers({ project, folder }: JournalEntry, engine: Engine
   try {
     return (await runStackDiscovery(engine, all, { project, folder: folder ?? null })).access;
   } catch (error) {
-    // The shipped stack needs no project file. In other stacks, a member listed only in the file would seem to be gone.
+    // Ignore an invalid project file only for the shipped stack. Other stacks may have members that only the file lists.
     const needsNoFile = all.some((each) => each.container.project === project && isShippedStackContainer(each.labels));
     if (!(error instanceof StackError) || error.kind !== 'usage' || !needsNoFile) throw error;
     const { access } = await runStackDiscovery(engine, all, { project, folder: null });
-    warnOnce(`${error.message}; healing without this file`);
+    warnOnce(`${error.message}; ignoring this file and continuing to heal`);
     return access;
   }
 }
 
-/** Discovers members with the TLS flags that an entry was written with, unless this process was given its own. */
+/** Runs `discover` with the TLS flags stored in the journal entry, unless this process was given TLS flags itself. */
 async function withSslFlags<T>({ ssl }: JournalEntry, discover: () => Promise<T>): Promise<T> {
   const names = Object.values(sslVariables);
   if (ssl === undefined || names.some((name) => process.env[name])) return discover();

@@ -43,8 +43,8 @@ export async function healCommand(
 }
 
 /**
- * The startup check of every other command. Prints what a watchdog has undone and, if `heal` is set, undoes faults that
- * other processes left behind. Never throws. Resolves with the entries that remain.
+ * Runs at the start of every command except `heal`. Prints what a watchdog has undone and, if `options.heal` is set,
+ * undoes faults that other processes left behind. Never throws. Resolves with the abandoned entries that remain.
  */
 export async function healFaultsAtStartup(
   options: HealCommandOptions & { readonly heal: boolean; readonly print: (line: string) => void },

@@ -35,13 +35,13 @@ export async function initCommand({ flags, env, stdout }: CommandDependencies): 
   }
 }
 
-/** Returns the file's text and path (beside the Compose file, or in the current directory). @throws StackError `precondition` */
+/** Returns the project file's text and path (beside the Compose file, or in the current directory). @throws StackError */
 export function generateProjectFile({ containers }: Topology, all: readonly ContainerDetails[]) {
   const own = new Set(containers.map(({ id }) => id));
   const details = all.filter(({ container }) => own.has(container.id));
   const folder = composeFolderOf(details.filter((each) => !usesProjectFileInCwd(each))) ?? process.cwd();
   if (isInsidePackage(folder)) {
-    const reason = 'it is inside the installed package, which an update replaces; run init in your own directory';
+    const reason = 'it is part of the paws-top installation, so an update would delete the file; run init elsewhere';
     throw new StackError('precondition.inside-package', `cannot write to ${folder}: ${reason}`);
   }
   const services = new Map(containers.map(({ service, name, role }) => [service ?? name, role]));
@@ -53,13 +53,13 @@ export function generateProjectFile({ containers }: Topology, all: readonly Cont
   return { path, text: `${schemaLine(folder)}\n${renderProjectFile(lines.join(''))}` };
 }
 
-/** The root of a Git clone is the user's own directory; that of an npm installation is not. */
+/** Whether the folder belongs to the paws-top installation. In a Git clone, only the shipped compose directory counts. */
 function isInsidePackage(folder: string): boolean {
   const root = dirname(shippedComposeDir());
   return `${folder}${sep}`.startsWith(`${root.split(sep).includes('node_modules') ? root : shippedComposeDir()}${sep}`);
 }
 
-/** Editors that use yaml-language-server find the schema by this comment. A relative path also works in other checkouts. */
+/** Returns the comment that points yaml-language-server to the schema. The path is relative if the schema is in `folder`. */
 function schemaLine(folder: string): string {
   const schema = join(shippedComposeDir(), 'schemas', 'paws-top.schema.json');
   const relativePath = relative(folder, schema);
@@ -72,6 +72,6 @@ const renderProjectFile = (
 # To set a port, and read a password from the environment: { system: redis, port: 6380, password: $CACHE_PASSWORD }
 services:
 ${services}
-# List members that have no container under the name of their system:
+# To add members that do not run in a container, list them under the name of their system:
 # patroni: { members: ["10.0.0.1:8008"], postgres: { user: postgres, password: $PGPASSWORD } }
 `;

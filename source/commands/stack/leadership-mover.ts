@@ -21,13 +21,13 @@ export type LeadershipMover = {
   settled(): Promise<void>;
 };
 
-/** Two polls are enough for a healthy stack, and an unhealthy stack must not block shutdown. */
+/** How long to wait for a failover candidate. It is short, so that an unhealthy stack does not delay shutdown. */
 const pollTimeoutMs = 5_000;
-/** Covers two leases plus the time that the Sentinels wait for a newly started master. */
+/** How long a profile change waits to become possible: two lease periods plus the Sentinels' wait for a new master. */
 const timeoutMs = 60_000;
 const settleTimeoutMs = 15_000;
 
-/** Returns the names of the systems whose leader can be moved by a switchover. */
+/** Returns the names of the systems that support a switchover. */
 export const listMovableSystems = async () =>
   (await loadSystemOperations()).flatMap(({ system, scaleDown }) => (scaleDown?.planSwitchover ? [system] : []));
 

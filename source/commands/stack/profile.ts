@@ -94,7 +94,7 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
       return fail('precondition.not-confirmed', 'cancelled; nothing was changed', signal.aborted ? 130 : 1);
     const latest = await context.makePlan();
     if (latest.missing.length > 0) return failBlocked(latest);
-    const outdated = 'the plan is out of date, so nothing was changed; run the command again';
+    const outdated = 'the plan is out of date and was not applied; run the command again to get a new plan';
     if (JSON.stringify(latest.steps) !== JSON.stringify(plan.steps)) return fail('precondition.plan-changed', outdated);
   }
   const progress = createProgress({ output: stderr, env: context.env, color: context.color });
@@ -130,7 +130,7 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
   }
 }
 
-/** @throws StackError `usage` if there is no terminal to prompt on */
+/** Asks the user to confirm the change. @throws StackError `usage` if there is no terminal to prompt on */
 async function confirmChange({ plan, confirm }: ProfileChangeContext): Promise<boolean> {
   if (confirm === null)
     throw new StackError('usage.confirmation-required', 'changing the profile without a terminal requires --yes');
@@ -161,7 +161,7 @@ export function formatProfilePlan(plan: ProfilePlan, options: TextOptions): stri
 
 function formatMemory({ needsBytes, freesBytes, measured, availableBytes }: ProfilePlan['memory']): string {
   const parts = [
-    ...(needsBytes > 0 ? [`needs ${formatBytes(needsBytes)}${measured ? ', as measured here' : ' at most'}`] : []),
+    ...(needsBytes > 0 ? [`needs ${formatBytes(needsBytes)}${measured ? ' (measured)' : ' at most'}`] : []),
     ...(freesBytes > 0 ? [`frees ${formatBytes(freesBytes)}`] : []),
   ];
   if (parts.length === 0) return '';

@@ -3,7 +3,7 @@ import { formatStepDuration, type Progress, type ProgressOptions, type ProgressR
 
 const nameWidth = 8;
 
-/** Terminal progress: finished steps stay as lines; the current step and what it waits for are redrawn below them. */
+/** Shows progress on a terminal. Each finished step leaves one line, and the current step is redrawn below those lines. */
 export function createLiveProgress({ output, env, color, now = () => performance.now() }: ProgressOptions): Progress {
   const glyphs = isUtf8Locale(env, process.platform) ? unicode : ascii;
   const paint = (tone: keyof typeof codes, text: string) =>

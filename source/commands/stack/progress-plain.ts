@@ -25,7 +25,7 @@ export type Progress = {
 };
 
 export type BackgroundProgress = Pick<Progress, 'detail' | 'note'> & {
-  /** Ends the task. An empty string prints nothing. */
+  /** Ends the task and prints `text`, unless it is empty. */
   done(text: string): void;
 };
 

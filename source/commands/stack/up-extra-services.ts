@@ -10,15 +10,15 @@ import type { UpContext } from './up-prepare.ts';
 /** How long a newly started member may take to respond. */
 const responseTimeoutMs = 20_000;
 
-/** Finds the services outside the profile that must run so that the profile's members can lead with the existing data. */
+/** Finds services outside the profile that must run temporarily, because without them the profile's members cannot lead. */
 export type ExtraServiceFinder = {
-  /** Returns the services needed according to the stored data, before anything starts. */
+  /** Call before starting the profile. Returns the extra services needed, judging by the data in the volumes. */
   before(): Promise<readonly string[]>;
-  /** Returns the services needed according to the profile's own members, once these are running. */
+  /** Call after starting the profile. Queries its members and returns the extra services that they need. */
   after(): Promise<readonly string[]>;
 };
 
-/** Returns null if no service outside the profile has data. The finder lists only stopped services, and prints the reason. */
+/** Returns null if no service outside the profile has data. The finder omits running services and prints why it needs the rest. */
 export async function createExtraServiceFinder(
   upContext: UpContext,
   services: readonly ComposeService[],

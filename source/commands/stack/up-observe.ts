@@ -22,7 +22,7 @@ import { waitForHealthyServices } from './up-wait.ts';
 
 const pullTimeoutMs = 300_000;
 
-/** Starts compose/observe.yaml for a running stack. If it stays unhealthy, prints why and returns false. @throws StackError */
+/** Starts the services in compose/observe.yaml. If they do not become healthy, prints why and returns false. @throws StackError */
 export async function startObservability(context: UpContext): Promise<boolean> {
   const { project: stack, progress, setup, env, signal } = context;
   const { engine, cli } = setup;
@@ -36,7 +36,7 @@ export async function startObservability(context: UpContext): Promise<boolean> {
     throw new StackError('precondition.port-in-use', portConflicts.map(({ message }) => message).join('\n'));
   progress.done('no port conflicts');
 
-  // If the engine runs in a virtual machine, its host-gateway points to this host's loopback address instead.
+  // Metrics are served on the stack's gateway address, or on loopback if the gateway is inside the engine's virtual machine.
   const gateway = `${stack.variables.PAWS_SUBNET_PREFIX}.0.1`;
   const localAddresses = Object.values(networkInterfaces()).flat();
   const isLocalGateway = localAddresses.some((local) => local?.address === gateway);
@@ -51,7 +51,7 @@ export async function startObservability(context: UpContext): Promise<boolean> {
   await startComposeContainers(compose, ['up', '--detach', '--no-build'], { project: project.name, signal, onDetail });
   const address = isLocalGateway ? gateway : '127.0.0.1';
   const pid = await startMetricsProcess({ env, project: stack.name, host: engine.address, address });
-  progress.done(`${services.length} containers, and paws-top metrics as process ${pid}`);
+  progress.done(`started ${services.length} containers and paws-top metrics (process ${pid})`);
   if (!(await waitForHealthyServices({ engine, cli, project, services, progress, stderr: context.stderr, signal })))
     return false;
 
@@ -88,6 +88,6 @@ async function hasGrafana({ project, setup: { cli }, progress, signal }: UpConte
     progress.note(`cannot pull ${image}: ${sanitizeLine(lastOutputLines(pulled, 1))}`);
   }
   const dashboards = join(project.folder, 'grafana', 'dashboards');
-  progress.note(`skipping Grafana; to use your own, import the dashboards in ${dashboards}`);
+  progress.note(`skipping Grafana; you can import the dashboards from ${dashboards} into your own Grafana`);
   return false;
 }

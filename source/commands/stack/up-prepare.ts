@@ -34,7 +34,7 @@ export type UpContext = {
   readonly setup: EngineWithTools;
 };
 
-/** A newly started engine binds the ports of the containers it restarts several seconds before it lists them. */
+/** How long to wait for a port that docker-proxy holds. A newly started engine binds ports before it lists their containers. */
 const proxiedPortTimeoutMs = 15_000;
 
 /** Ensures the secrets exist and runs the preflight checks. Prints any problems; returns false if one blocks the start. */
@@ -107,8 +107,8 @@ async function clearStaleRules({ project, progress, setup }: UpContext): Promise
 }
 
 /**
- * Prepares a build of the base image's root filesystem that runs while a missing engine is installed, since no engine
- * means no images either. Returns null if no such build is needed or possible yet. Call `end` to clean up.
+ * Prepares to build the base image's root filesystem while the engine is being installed, since a new engine has no
+ * images. Returns null if the build is not needed or cannot start that early. Call `end` to clean up.
  */
 export function planRootfsBuildDuringInstall(
   options: Omit<UpContext, 'profile' | 'setup'> & { readonly run?: RunSubprocess },
@@ -154,7 +154,7 @@ export async function buildStackImages(
     signal,
   });
   progress.done(baseImage);
-  const removed = rootfsBuild?.end(); // delete the large tree early
+  const removed = rootfsBuild?.end(); // free the disk space of the root filesystem early
   progress.step('images');
   for (const state of ['stale', 'missing'] as const) {
     const names = images.filter((image) => image.state === state).map(({ name }) => name);

@@ -15,12 +15,12 @@ import { formatStepDuration, type Progress, type ProgressOutput, type ProgressRo
 /** A readiness check that goes beyond container health. `lines` lists what is still missing. */
 export type ReadinessCheck = () => Promise<{ readonly done: boolean; readonly lines: readonly string[] }>;
 
-/** Ready means the verdict is ok: leaders elected, replicas streaming, Sentinels agreeing, a test write acknowledged. */
+/** Checks whether the verdict is ok: leaders are elected, replicas stream, Sentinels agree and a test write succeeds. */
 export async function checkStackReadiness(monitor: Monitor): ReturnType<ReadinessCheck> {
   monitor.start();
   const view = monitor.store.get();
   if (view === null) return { done: false, lines: [] };
-  // Waiting does not correct a mistake in the user's file.
+  // Fail immediately on an invalid project file, because waiting will not fix it.
   assertValidProjectFiles(view.snapshot);
   // A failed test write keeps the verdict from being ok until another one succeeds.
   if (view.report.verdict.level === 'ok' || view.snapshot.heartbeat !== undefined) await monitor.sendTestWrites();

@@ -32,7 +32,6 @@ import { buildStackImages, planRootfsBuildDuringInstall, runUpPreflight, type Up
 import { findContainersOutsideProfile, removeContainersOutsideProfile } from './up-remove.ts';
 import { filterProjectContainers, type ReadinessCheck, waitForHealthyServices } from './up-wait.ts';
 
-/** The options that `up` and `down` share. */
 export type StackCommandOptions = {
   readonly project: string | null;
   readonly composeFile: string | null;
@@ -58,7 +57,6 @@ export type UpOptions = StackCommandOptions & {
   readonly observe?: boolean;
   /** Decides when the stack is ready. Default: when every container is healthy. */
   readonly ready?: ReadinessCheck | undefined;
-  /** How long to wait for readiness. */
   readonly timeoutMs?: number | undefined;
 };
 
@@ -76,7 +74,7 @@ export async function up(options: UpOptions): Promise<number> {
   const mover = createLeadershipMover({ ...options, progress });
   let setup: EngineWithTools | null = null;
   const early = planRootfsBuildDuringInstall({ ...options, project, progress });
-  const interruptHint = 'started containers keep running; run `paws-top up` again to continue';
+  const interruptHint = 'any containers already started will keep running; run `paws-top up` again to continue';
   return runStackCommand({ ...options, progress, mover, interruptHint }, async () => {
     setup = await setUpEngine(options, progress, early);
     const context = { ...options, project, profile, progress, mover, early, setup };
@@ -84,7 +82,7 @@ export async function up(options: UpOptions): Promise<number> {
     if (code !== 0 || !options.observe) return code;
     return (await (await import('./up-observe.ts')).startObservability(context)) ? 0 : 1;
   }).finally(async () => {
-    if (!options.signal?.aborted) await early?.end(); // after an interrupt, the next run removes the tree
+    if (!options.signal?.aborted) await early?.end(); // after an interrupt, the next run deletes the root filesystem
     setup?.engine.close();
   });
 }
@@ -131,7 +129,7 @@ async function bringUp(context: BringUpContext): Promise<number> {
   const waitOptions = { ...context, engine: setup.engine, cli: setup.cli, services };
   const leaving = findContainersOutsideProfile(project, services, await retryOnce(setup.engine.list));
   if (leaving.length > 0) {
-    // `ready` checks all containers, so skip it until the extra ones are removed: an unhealthy stack can shrink too.
+    // Skip `ready` here. It checks all containers, so an unhealthy one outside the profile could prevent its own removal.
     if (!(await waitForHealthyServices({ ...waitOptions, ready: undefined }))) return 1;
     await removeContainersOutsideProfile({ ...context, leaving });
   }
@@ -177,7 +175,7 @@ async function countContainers({ project, setup }: BringUpContext, services: rea
   return plural(containers.filter(({ container }) => services.includes(container.service ?? '')).length, 'container');
 }
 
-/** Long, because a custom Compose file may have images to pull or build first. */
+/** The timeout for `compose up`. It is long because a custom Compose file may have images to pull or build first. */
 const startTimeoutMs = 3_600_000;
 
 /**
@@ -207,7 +205,7 @@ export async function moveLeadersBeforeRecreate(
   const roles = (await listMovableSystems()).filter((role) => recreated.some((each) => each.role === role));
   const rolesWithoutCandidate = roles.filter((role) => !staying.some((each) => each.role === role));
   if (rolesWithoutCandidate.length > 0)
-    progress.note(`expect downtime for ${formatList(rolesWithoutCandidate)}: all running members are being recreated`);
+    progress.note(`expect downtime for ${formatList(rolesWithoutCandidate)}: no member keeps running to take over`);
   if (rolesWithoutCandidate.length === roles.length) return;
   await mover.move(project.name, new Set(staying.map(({ service }) => service))).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import process from 'node:process';
 import type { Flags } from '../flags.ts';
 
-/** `status` and the TUI report an invalid `--config` file in their verdict, and `heal` must work despite one. */
+/** These commands still run with an invalid `--config` file. `status` and the UI report the problem in their verdict. */
 const toleratesInvalidConfig: readonly (string | null)[] = [null, 'status', 'heal'];
 /** These commands print the settings taken from `./.env`, because the settings decide what gets changed. */
 const changesStack: readonly (string | null)[] = ['up', 'down', 'profile'];
@@ -28,7 +28,7 @@ export async function checkConfigOrLoadDotEnv(
     import('../../engine/compose/shipped-settings.ts'),
     import('../../engine/compose/shipped.ts'),
   ]);
-  // Compose reads the package's own file; it is read here only for its warnings.
+  // The package's own `.env` is read here only to print warnings about it. Compose loads its values by itself.
   if (command === 'up') await readShippedSettings(shippedComposeDir(), env);
   if (process.cwd() === shippedComposeDir()) return;
   const settings = await readShippedSettings(process.cwd(), env);

@@ -55,7 +55,7 @@ const secondPollTimeoutMs = 900;
 async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report> {
   const deadline = performance.now() + waitMs;
   const isOk = (): boolean => monitor.store.get()?.report.verdict.level === 'ok';
-  // Waiting does not correct a mistake in the user's file.
+  // Stop waiting if the user's configuration file is invalid, because waiting will not fix it.
   const isMisconfigured = (): boolean => monitor.store.get()?.snapshot.engine.problem?.kind === 'usage';
   const waitForOk = (timeoutMs: number): Promise<void> =>
     new Promise((resolve) => {

@@ -65,7 +65,7 @@ async function removeData(
   return removed;
 }
 
-/** Stops a plain `down` on a Swarm stack: it would find nothing and delete the passwords. @throws StackError `rejected` */
+/** Throws `rejected` for a Swarm stack, because `down` without `--swarm` would find no resources and delete the passwords. */
 export async function rejectSwarmStack(cli: RunSubprocess, name: string, withVolumes: boolean): Promise<void> {
   for (const kind of ['service', 'container', ...(withVolumes ? ['volume'] : [])]) {
     if ((await cli(listStackResourcesArgs(kind, name), { timeoutMs: 30_000 })).stdout.trim() !== '') {

@@ -15,7 +15,7 @@ export type SwarmCommandOptions = Pick<
   'project' | 'composeFile' | 'host' | 'env' | 'stderr' | 'color' | 'signal'
 >;
 
-/** A swarm node whose engine was specified and is connected. */
+/** A swarm node to whose engine paws-top has a direct connection. */
 export type ConnectedNode = {
   readonly engine: Engine;
   readonly cli: RunSubprocess;
@@ -49,7 +49,9 @@ export async function runSwarmCommand(
 ): Promise<number> {
   const { env, stderr, signal, color } = options;
   if (options.composeFile !== null)
-    throw conflictingFlagsError('--swarm works only with the shipped stack; deploy your own with docker stack deploy');
+    throw conflictingFlagsError(
+      '--swarm works only with the shipped stack; for your own stack, use docker stack deploy',
+    );
   const project = await loadComposeProject(options);
   const progress = createProgress({ output: stderr, env, color });
   const connect = (engine: Engine): ConnectedNode => {

@@ -98,7 +98,7 @@ async function distributeImages(images: Images, { manager, connected, progress }
   }
 }
 
-/** Existing labels stay with their data. A new label goes to the node with the fewest, preferring connected nodes. */
+/** Gives each unassigned label to the node with the fewest labels. Assigned labels never move, because the data is there. */
 async function assignPlacementLabels(images: Images, context: SwarmContext): Promise<void> {
   const { nodes, manager, connected, progress } = context;
   progress.step('nodes');
@@ -118,8 +118,8 @@ async function assignPlacementLabels(images: Images, context: SwarmContext): Pro
   }
   const unconnected = nodes.filter((node) => load(node) > 0 && rank(node) > nodes.length).map(nodeName);
   if (unconnected.length > 0) {
-    const hint = 'pass one --host for each node to copy them';
-    progress.note(`${formatList(unconnected)} must have the manager's ${images.length} images; ${hint}`);
+    const hint = 'to copy the images automatically, pass one --host for each node';
+    progress.note(`make sure that the stack's ${images.length} images exist on ${formatList(unconnected)}; ${hint}`);
   }
   progress.done(places.map((node) => node && nodeName(node)).join(', '));
 }

@@ -3,7 +3,6 @@ import type { LineKind, LogTimestamp } from '../types.ts';
 
 export type ArchiveHeader = { readonly service: string; readonly container: string };
 
-/** An archive file, as described by its file name. */
 export type ArchiveFile = {
   readonly name: string;
   readonly service: string;

@@ -50,7 +50,7 @@ export async function listLogArchive(dir: string): Promise<LogArchive> {
   return { dir, sources: ordered, otherFiles: otherFiles.sort() };
 }
 
-/** Reads a file's header. null: not an archive file. 'empty': e.g. the writer was killed before its first flush. */
+/** Returns a file's header, null if it is not an archive file, or 'empty' if no line has been written to it. */
 async function readHeader(path: string): Promise<ArchiveHeader | null | 'empty'> {
   let archived: ArchiveHeader | null | 'empty' = 'empty';
   const readError = await readLines(path, (bytes, from, to) => {
@@ -63,12 +63,11 @@ async function readHeader(path: string): Promise<ArchiveHeader | null | 'empty'>
 export type ArchiveReadOptions = {
   readonly dir: string;
   readonly files: readonly ArchiveFile[];
-  /** Skips lines older than this. */
   readonly since: LogTimestamp | null;
   /** Reads only the last N lines; null reads all. */
   readonly tail: number | null;
   readonly line: (at: LogTimestamp, kind: LineKind, text: Uint8Array) => void;
-  /** Backpressure: awaited after each chunk, resolves when the consumer can take more. */
+  /** Awaited after each chunk. It resolves when the consumer can take more lines. */
   readonly ready: () => Promise<void>;
   /** Prints a one-line warning about a file that cannot be read to its end. */
   readonly print: (line: string) => void;

@@ -65,7 +65,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
   let work: Promise<void> = Promise.resolve();
   await mkdir(dir, { recursive: true, mode: 0o700 });
 
-  /** The rotation size: small enough that the open files, which cannot be pruned, leave room for the closed ones. */
+  /** The size at which a file is rotated. Open files cannot be deleted, so together they must stay well below the limit. */
   const maxUncompressedBytes = () => Math.min(rotateBytes, Math.max(64 * 1024, limit / (2 * streams.size)));
   const isOld = ({ current }: Stream): boolean => current !== null && now() - current.openedAt >= rotateMs;
 
@@ -103,7 +103,6 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     return work;
   }
 
-  /** Queues the stream's pending lines for compression. */
   function submitPending(stream: Stream): void {
     if (stream.used === 0) return;
     const bytes = stream.pending.subarray(0, stream.used);
@@ -185,7 +184,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     }
     if (removed > 0) {
       const files = removed === 1 ? 'the oldest file' : `the ${removed} oldest files`;
-      const details = `${formatMebibytes(freed)}, started no later than ${new Date(last).toISOString()}`;
+      const details = `${formatMebibytes(freed)}, the last one started at ${new Date(last).toISOString()}`;
       print(`removed ${files} (${details}) to stay within the limit of ${formatMebibytes(limit)}`);
     }
   }

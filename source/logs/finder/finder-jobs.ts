@@ -19,7 +19,7 @@ export type RegexSpec = { readonly source: string; readonly flags: string };
 
 export type MatchRanges = readonly (readonly [number, number])[];
 
-/** Shared memory, sent to a worker once, for searching a log buffer. Holding jobs and results here avoids garbage. */
+/** Shared memory for searching a log buffer. It is sent to a worker once and reused, so that jobs allocate no memory. */
 export type SearchWorkspace = {
   readonly lines: Omit<SharedLogMemory, 'chunks'>;
   /** The slots to test; `results` receives the result for each. */
@@ -32,7 +32,7 @@ export type SearchWork =
       /** Tests the first `count` slots in the shared workspace. */
       readonly kind: 'slots';
       readonly count: number;
-      /** The workspace and chunks that the worker has not received yet. null if it already has the workspace. */
+      /** Null if the worker already has the workspace. Likewise, `chunks` holds only the chunks that it does not have yet. */
       readonly workspace: SearchWorkspace | null;
       readonly chunks: readonly SharedArrayBuffer[];
     }
@@ -52,7 +52,7 @@ export const searchFailureMessages: Record<SearchFailure, string> = {
   closed: 'was cancelled',
 };
 
-/** `tested` and `results` may cover fewer lines than requested; the caller must resubmit the rest. */
+/** The outcome of a job. If it covers fewer lines than were requested, the caller must resubmit the others. */
 export type SearchJobResult =
   | { readonly kind: 'tested'; readonly count: number }
   | { readonly kind: 'verdicts'; readonly results: Uint8Array }
@@ -64,7 +64,7 @@ const notLetters = /\\(?:x[\da-f]{2}|u[\da-f]{4}|c[a-z]|k<\w*>|.)|\(\?<\w+>/gis;
 
 /**
  * Parses a search pattern or returns why it is invalid. An all-lowercase pattern is case-insensitive. The `u` and `v`
- * flags are not set: they reject `\-`, `\"` and a bare `{` (as in `{"level"`), which users bring from grep and JSON.
+ * flags are not set: they reject `\-`, `\"` and a bare `{` (as in `{"level"`), which users commonly type.
  */
 export function parseSearchPattern(pattern: string): RegexSpec | { readonly error: string } {
   const flags = /\p{Lu}/u.test(pattern.replace(notLetters, '')) ? '' : 'i';

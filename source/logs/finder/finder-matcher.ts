@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import { matchResult, parseSearchPattern, type RegexSpec, searchFailureMessages } from './finder-jobs.ts';
 import { createSearchThread } from './finder-thread.ts';
 
-/** Approximate number of UTF-16 code units sent per job, because the worker has little memory. */
+/** The approximate limit on UTF-16 code units per job. Jobs are limited because the worker has little memory. */
 const batchLength = 1_000_000;
 
 /** Runs a regular expression in a worker thread, so that no pattern can hang the process. */

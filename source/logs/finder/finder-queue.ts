@@ -12,7 +12,7 @@ export type SlotQueue = {
 
 export function createSlotQueue(): SlotQueue {
   const parts: Int32Array[] = [];
-  /** Stack depth after the last `take`. `putBack` inserts there, below anything pushed since. */
+  /** The length of `parts` after the last `take`. `putBack` inserts at this index, so that newer slots are taken first. */
   let below = 0;
   let length = 0;
   return {

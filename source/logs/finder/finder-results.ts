@@ -7,14 +7,14 @@ export type SlotMatchResults = {
   isWanted(slot: number): boolean;
   /** Records which lines occupy these slots as they are sent to the worker. */
   sent(slots: Int32Array): void;
-  /** Stores the results of the first `count` slots sent. Returns the untested slots: the rest, and any moved while read. */
+  /** Stores the first `count` results. Returns the slots to retry: those not reached and those whose text was being moved. */
   put(slots: Int32Array, results: Uint8Array, count: number): Int32Array;
   /** Counts only lines that are still in the buffer. */
   count(): { readonly hits: number; readonly tested: number };
   clear(): void;
 };
 
-/** `seq` comes from `SharedLogMemory`. Eviction resets a line's seq, which invalidates its result without a notification. */
+/** `seq` is the buffer's column of sequence numbers. Evicting a line resets its number, which invalidates its result. */
 export function createSlotMatchResults(seq: Float64Array, maxSlotsPerJob: number): SlotMatchResults {
   const verdicts = new Uint8Array(seq.length);
   const testedSeq = new Float64Array(seq.length);

@@ -7,9 +7,9 @@ import {
   searchControlIndex,
 } from './finder-jobs.ts';
 
-/** Timeout for matching one line: for a current job, and for a job that has been superseded. */
+/** How long matching one line may take. The limit is lower once a newer search has superseded the job. */
 const lineTimeoutMs = { wanted: 1000, superseded: 250 };
-/** A worker that has not started the job by then is considered hung. */
+/** A worker that does not start a job within this time is considered hung. */
 const startTimeoutMs = 10_000;
 const pollIntervalMs = 50;
 

@@ -14,7 +14,7 @@ import { createSearchThread } from './finder-thread.ts';
 
 /** Maximum lines per job. The worker may return early with only some of them tested. */
 const maxLinesPerJob = 32_768;
-/** Interval between progress notifications. A faster search notifies once, with its frame's highlights included. */
+/** The interval between progress notifications. A search that finishes sooner notifies only once, at its end. */
 const progressMs = 100;
 
 type ActiveSearch = {
@@ -38,7 +38,7 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
   /** Scratch arrays: all slots in sort order, and the slots of the current job. */
   const all = new Int32Array(shared.seq.length);
   const taken = new Int32Array(maxLinesPerJob);
-  /** The current worker's workspace; null if not sent yet. Never reused, because an abandoned worker may still write to it. */
+  /** The current worker's workspace, or null if it has none yet. A new worker gets a new one, as the old worker may still write. */
   let workspace: SearchWorkspace | null = null;
   let sentChunkCount = 0;
   let running: ActiveSearch | null = null;

@@ -14,7 +14,7 @@ export type LogBookmark = {
   take(at: LogTimestamp): boolean;
 };
 
-/** Minimum overlap when resuming, because the engine timestamps stdout and stderr lines before it interleaves them. */
+/** Reading resumes at least this far back, because stdout and stderr lines can be slightly out of timestamp order. */
 const overlapMs = 1000;
 
 type Mark = { readonly at: LogTimestamp; count: number };
@@ -23,7 +23,7 @@ type Mark = { readonly at: LogTimestamp; count: number };
  * The engine returns the lines at or after a given timestamp, always in the same order. The bookmark therefore counts
  * the lines delivered since a mark, and skips that many when the log is read again from that mark. This also works when
  * lines share a timestamp, or when stderr lines arrive after newer stdout lines. A mark is set only on a line newer
- * than all previous lines, so none of those counts towards it. Reading resumes from the second-to-last mark, which is
+ * than all previous lines, so its count starts at zero. Reading resumes from the second-to-last mark, which is
  * at least `overlapMs` older than the last. Until there are two marks the whole log is read again, except with `tail`,
  * where that would return too much and reading resumes from the first mark.
  */
@@ -53,7 +53,7 @@ export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark 
     },
     take(at) {
       if (toSkip > 0) {
-        // A newer line cannot have been delivered: the engine has discarded lines since, so fewer need skipping.
+        // This line is newer than any delivered, so stop skipping. The engine must have discarded some of the counted lines.
         if (skipUntil !== null && isEarlierTimestamp(skipUntil, at)) toSkip = 0;
         else {
           toSkip--;

@@ -36,10 +36,10 @@ export function createDuplicateLineDetector(): DuplicateLineDetector {
     const age = at.ms - newest.ms || at.ns - newest.ns;
     if (age > 0) isReplaying = false;
     else if (isReplaying || hashes.subarray(0, count).includes(hash)) {
-      // Stop at the last duplicate: a new line may have the same timestamp and text.
+      // The repetition ends at the newest known timestamp. Lines after that are checked individually again.
       isReplaying = age < 0;
       return true;
-    } else if (age < 0) count = 0; // clock set back: forget the hashes, to avoid a search for each line
+    } else if (age < 0) count = 0; // the clock was set back, so the old hashes are no longer useful
     newest = at;
     remember(hash);
     return false;

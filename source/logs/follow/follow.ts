@@ -14,11 +14,10 @@ export type InitialLogRange = { readonly tail?: number; readonly since?: LogTime
 
 export type ContainerLogFollower = {
   /**
-   * Resumes reading, once or until the container exits. Resolves when the stream ends or the signal aborts.
+   * Resumes reading until the log ends or, with `follow`, until the container exits. Resolves early if the signal aborts.
    * @throws StackError if the stream cannot be opened or breaks; a partly read line is then read again next time
    */
   attach(engine: Engine, options: { readonly follow: boolean; readonly signal: AbortSignal }): Promise<void>;
-  /** Pauses (true) or resumes (false) the delivery of lines. */
   setPaused(on: boolean): void;
   /** The newest timestamp delivered. */
   readonly newest: LogTimestamp | null;
@@ -86,9 +85,9 @@ export function createContainerLogFollower({
       ...opened,
       now,
       onLine(kind, at, text, cut) {
-        // Not for Podman, which gives all lines of one read the same timestamp and reads its files differently.
+        // Skip duplicate detection for Podman, which gives all lines of one read the same timestamp.
         if (!opened.timestampsEachPart && isRepeated[kind](at, text)) return;
-        // Swarm's task logs do not support `until`.
+        // Apply `until` here as well, because Swarm's task logs do not support it.
         if (initialRange.until !== undefined && isEarlierTimestamp(initialRange.until, at)) return;
         if (sought !== null && !isEarlierTimestamp(sought.at, at) && !sought.text.equals(text)) return;
         sought = null;

@@ -9,11 +9,11 @@ export type LogNoteInserter = {
   add(text: string, at: LogTimestamp): void;
   /**
    * Notes a restart at `at`. The first log lines may predate the start event, so the note is held back and inserted
-   * before the first line that is newer than the exit. The wait is short, because the container may log nothing.
+   * before the first line that is newer than the exit. If no such line arrives soon, it is inserted anyway.
    */
   addStart(text: string, at: LogTimestamp): void;
   addExit(text: string, at: LogTimestamp): void;
-  /** Sets whether the container is followed. Notes made while it is not are queued until it is followed again. */
+  /** Sets whether the container is followed. While it is not, notes are queued until following resumes. */
   follow(on: boolean): void;
 };
 
@@ -81,7 +81,7 @@ export function toLogTimestamp(epochMs: number): LogTimestamp {
 export function describeContainerExit(event: EngineEvent, before: ReadonlySet<string>): string {
   if (before.has('oom')) return 'killed: out of memory';
   if (before.has('SIGKILL')) return 'killed';
-  return formatExitNote(event.attributes.exitCode ?? event.attributes.containerExitCode); // Podman uses the second name
+  return formatExitNote(event.attributes.exitCode ?? event.attributes.containerExitCode); // Podman uses the latter
 }
 
 export function formatExitNote(code: string | number | null | undefined): string {

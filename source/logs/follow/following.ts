@@ -24,7 +24,7 @@ export type StackLogFollowerOptions = {
   readonly until?: LogTimestamp;
   /** Whether to keep streaming new lines; if false, each source is read once. Default: true. */
   readonly follow?: boolean;
-  /** Epoch ms. */
+  /** Returns the current time in epoch ms. */
   readonly now: () => number;
   /** Schedules `callback` after `ms` and returns a function that cancels it. */
   readonly after: (ms: number, callback: () => void) => () => void;
@@ -32,7 +32,6 @@ export type StackLogFollowerOptions = {
 
 /** `StackLogFollower` plus the controls that the non-interactive `logs` command needs. */
 export type HeadlessLogFollower = StackLogFollower & {
-  /** Pauses (true) or resumes (false) a source. */
   setPaused(source: number, on: boolean): void;
   /** Whether the engine rejects requests for this source's log. */
   isRejected(source: number): boolean;
@@ -156,7 +155,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
     const ended = new AbortController();
     const signal = AbortSignal.any([stopping.signal, ended.signal]);
     const opened = Promise.withResolvers<void>();
-    /** Containers with events before the listing arrived. The listing may be stale for them, so they are inspected again. */
+    /** Containers that had an event before the listing arrived. They are inspected again, since the listing may be stale. */
     const early = new Set<string>();
     let listed = false;
     const stream = (async () => {

@@ -229,7 +229,7 @@ test('down moves leadership to the members that every profile has, and stops the
 test('down continues if the switchover fails, and explains the consequence', async () => {
   const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
   expect(await downWith(fake)).toBe(0);
-  expect(stderr).toMatch(/\(no failover candidate\); `up` .* extra members/);
+  expect(stderr).toMatch(/\(no failover candidate\); .*`up` .* extra members/);
   expect(fake.changed()[0]).toMatch(/ down --remove-orphans$/);
 });
 
