@@ -1,4 +1,4 @@
-/** An application that is health-checked throughout a drill, by an HTTP request or a command that must exit with 0. */
+/** An application that is health-checked throughout a drill, with an HTTP request or a command (exit code 0 passes). */
 export type HealthCheckedApp =
   | {
       readonly url: string;
@@ -24,13 +24,14 @@ export function parseApps(value: unknown, fail: Fail): readonly HealthCheckedApp
 
 function parseApp(value: unknown, fail: Fail): HealthCheckedApp {
   if (typeof value === 'string') return { url: parseAppUrl(value, fail) };
-  if (typeof value !== 'object' || value === null) return fail('an app must be a URL or a mapping with url or command');
+  if (typeof value !== 'object' || value === null)
+    return fail('an app must be a URL, or a mapping with a "url" or "command" key');
   const given = value as Readonly<Record<string, unknown>>;
   const { url, command, method, headers, body, status, text } = given;
   if (typeof command === 'string' && command.trim() !== '' && url === undefined) return { command };
-  if (typeof url !== 'string') return fail('an app requires a url or a command');
+  if (typeof url !== 'string') return fail('an app requires either a "url" or a non-empty "command"');
   if (status !== undefined && !/^[1-5]\d\d$/.test(String(status)))
-    return fail('the app status must be an HTTP status code such as 200', 'status');
+    return fail('the expected status of an app must be an HTTP status code such as 200', 'status');
   if (method !== undefined && !/^[a-z-]+$/i.test(String(method)))
     return fail('the app method must be an HTTP method such as POST', 'method');
   return {
@@ -47,7 +48,7 @@ function parseApp(value: unknown, fail: Fail): HealthCheckedApp {
 function parseAppUrl(text: string, fail: Fail): string {
   const url = URL.parse(text);
   if (url !== null && !isDecodable(`${url.username}:${url.password}`))
-    return fail('a % in the password of an app URL must be written as %25', 'url');
+    return fail('write % as %25 in the user name and password of an app URL', 'url');
   return /^https?:$/.test(url?.protocol ?? '') ? text : fail('the app URL must begin with http:// or https://', 'url');
 }
 
@@ -67,5 +68,5 @@ function parseAppHeaders(value: unknown, fail: Fail): Readonly<Record<string, st
   );
   return headers.every(([name, text]) => /^[\w!#$%&'*+.^`|~-]+$/.test(name) && /^[\t -~\x80-\xff]*$/.test(text))
     ? Object.fromEntries(headers)
-    : fail('an app header must be a name and one line of Latin-1 text, such as Accept: text/html', 'headers');
+    : fail('an app header needs a valid name and one line of Latin-1 text, as in "Accept: text/html"', 'headers');
 }

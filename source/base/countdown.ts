@@ -1,8 +1,8 @@
 const tickMs = 100;
 
 /**
- * Calls `done` after `ms` and returns a cancel function. It counts in short ticks, and a delayed tick counts only once,
- * so a busy or CPU-starved process can handle pending responses instead of timing out falsely.
+ * Calls `done` after `ms` and returns a cancel function. It counts short ticks instead of elapsed time, so the countdown
+ * slows down while the process is starved of CPU, and responses that are waiting to be read do not time out.
  */
 export function startCountdown(ms: number, done: () => void): () => void {
   let left = ms;

@@ -7,15 +7,15 @@ export const problemKinds = [
   'garbage', // malformed response
   'rejected', // the system understood the request and rejected it
   'not-running', // the container is not running
-  'unreachable', // no published port, route or tunnel
+  'unreachable', // there is no published port, route or tunnel to connect through
   'no-engine', // no container engine responds
   'not-permitted', // permission denied on the container engine
-  'precondition', // something the user must change first (port taken, subnet clash, memory)
-  'usage', // invalid flag or argument on the command line
+  'precondition', // the user must fix something first, such as a port in use or too little memory
+  'usage', // an invalid flag, argument or project file
   'internal', // a bug in paws-top
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
-/** A stable identifier for scripts and tests: the kind, optionally followed by the case, as in `usage.unknown-flag`. */
+/** A stable identifier for scripts and tests: the kind with an optional suffix, as in `usage.unknown-flag`. */
 export type ErrorCode = ProblemKind | `${ProblemKind}.${string}`;
 
 /** An error as plain data that can be stored in a reading, printed and serialised. */
@@ -55,7 +55,7 @@ export function toProblem(error: unknown, tookMs: number | null = null): Problem
 
 export const errorCodeOf = (problem: Problem): ErrorCode => problem.code ?? problem.kind;
 
-/** An error in JSON output. Both fields are absent if there is no error. */
+/** The fields that describe an error in JSON output. Both are absent if there is no error. */
 export type ErrorFields = { readonly error?: string; readonly code?: ErrorCode };
 
 export const errorFieldsOf = (problem: Problem | null): ErrorFields =>

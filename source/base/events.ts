@@ -3,14 +3,14 @@ import type { SystemName } from './topology.ts';
 
 /** A timeline event, either derived from the difference between two snapshots or pushed by a system. */
 export type StackEvent = {
-  /** Unique and increasing within a process. Negative for past events, loaded from history kept by other sources. */
+  /** Unique and increasing within a process. It is negative for events from before monitoring began. */
   readonly id: number;
   /** When the event happened according to its source, epoch ms; the time of receipt if the source has no timestamp. */
   readonly at: number;
   /** When paws-top received the event, epoch ms. */
   readonly seenAt: number;
   readonly source: SystemName | 'docker' | 'paws-top';
-  /** The drill or action that caused it (`drill patroni-leader-kill`) or the reporting member; null if unknown. */
+  /** The drill or action that caused the event, or the member that reported it; null if unknown. */
   readonly by: string | null;
   /** The affected member or container, or null. */
   readonly subject: string | null;
@@ -28,7 +28,7 @@ export type StackEvent = {
   readonly whole?: Level;
   /** On the event that ends an action: the text of the event that announced the action. */
   readonly ends?: string;
-  /** Set when writes resume: the data loss window, in ms of acknowledged writes before the outage; 0 if none was lost. */
+  /** Set when writes resume: the time span, in ms, of the acknowledged writes that were lost; 0 if none were lost. */
   readonly lostMs?: number;
 };
 
@@ -56,11 +56,11 @@ export type EventInput = Omit<StackEvent, 'id' | 'seenAt' | 'by' | 'fact'> & {
   readonly lateSince?: number;
 };
 
-/** An event that appears to be delayed by more than this is attributed to a clock change and is not reordered. */
+/** If an event seems to arrive later than this, the clock is assumed to have changed and the event is not reordered. */
 const maxDelayMs = 30_000;
 const sortedCache = new WeakMap<readonly StackEvent[], readonly StackEvent[]>();
 
-/** Sorts events by when they happened; the log is in arrival order and some sources report late. Cached per log. */
+/** Sorts events from arrival order into the order in which they happened. The result is cached per array. */
 export function sortEventsByTime(events: readonly StackEvent[]): readonly StackEvent[] {
   const cached = sortedCache.get(events);
   if (cached !== undefined) return cached;
@@ -96,6 +96,6 @@ export type PushNotification = {
   readonly text: string;
   /** Set if the notification was received late: the change happened after this time, monotonic ms. */
   readonly lateSince?: number;
-  /** The timeline event; null if it is only used for timing. `at` is the source's timestamp, if any, in epoch ms. */
+  /** The timeline event; null if the notification is used only for timing. `at` is the source's time in epoch ms. */
   readonly event: (Omit<EventInput, 'at' | 'seenAt'> & { readonly at?: number }) | null;
 };

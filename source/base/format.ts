@@ -27,7 +27,7 @@ export function formatPercent(value: number | null): string {
   return Math.abs(value) < 9.95 ? value.toFixed(1) : value.toFixed(0);
 }
 
-/** Formats a duration for prose: `350 ms`, `4 s`, `2m`, `3h`, `5d`. Rounds seconds, truncates larger units; min 0. */
+/** Formats a duration for prose: `350 ms`, `4 s`, `2m`, `3h`, `5d`. Minutes and larger units are rounded down. */
 export function formatDuration(ms: number | null): string {
   if (ms === null || !Number.isFinite(ms)) return missingValue;
   const rounded = Math.max(0, Math.round(ms));
@@ -70,7 +70,6 @@ export function formatRate(value: number | null): string {
   return value !== null && value > 0 && value < 9.95 ? value.toFixed(1) : formatCount(value);
 }
 
-/** Formats replication lag in bytes: `0`, `1.2M`. */
 export const formatLag = (value: number | null): string => formatBytes(value);
 
 /** Returns the display name of a role: `sync_standby` → `sync standby`, Redis's `slave` → `replica`. */

@@ -19,7 +19,7 @@ export type MemberReasonOptions<M> = {
   readonly role: (member: M) => string | null;
   /** True if no member of the system can be read; an unresponsive member is then `unknown` instead of `degraded`. */
   readonly isSystemUnknown: boolean;
-  /** The tolerance, appended to the reason for the first failed member; null to omit it. */
+  /** How many more members may fail. It is appended to the reason for the first failed member; null omits it. */
   readonly canLose: number | null;
   /** Collective name for members that do not form a cluster, such as `the Sentinels`. */
   readonly groupName?: string;
@@ -49,7 +49,7 @@ export function memberProblemReasons<M extends AnyMember>(
   return [...failing, ...startupReasons(options.system, members, options.isSystemUnknown)];
 }
 
-/** Groups members that are starting or not yet polled into one reason each, instead of one per member. */
+/** Returns one reason for all members that are starting, and one for all members that have not been polled yet. */
 function startupReasons(system: SystemName, members: readonly AnyMember[], isUnknown: boolean): readonly Reason[] {
   return (['starting', 'pending'] as const).flatMap((presence) => {
     const names = members.filter((member) => member.presence === presence).map((member) => member.name);

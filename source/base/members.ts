@@ -1,7 +1,7 @@
 type Addressed = { readonly name: string; readonly aliases: readonly string[] };
 
 /**
- * Finds the member with an in-network name or address: `172.28.3.1:6379`, `http://etcd1:2379`, `[::1]:6379`,
+ * Finds a member by a name or address that its peers use: `172.28.3.1:6379`, `http://etcd1:2379`, `[::1]:6379` or
  * `patroni1`. Returns null if no member matches, or if several match and the port does not distinguish them.
  */
 export function findMemberByAddress<M extends Addressed>(
@@ -35,6 +35,5 @@ export function mostFrequent<T>(values: readonly (T | null)[]): { readonly value
   return counts.sort((a, b) => b.votes - a.votes)[0] ?? null;
 }
 
-/** Returns the largest non-null value; null if there is none. */
 export const maxOrNull = (values: readonly (number | null)[]): number | null =>
   values.reduce((max, value) => (value !== null && (max === null || value > max) ? value : max), null);

@@ -7,13 +7,13 @@ import type { Container } from './topology.ts';
 
 /**
  * A member's availability, which decides whether its reported status is trusted.
- * current: votes and counts as healthy. late: votes with its last known status, but is not healthy.
+ * current: responded recently. late: a response is overdue; its last status is still used, but it is not healthy.
  * pending: not polled yet. starting: its container is starting. refusing: its container runs but refuses connections.
  * silent: does not respond to us, but may still serve others. gone: certainly down (stopped, paused or missing).
  */
 export type MemberAvailability = 'current' | 'late' | 'pending' | 'starting' | 'refusing' | 'silent' | 'gone';
 
-/** A member with its container (`containerInfo`) and presence, as input for the verdict rules. */
+/** A member with its container and its availability (`presence`), as input for the verdict rules. */
 export type MemberWithAvailability<P extends ProbedMember<unknown>> = P & {
   readonly containerInfo: Container | null;
   readonly presence: MemberAvailability;
@@ -36,11 +36,11 @@ export function addMemberAvailability<P extends ProbedMember<unknown>>(
   });
 }
 
-/** Determines a member's presence from its reading and its container (null if unknown). */
+/** Determines a member's availability from its reading and its container. `container` is null if it is unknown. */
 export function classifyAvailability(reading: Reading<unknown>, container: Container | null): MemberAvailability {
   if (reading.status === 'absent' || (container !== null && container.state !== 'running')) return 'gone';
   if (reading.status === 'ok') return reading.value === null ? 'pending' : 'current';
-  // The last response, if there is one, predates this start of the container.
+  // The last response, if there is one, is from before the container last started.
   if (container?.health === 'starting' && (reading.at === null || reading.at < (container.startedAt ?? 0)))
     return 'starting';
   if (reading.status === 'stale') return reading.value === null ? 'pending' : 'late';
@@ -79,7 +79,7 @@ export const passwordNotFoundText = 'requires a password, but none was found';
 
 function describeUnresponsive({ problem }: Reading<unknown>, silentMs: number | null): MemberProblem {
   const message = sanitizeLine(problem?.message ?? '');
-  // Old recordings have no code.
+  // Problems in old recordings have no error code, so the message is checked too.
   const lacksPassword = problem?.code === 'unauthorized.no-password' || message.endsWith('and none was found');
   switch (problem?.kind) {
     case 'unauthorized':
@@ -134,7 +134,7 @@ export function commonRowFields(member: MemberWithAvailability<ProbedMember<unkn
   };
 }
 
-/** Explains why a reading is not ok, preferring the container's state as the cause; empty if it is ok. */
+/** Explains why a reading is not ok, or returns no fields. A container that is not running is reported first. */
 export function rowErrorFields(reading: Reading<unknown>, container: Container | null, now: number): ErrorFields {
   const { status, problem, at } = reading;
   if (status === 'ok') return {};

@@ -5,9 +5,9 @@
 
 /** etcd 3.4–3.6, from Maintenance.Status, Cluster.MemberList and Maintenance.Alarm (etcd api/etcdserverpb/rpc.proto). */
 export type EtcdProbeResult = {
-  /** Hex, as etcdctl prints it. */
+  /** The member's ID in hexadecimal, as etcdctl prints it. */
   readonly memberId: string;
-  /** The leader's id according to this member, hex; null if it knows of no leader. */
+  /** The leader's hexadecimal ID according to this member; null if the member knows of no leader. */
   readonly leaderId: string | null;
   readonly term: number;
   readonly raftIndex: number;
@@ -22,7 +22,7 @@ export type EtcdProbeResult = {
   readonly roster: readonly EtcdPeer[] | null;
 };
 
-/** `NOSPACE` or `CORRUPT`, and the member that raised it, hex. */
+/** An alarm (`NOSPACE` or `CORRUPT`) and the hexadecimal ID of the member that raised it. */
 export type EtcdAlarm = { readonly memberId: string; readonly alarm: string };
 
 export type EtcdPeer = {
@@ -44,7 +44,7 @@ export type PatroniProbeResult = {
   /** `running`, `streaming`, `starting`, `stopped`, `crashed` … */
   readonly state: string;
   readonly timeline: number | null;
-  /** WAL position: written (primary) or received (replica), and replayed. */
+  /** The WAL position that a replica has received, or that a primary has written. */
   readonly receivedLsn: number | null;
   readonly replayedLsn: number | null;
   readonly replicationState: string | null;
@@ -72,7 +72,7 @@ export type PatroniSettings = {
   readonly strict?: true;
   /** A replica with more lag than this is not promoted. */
   readonly maximumLagBytes: number;
-  /** Patroni's `ttl` (leader lease), `loop_wait`, `retry_timeout` (etcd) and `primary_start_timeout` (crash), in ms. */
+  /** These four fields are Patroni's `ttl`, `loop_wait`, `retry_timeout` and `primary_start_timeout`, in ms. */
   readonly ttlMs: number;
   readonly loopWaitMs: number;
   readonly retryTimeoutMs: number;
@@ -123,9 +123,9 @@ export type PostgresProbeResult = {
   readonly tps: number | null;
   readonly connections: number;
   readonly maxConnections: number;
-  /** Client backends that wait for a sync standby to confirm (wait_event SyncRep). */
+  /** The number of sessions that are waiting for a sync standby to confirm a commit (wait_event SyncRep). */
   readonly waitingForSync: number;
-  /** Conditions that have blocked sessions for several seconds; absent if there are none. */
+  /** Conditions that block sessions or vacuum, or that use up the connection slots; absent if there are none. */
   readonly held?: {
     /** The longest time that a commit has been waiting for a streaming sync standby. */
     readonly syncMs?: number;
@@ -142,11 +142,11 @@ export type PostgresProbeResult = {
     readonly full?: true;
   };
   /**
-   * Inactive replication slots that retain too much WAL: half of max_slot_wal_keep_size or, without that limit, more
-   * than max_wal_size. `bytes` is null if the WAL was already removed. Absent if there are no such slots.
+   * Inactive replication slots that retain more WAL than half of max_slot_wal_keep_size (or than max_wal_size, if that
+   * limit is not set). `bytes` is null if the WAL was already removed. Absent if there are no such slots.
    */
   readonly slots?: readonly Readonly<{ name: string; bytes: number | null; limitBytes: number | null }>[];
-  /** On a primary: the databases that an in-place restore has not filled yet. Absent where there are none. */
+  /** On a primary: the databases that an in-place restore has not finished restoring; absent if there are none. */
   readonly partlyRestored?: readonly string[];
   /** Time since this standby's WAL receiver last heard from the primary; absent if it is under a few seconds. */
   readonly unheardMs?: number;
@@ -173,7 +173,7 @@ export type RedisProbeResult = {
   /** KeyDB's `active-replica`: a master that also replicates from other writable masters. */
   readonly active?: true;
   readonly masterAddress: string | null;
-  /** `up` or `down`; null on a master. */
+  /** The state of the link to the master, `up` or `down`; null on a master. */
   readonly link: string | null;
   /** master_replid and master_replid2. Nodes that share an id have a common data history. Absent in older recordings. */
   readonly replicationIds?: readonly string[];
@@ -188,11 +188,11 @@ export type RedisProbeResult = {
   readonly loading: boolean;
   /** For a Redis Cluster node: its view of the cluster. */
   readonly cluster?: RedisCluster;
-  /** A replica that no Sentinel promotes (`replica-priority 0`). */
+  /** The Sentinels never promote this replica, because it has `replica-priority 0`. */
   readonly neverMaster?: true;
   /**
    * Why all writes are rejected: `maxmemory` is reached and nothing can be evicted, the append-only file or last snapshot
-   * could not be written, fewer than `min-replicas-to-write` replicas are in sync, or its Redis Cluster lacks nodes.
+   * could not be written, fewer than `min-replicas-to-write` replicas are in sync, or the node's Redis Cluster is down.
    */
   readonly full?: 'memory' | 'disk' | 'snapshot' | 'replicas' | 'cluster';
 };
@@ -204,7 +204,7 @@ export type RedisCluster = {
   readonly nodes: readonly {
     readonly id: string;
     readonly address: string;
-    /** null for a master. */
+    /** The ID of the master that this node replicates; null if the node is a master. */
     readonly masterId: string | null;
     readonly failed: boolean;
     readonly slots: number;

@@ -1,7 +1,7 @@
 import type { Problem } from './errors.ts';
 
 /**
- * ok: responded recently. stale: the last good response is overdue and is shown with its age.
+ * ok: responded recently. stale: a response is overdue, so the last good one is shown with its age.
  * failed: the probe failed. absent: there is nothing to probe (container not running or missing).
  */
 export type ReadingStatus = 'ok' | 'stale' | 'failed' | 'absent';
@@ -28,7 +28,7 @@ export type ProbeHistory<T> = Omit<Reading<T>, 'status'>;
 const staleAfter = 1.5;
 const failedAfter = 2.5;
 
-/** Derives the status from the age. Any error but a timeout fails the reading at once: waiting would not help. */
+/** Derives the status from the last response's age. After any error other than a timeout, it is `failed` at once. */
 export function toReading<T>(history: ProbeHistory<T>, now: number, intervalMs: number, present: boolean): Reading<T> {
   return { ...history, status: present ? statusOf(history, now, intervalMs) : 'absent' };
 }

@@ -6,7 +6,7 @@ type Named = Pick<Container, 'name' | 'service' | 'replica'>;
 export const displayName = (container: Named): string =>
   container.replica ?? serviceWithHostSuffix(container) ?? container.name;
 
-/** Strips the prefix that Compose gives a replacement, as in `0a1b2c3d4e5f_shop-api-1` (pkg/compose/convergence.go). */
+/** Strips the temporary prefix that Compose adds while it recreates a container, as in `0a1b2c3d4e5f_shop-api-1`. */
 export const stripComposeTempPrefix = (name: string): string => name.replace(/^[0-9a-f]{12}_/, '');
 
 /**
@@ -24,7 +24,7 @@ export function createReplicaNamer(stack: readonly Named[]): (container: Named) 
     if (service === null || siblings.every((other) => stripComposeTempPrefix(other.name) === name)) return {};
     const [, stem = '', number] = /^(.*)[-_](\d+)$/.exec(withoutHostSuffix(name)) ?? [];
     const short = serviceWithHostSuffix({ service: `${service}-${number}`, name });
-    // Another service may be called `api-2`.
+    // Keep the full container name if the short one, such as `api-2`, is also the name of a service.
     return { replica: short !== null && stem.endsWith(service) && !services.has(short) ? short : name };
   };
 }

@@ -11,7 +11,7 @@ export const verifiesCertificate = (mode: SslMode | undefined): boolean =>
   mode === 'verify-ca' || mode === 'verify-full';
 export const requiresTls = (mode: SslMode | undefined): boolean => mode === 'require' || verifiesCertificate(mode);
 
-/** `source` names the flag or variable in the error. @throws StackError `usage` */
+/** Parses an sslmode that came from the flag or variable `source`. @throws StackError `usage` if it is invalid */
 export function parseSslMode(text: string, source: string): SslMode {
   const mode = sslModes.find((known) => known === text);
   if (mode !== undefined) return mode;

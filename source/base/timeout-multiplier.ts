@@ -7,7 +7,7 @@ const overloadPerCore = 6;
 const maxLoadMultiplier = 5;
 const loadSampleIntervalMs = 500;
 
-/** A PostgreSQL login and query take about 8 round trips, so each step of this much latency adds one base timeout. */
+/** Each multiple of this round-trip time adds one base timeout, since a PostgreSQL login and query take 8 round trips. */
 const roundTripStepMs = 125;
 /** Recent round-trip times per remote engine. The shortest is the network latency; others include engine delays. */
 const roundTrips = new Map<string, readonly number[]>();

@@ -34,9 +34,9 @@ export type PatroniFailoverInputs = {
 };
 
 /**
- * Async: any candidate can be promoted. Sync: only a sync standby can, so losing the leader and all sync standbys at
- * once blocks the cluster. Quorum: a candidate needs `of - needed` other voters. Strict: one more standby must remain
- * to confirm commits (Patroni docs, replication_modes.rst).
+ * Returns how many members a Patroni cluster can lose at once (Patroni docs, replication_modes.rst). In asynchronous
+ * mode, any candidate can be promoted; in synchronous mode, only a sync standby can. In quorum mode, a candidate needs
+ * `of - needed` other voters. In strict mode, one more standby must remain to confirm commits.
  */
 export function patroniTolerance({ mode, candidates, syncCandidates, quorum, strict }: PatroniFailoverInputs): number {
   if (mode !== 'on' && mode !== 'quorum') return candidates;

@@ -54,10 +54,10 @@ export type ContainerNotice = { readonly level: 'degraded' | 'unknown'; readonly
 
 /** Qualifies a name with its host, since several hosts may use the same name. Container names cannot contain `@`. */
 export const withHostSuffix = (name: string, host: string): string => `${name}@${host}`;
-/** Returns the container's service with the `@host` suffix of its name, if any; null outside of Compose. */
+/** Returns the service name plus the container name's `@host` suffix, if it has one; null outside of Compose. */
 export const serviceWithHostSuffix = ({ service, name }: Pick<Container, 'service' | 'name'>): string | null =>
   service === null ? null : service + name.slice(withoutHostSuffix(name).length);
-/** Strips the `@host` suffix, which gives the name that the container's own engine uses. */
+/** Strips the `@host` suffix. The result is the name that the container's own engine uses. */
 export const withoutHostSuffix = (name: string): string => name.replace(/@.*/, '');
 
 /** One process of a cluster: an etcd node, a Patroni node with its Postgres, a Redis, a Sentinel. */
@@ -69,8 +69,9 @@ export type Member = {
   readonly container: string;
   /** All names and addresses by which peers may refer to it, in lower case: hostname, aliases, IPs, configured name. */
   readonly aliases: readonly string[];
-  /** Its configured cluster, and the members of another system that store its state; each set only if there are several. */
+  /** The name of the member's cluster; set only if its system has several clusters. */
   readonly cluster?: string;
+  /** The members of another system (etcd) that store this member's state; set only if not all of them do. */
   readonly keptBy?: readonly string[];
 };
 
@@ -78,7 +79,7 @@ export type Member = {
 export type DashboardServer = { readonly by: 'grafana' | 'prometheus'; readonly port: number };
 
 export type Topology = {
-  /** Compose project, or the name of the only container group watched. */
+  /** The stack's name, which is its Compose project if it has one. */
   readonly stack: string;
   /** The Compose profile that matches the existing containers; null if there are no profiles or none matches. */
   readonly profile: string | null;
@@ -93,7 +94,7 @@ export type ConnectionRoute = 'published' | 'address' | 'ssh' | 'exec';
 /** Whether the member is reached through a local tunnel, which is only as reliable as the connection to the engine. */
 export const isTunnel = (via: ConnectionRoute | null | undefined): boolean => via === 'ssh' || via === 'exec';
 
-/** Natural order, so that etcd10 comes after etcd9. */
+/** Compares names in natural order, so that etcd10 comes after etcd9. */
 export const compareByName = (a: { readonly name: string }, b: { readonly name: string }): number =>
   collator.compare(a.name, b.name);
 const collator = new Intl.Collator('en', { numeric: true });

@@ -4,8 +4,8 @@ const currentSize = (): number =>
   getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')?.space_size ?? 0;
 
 /**
- * Keeps V8's young generation near its startup size. By default it grows past 32 MB, which costs 40 MB to save 0.2 % of
- * a core. V8 also shrinks it when idle; if it could not grow back, garbage collection would stay three times slower.
+ * Keeps V8's young generation near its startup size. Letting it grow costs 40 MB of memory and saves only 0.2 % of a
+ * core. V8 shrinks it when idle, so it may grow back to that size; otherwise garbage collection is three times slower.
  */
 export function limitYoungGenerationSize(): void {
   const targetSize = currentSize(); // the size reached during startup

@@ -14,7 +14,7 @@ const healthyForMs = 2_000;
 const budgetMs = 120_000;
 const refillRate = 0.1;
 const minBudgetMs = 5_000;
-/** Writes resume shortly after an election, so poll fast even beyond the budget: for `forMs`, at most once per `everyMs`. */
+/** After an election, fast polling runs for `forMs` even if the budget is spent, but at most once per `everyMs`. */
 const election = { forMs: 1_500, everyMs: 7_500 };
 
 /** Polls faster for a while after a failure, so that the recovery is timed accurately. Times are monotonic ms. */
@@ -67,7 +67,7 @@ const volatileFields: ReadonlySet<string> = new Set([
   ...Object.values<System>(systems).flatMap(({ counters = [] }) => counters),
 ]);
 
-/** Serializes a report without its volatile fields. If two reports give the same string, no early update is needed. */
+/** Serializes a report without its volatile fields. A fast poll that leaves this string unchanged is not published. */
 export const reportFingerprint = (report: Report): string =>
   JSON.stringify(report, (key, value: unknown) => (volatileFields.has(key) ? undefined : value));
 

@@ -21,7 +21,7 @@ type AttributionDependencies = {
   readonly log: () => readonly StackEvent[];
 };
 
-/** Adds the time and the initiator to events, where neither the observed state nor the system itself provides them. */
+/** Creates the functions that add an accurate time and the initiator (a drill or action) to events that lack them. */
 export function createAttribution({ findInitiator, shutdowns, containers, log }: AttributionDependencies) {
   return {
     /** Gives a container event the engine's more accurate timestamp, and its initiator if known. */
@@ -36,7 +36,7 @@ export function createAttribution({ findInitiator, shutdowns, containers, log }:
       const by = findInitiator({ id: found.containerId, action: found.action }, at);
       return { ...event, at, by: by ?? (event.mark === 'cause' ? runningActionOn(log(), event.subject, at) : null) };
     },
-    /** Adds the initiator to an event about a request to a system, since the system does not report it. */
+    /** Adds the initiator to an event such as a requested failover, because the system does not report who asked for it. */
     attributePushedEvent(event: EventInput): EventInput {
       if (event.mark !== 'cause' || (event.by ?? null) !== null) return event;
       return { ...event, by: findInitiator(null, event.at) };

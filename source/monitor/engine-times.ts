@@ -9,7 +9,7 @@ const maxShutdownMs = 60_000;
 const exitWindowMs = 10_000;
 
 /**
- * Tracks when a container's shutdown began, in epoch ms by the engine's clock. The engine reports the signal at once
+ * Tracks when each container's shutdown began, as an epoch ms time. The engine reports the signal at once
  * but the exit only when the process is gone, which takes 0.1 s for a kill and arbitrarily long for a stop.
  */
 export function createShutdownTracker() {
@@ -32,7 +32,7 @@ export function createShutdownTracker() {
     /** Whether the container has just exited and not been started since, regardless of its last inspected state. */
     hasEnded: ({ containerId, at }: EngineEvent): boolean =>
       at - (exitedAt.get(containerId) ?? Number.NEGATIVE_INFINITY) <= exitWindowMs,
-    /** Returns when the shutdown that this event belongs to began, or the event's own time. */
+    /** Returns the start time of the shutdown that the event belongs to. For any other event, returns the event's time. */
     shutdownStartOf({ containerId, action, at }: EngineEvent): number {
       const since = shutdownActions.has(action) ? signalledAt.get(containerId) : undefined;
       return since !== undefined && since <= at && at - since <= maxShutdownMs ? since : at;

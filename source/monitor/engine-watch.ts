@@ -3,7 +3,7 @@ import type { ContainerDetails, Engine, EngineEvent } from '../engine/types.ts';
 import type { EngineConnectionStatus } from '../stack/snapshot.ts';
 import { applyContainerEvent, sigkillToDieEvent } from './engine-times.ts';
 
-/** The engine's containers, kept up to date from its event stream. */
+/** Keeps the list of the engine's containers up to date by following the engine's event stream. */
 export type EngineWatch = {
   readonly engine: Engine | null;
   readonly view: EngineConnectionStatus;
@@ -21,8 +21,8 @@ export type EngineWatchOptions = {
   readonly connect: () => Promise<Engine>;
   readonly now: () => number;
   /**
-   * Called with the events behind a possible change: first when they are applied optimistically, then after the
-   * containers are inspected. The list is empty after a full resync or a lost connection.
+   * Called with the events that may have changed a container: once when they are applied optimistically, and again after
+   * the containers are inspected. The list is empty after a full resync or a lost connection.
    */
   readonly onChange: (events: readonly EngineEvent[]) => void;
   /** Called with each event on arrival, before any inspection. All event times are converted to the local clock. */
@@ -37,7 +37,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
   const stopping = new AbortController();
   const firstDone = Promise.withResolvers<void>();
   const known = new Map<string, ContainerDetails>();
-  /** A ticket for the latest unanswered inspect request of each container. */
+  /** The containers that still need inspecting, each with a token that identifies its latest inspect request. */
   const pendingInspections = new Map<string, symbol>();
   /** Containers that were killed but have no exit event yet. Inspecting them now would report them as running. */
   const dying = new Set<string>();
@@ -163,7 +163,7 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
       if (pendingInspections.get(id) !== ticket) return;
       if (found === null) known.delete(id);
       else known.set(id, found);
-      if (view.state === 'connected') pendingInspections.delete(id); // else a pending listing will overwrite it
+      if (view.state === 'connected') pendingInspections.delete(id); // otherwise the listing may overwrite it
     } catch {
       // The engine is busy or shutting down. In the latter case the stream ends and a full resync follows.
     }
@@ -189,8 +189,8 @@ export function watchEngine({ connect, now, onChange, onEvent = () => {} }: Engi
       await current.ping();
       for (const [id, details] of known) if (mayChangeWithoutEvent(details)) markForInspection(id);
       await resync();
-      dying.clear(); // a container that survived is inspected as running next time
-      publish([]); // retries files in containers that were unreadable or not written yet
+      dying.clear(); // a container that survived the kill may be inspected again
+      publish([]); // makes discovery retry configuration files that it could not read before
     }
     throw new Error('stopped');
   }

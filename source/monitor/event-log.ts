@@ -1,7 +1,7 @@
 import type { EventInput, Fact, StackEvent } from '../base/events.ts';
 import { type Incident, updateIncidents } from '../stack/incidents.ts';
 
-/** Returns when the latest state of a source was requested, in epoch ms. */
+/** Returns when paws-top requested the data that it currently has from an event source, in epoch ms. */
 export type RequestTimeLookup = (source: StackEvent['source']) => number;
 
 /** Returns the recorded incidents that belong to the given past events. */
@@ -14,10 +14,10 @@ export function createEventLog(limit = 2_000) {
   let nextId = 1;
   /** The last logged value per topic, and its arrival time if it was pushed. */
   const known = new Map<string, { readonly value: string | null; readonly pushedAt: number }>();
-  /** Deferred events per topic, from responses older than the last push. They are logged once newer responses agree. */
+  /** Events from polls that began before the topic's last push. They are logged only if a later poll confirms them. */
   const deferred = new Map<string, EventInput>();
 
-  /** Whether a polled event may predate the last pushed value. A clock that was set back makes no event stale. */
+  /** Whether a polled event may predate the last pushed value. Always false if the clock was set back since the push. */
   function isStale({ fact, source }: EventInput, now: number, requestedAt: RequestTimeLookup): boolean {
     const pushedAt = fact == null ? Number.NEGATIVE_INFINITY : (known.get(fact.topic)?.pushedAt ?? 0);
     return pushedAt <= now && requestedAt(source) < pushedAt;
@@ -75,7 +75,7 @@ export function createEventLog(limit = 2_000) {
   };
 }
 
-/** Duplicate windows. Polling can lag and Patroni writes its history only after a promotion; engine times are exact. */
+/** How far apart duplicates may be, if matched by fact (polls and Patroni's history lag) or by code (exact times). */
 const [factWithinMs, codeWithinMs] = [30_000, 1_000];
 
 /** Returns the newest `maxEvents` of `history` that are not in `events`, oldest first and with negative IDs. */

@@ -24,7 +24,7 @@ export function selectClusterInSnapshot(cluster: string | null | undefined, snap
   };
 }
 
-/** Event subscriptions and writes handle one cluster per system. Of several, this keeps only the selected one, or none. */
+/** Drops the members of unselected clusters, because subscriptions and test writes support one cluster per system. */
 export const restrictAccessToCluster = (found: DiscoveredStack, cluster?: string | null): DiscoveredStack => ({
   ...found,
   access: found.access.filter(({ member }) => member.cluster === undefined || member.cluster === cluster),

@@ -10,10 +10,10 @@ import { systems } from '../systems/systems.ts';
 import type { TunnelProblemCheck } from './members/poller.ts';
 
 export type HeartbeatOptions = {
-  /** Loads the heartbeat writer once there is a member to write to. null: write only when `sendTestWrites` is called. */
+  /** Loads the heartbeat writer when it is first needed. If null, writes are sent only by `sendTestWrites`. */
   readonly open: (() => Promise<typeof openHeartbeat>) | null;
   readonly loadTestWrite: () => Promise<typeof sendTestWrite>;
-  /** If true, write to any stack; otherwise only to the shipped stack. */
+  /** If true, write to any stack; otherwise write only to the stack that ships with paws-top. */
   readonly writesToAnyStack: boolean;
 };
 
@@ -43,7 +43,7 @@ export function createHeartbeatController(
       if (options === null || closed) return;
       access = options.writesToAnyStack || found.shipped === true ? found.access : [];
     },
-    /** With several clusters, writes only to the first: rows missing on another cluster's master would count as data loss. */
+    /** Targets only the first cluster of each system, because rows missing from another one would count as data loss. */
     updateTargets(report: Report): void {
       if (options === null || closed) return;
       const isIn = ({ system, name }: Member) => report[system]?.members.some((row) => row.name === name) === true;
@@ -72,7 +72,7 @@ export function createHeartbeatController(
       const sendWrite = await options.loadTestWrite();
       const writeTo = async (target: MemberAccess) => [target.member.system, await sendWrite(target)] as const;
       const results = await Promise.all(targets.map(writeTo));
-      // A write that could not be sent does not cancel an earlier one that failed.
+      // If a write could not be sent, keep the result of the previous one, which may be a failure.
       testWrites = { ...testWrites, ...Object.fromEntries(results.filter(([, beat]) => beat !== null)) };
     },
     async close(): Promise<void> {

@@ -1,6 +1,6 @@
 /** Resolution and retention: 1 s slots for ten minutes, 10 s slots for two hours, and 1 min slots for a day. */
 const tiers = [
-  // Slightly more than is displayed, because the display ends at the last complete five seconds.
+  // This keeps slightly more than ten minutes, because graphs end at the last complete five-second period.
   { seconds: 1, kept: 610 },
   { seconds: 10, kept: 720 },
   { seconds: 60, kept: 1_440 },
@@ -36,7 +36,7 @@ export const seriesByteSize = (series: MetricSeries): number =>
 const clockToleranceSeconds = 5;
 
 /**
- * The time grid, in whole seconds, that all series share, so that a series stores only values (NaN for no data). Every
+ * Creates the one-second time grid that all series share, so that a series stores only values (NaN for no data). Every
  * series is written every second, so none needs to track when it was last written.
  */
 export function createTimeGrid() {

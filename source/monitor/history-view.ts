@@ -11,13 +11,13 @@ export type SlotSeconds = (typeof stepOf)[GraphSpan] | typeof bucketSeconds;
 
 type Points = readonly (number | null)[];
 const empty: Points = [];
-/** More graphs than fit on a screen. The cache is cleared at this size and refilled on demand. */
+/** The cache is cleared when it holds this many graphs, which is more than fit on a screen. */
 const maxCachedGraphs = 64;
 
 export type MetricSeriesSource<Series extends object> = {
   /** Returns the current second, or null if no data has been recorded yet. */
   currentSecond(): number | null;
-  /** Returns a metric's series, or undefined if it has no data. A different object invalidates the cached graphs. */
+  /** Returns a metric's series, or undefined if it has no data. Returning a new object invalidates its cached graphs. */
   seriesOf(key: string): Series | undefined;
   /** Returns the mean of a slot, or NaN for no data. Slots are `step` seconds long and numbered from the epoch. */
   valueAt(series: Series, step: SlotSeconds, slot: number): number;

@@ -7,7 +7,7 @@ const tierOf = { 1: 0, 10: 1, 60: 2 } as const;
 
 type Owner = { readonly series: readonly MetricSeries[]; lastSeenSecond: number };
 
-/** Series of removed members are kept while a graph can show them, up to a limit: some stacks create containers constantly. */
+/** A removed member's series are kept for a day. Their number is capped because some stacks keep creating containers. */
 const keptSeconds = 86_400;
 const maxRemovedOwners = 100;
 

@@ -30,7 +30,7 @@ function keepOldAddresses(before: DiscoveredStack, { topology, access }: Discove
   const keep = (member: Member): Member => {
     const was = previousMembers.get(nameOf(member));
     const kept = (was?.aliases ?? []).filter((alias) => isIP(alias) && !taken.has(`${member.system}:${alias}`));
-    // The member's cluster came from its configuration, which was removed with the container.
+    // A missing member keeps its previous cluster, because its configuration was removed along with its container.
     const whole = missing.has(member.container) ? { ...was, ...member } : member;
     return { ...whole, aliases: [...member.aliases, ...kept] };
   };

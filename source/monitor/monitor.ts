@@ -32,7 +32,7 @@ import { createStore } from './store.ts';
 import { createStrandedClientTracker } from './stranded.ts';
 import type { Monitor, MonitorOptions } from './types.ts';
 
-/** A poll round publishes the responses received within this time; a slow or hung member never delays it. */
+/** A poll round waits at most this long before it publishes, so a slow or hung member cannot hold up the others. */
 const roundMs = 250;
 const lateMs = 100;
 
@@ -85,7 +85,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   let watch: ReturnType<typeof watchEngine> | null = null;
   let containers: ReadonlyMap<string, Container> = new Map();
 
-  /** Runs discovery. Runs are serialized so an older one never overwrites a newer one; container states apply at once. */
+  /** Applies new container states at once, then runs discovery. Runs are queued, so their results stay in order. */
   function rediscover(events: readonly EngineEvent[]): void {
     const { details = [], view } = watch ?? {};
     const updated =
@@ -214,7 +214,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     publish([]);
   }
 
-  /** Logs every container event on arrival; inspecting alone would merge two quick exits into one. */
+  /** Logs each container event as it arrives, because inspecting would show two exits in quick succession as one. */
   function onEvent(event: EngineEvent): void {
     shutdowns.record([event]);
     const container = containers.get(event.name);

@@ -5,8 +5,8 @@ import { createAdaptivePolling } from './adaptive-polling.ts';
 const slackMs = 50;
 
 /**
- * Schedules polls at the normal interval, plus extra (`quick`) ones that look only for state changes while fast polling
- * is active. It uses the monotonic clock, so setting the system clock back cannot stall it.
+ * Schedules polls at the normal interval. While fast polling is active, it adds `quick` polls that look only for state
+ * changes. It uses the monotonic clock, so setting the system clock back cannot stall it.
  */
 export function createPollScheduler(intervalMs: number, poll: (quick: boolean) => void) {
   const adaptivePolling = createAdaptivePolling();

@@ -3,7 +3,7 @@ import type { Probe } from '../systems/kit/connection.ts';
 import type { OpenProbe } from '../systems/system.ts';
 import { type ProbeResults, systems } from '../systems/systems.ts';
 
-/** The kinds of status query that a member can receive. PostgreSQL is queried separately from its Patroni. */
+/** The kinds of status query that a member can receive. PostgreSQL and Patroni are queried separately. */
 export type ProbeKind = keyof ProbeResults;
 
 const loaders = Object.assign({}, ...Object.values(systems).map(({ probes }) => probes)) as {

@@ -16,7 +16,7 @@ export function createPushReceiver(
   let pending: EventInput[] = [];
   let closed = false;
 
-  /** Batches messages that arrive together, e.g. after a reconnect, because their order reveals which are already logged. */
+  /** Batches notifications that arrive together, e.g. after a reconnect, because deduplication relies on their order. */
   function enqueue(push: PushNotification): void {
     const event = eventOf(push, now() - performance.now());
     if (event === null || closed) return;
@@ -35,7 +35,7 @@ export function createPushReceiver(
       subscriptions ??= load().then((open) => open(enqueue));
       void subscriptions.then((opened) => !closed && opened.follow(access));
     },
-    /** Prompts a check for changes in etcd, which does not push its own state. */
+    /** Checks etcd for changes now, because etcd sends no notifications about its own cluster state. */
     checkNow(): void {
       void subscriptions?.then((opened) => opened.checkNow());
     },

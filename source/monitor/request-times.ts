@@ -10,8 +10,8 @@ import type { RequestTimeLookup } from './event-log.ts';
 const settleMs = 2_000;
 
 /**
- * Returns, per source, when the oldest response behind its state was requested, in epoch ms. Pushed data counts as
- * current. Engine events override inspected container state, unless none came recently or the stream was lost.
+ * Creates a lookup that returns when the oldest data from a source was requested, in epoch ms. Inspected container state
+ * counts as `settleMs` old, so that recent engine events override it, except while or just after the engine reconnects.
  */
 export function createRequestTimeLookup(snapshot: Snapshot): RequestTimeLookup {
   const requestedAt = ({ status, at, tookMs }: Reading<unknown>): readonly number[] =>

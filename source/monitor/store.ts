@@ -17,6 +17,6 @@ export function createStore<T = StackView>() {
   };
 }
 
-/** Whether every member has been polled once, which the first event signals, or the engine is known to have a problem. */
+/** Whether every member has been polled once (no event is logged before that), or the engine has a known problem. */
 export const isFirstPollComplete = (view: StackView | null): view is StackView =>
   view !== null && (view.events.length > 0 || view.snapshot.engine.problem !== null);

@@ -24,16 +24,16 @@ import type { EngineWatch } from './engine-watch.ts';
 
 /** Time allowed for a client to find the new leader: a connect_timeout of 2 s on the old one, plus a margin. */
 const graceMs = 2_100;
-/** A client that merely tries each member in turn stays connected to none of them for this long. */
+/** A client must stay connected this long to count as stranded. One that merely tries each member leaves sooner. */
 const minConnectedMs = 1_000;
 /** Sampling intervals: `quickMs` during the first minute if sampling is cheap, otherwise `sampleIntervalMs`. */
 const quickMs = 1_000;
 const quickForMs = 60_000;
 const fewContainers = 40;
 const sampleIntervalMs = 2_000;
-/** After this time, known stranded clients are still reported until they recover, but no new ones are searched for. */
+/** The search for stranded clients ends this long after a leader change, unless a client is still stranded. */
 const maxSearchMs = 300_000;
-/** A pool may drop its connection after each error, so a stranded client is often seen without one. */
+/** How long a client stays stranded without a connection, since a pool may drop its connection after each error. */
 const maxAbsenceMs = 30_000;
 
 /** Returns the current state and the engine connection, if they are available. */
@@ -47,7 +47,7 @@ type StrandedClientFinder = ReturnType<typeof createStrandedClientFinder>;
 const isAbout = ({ system, from }: LeaderChange, entry: StrandedClient): boolean =>
   entry.system === system && entry.member === from;
 
-/** Local programs have their pid in their name (clients/programs.ts) and are found only on Linux. */
+/** Whether a client is a local program that has exited. Only such clients have a pid in their name (on Linux). */
 function hasExited(client: string): boolean {
   const pid = / \(pid (\d+)\)$/.exec(client)?.[1];
   return pid !== undefined && !existsSync(`/proc/${pid}`);
@@ -158,7 +158,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
     }, onError);
   }
 
-  /** Handles a leader change from before monitoring began. Any member may be the former leader, so evidence is required. */
+  /** Handles a leader change from before monitoring began. A client counts if it writes or its member was the leader. */
   async function checkEarlierChange(
     candidates: readonly TimedLeaderChange[],
     finder: StrandedClientFinder,
@@ -206,7 +206,6 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
         }
       }
     },
-    /** Resolves when the sampling in progress has finished. */
     waitForSample: (): Promise<void> => sampling,
     read(): Pick<Snapshot, 'stranded' | 'clients'> {
       const { details = [], discovered } = getState();

@@ -25,7 +25,7 @@ export function countUntil<T>(items: readonly T[], at: number, timeOf: (item: T)
   return low;
 }
 
-/** This many poll intervals without a snapshot are a gap: the machine was suspended or no monitor was running. */
+/** More than this many poll intervals without a snapshot count as a gap, e.g. while the machine was suspended. */
 const gapIntervals = 3;
 
 /** Whether the snapshot is too old to describe the stack at `time` (epoch ms). */
@@ -53,7 +53,6 @@ function adjacentWholeSecond(range: SnapshotHistory['range'], at: number, direct
   return isInDirection(within, at, direction) ? within : null;
 }
 
-/** The history that the user can step through. */
 export type SteppableHistory = {
   readonly past: SnapshotHistory;
   /** The events, in the order they were logged. */

@@ -4,7 +4,7 @@ import { deriveIncidents, type Incident } from '../stack/incidents.ts';
 import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './time-steps.ts';
 import type { Monitor, StackView, TimeTravel } from './types.ts';
 
-/** Navigates a running monitor's history. In the past, only moves notify listeners; stepping past the end goes live. */
+/** Navigates a running monitor's history. While the past is shown, new snapshots do not notify the listeners. */
 export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'>): TimeTravel {
   const listeners = new Set<() => void>();
   /** The past view being shown; null when live. */
@@ -14,7 +14,7 @@ export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'
     for (const listener of listeners) listener();
   };
 
-  /** Moves to a past time. Does nothing if no snapshot is retained for it. */
+  /** Moves to a past time, clamped to the range of the retained snapshots. */
   function seek(to: number): void {
     const latest = store.get();
     if (latest === null || past.range === null) return;

@@ -43,7 +43,7 @@ export function forEachMetricRow(
   for (const kind of metricRowKinds) if (kind !== 'containers') visitRows(kind, membersIn(report, kind));
 }
 
-/** Returns one owner's metric values from a report, in list order. Empty if the report has no such row. */
+/** Returns the metric values of the row named `owner`, in the order of `trackedMetrics`. Empty if there is no such row. */
 export function metricValuesOf(report: Report, ownerKind: MetricRowKind, owner: string): readonly (number | null)[] {
   let found: readonly (number | null)[] = [];
   forEachMetricRow(report, (kind, name, read) => {

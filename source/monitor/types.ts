@@ -24,7 +24,7 @@ export type StackView = {
 export type MetricHistory = {
   /** One point per 5 s, for sparklines. The array is replaced when a point is added, so it is safe to cache by identity. */
   series(key: string): readonly (number | null)[];
-  /** Points per second for 10 minutes, per 10 s for 2 hours, or per minute for a day. Cacheable like `series`. */
+  /** One point per second for 10 minutes, per 10 s for 2 hours, or per minute for a day. Safe to cache by identity. */
   graph(key: string, span: GraphSpan): MetricGraph;
   /** Returns the history as it was at `at` (epoch ms). */
   until(at: number): MetricHistory;
@@ -45,10 +45,10 @@ export type SnapshotHistory = {
 
 /** The UI's position in time and the ways to move it. "Now" is the live state or, in a recording, the playback position. */
 export type TimeTravel = {
-  /** The view to show: the latest one, or that of the selected time. Subscribers are also notified of moves. */
+  /** Holds the latest view, or the view of the selected time. Subscribers are also notified when the position changes. */
   readonly store: MonitorStore;
   position(): TimePosition;
-  /** Moves to the previous or next second, event or incident and pauses there. Does nothing if there is none. */
+  /** Moves to the previous or next second, event or incident and pauses. Stepping past the end of live history goes live. */
   step(unit: 'second' | 'event' | 'incident', by: 1 | -1): void;
   /** Moves to the first snapshot that shows what had happened by `at` (epoch ms) and pauses there. */
   goTo(at: number): void;
@@ -67,7 +67,6 @@ export type TimePosition = {
 };
 
 export type PlaybackControls = {
-  /** The recording's name, for the header. */
   readonly name: string;
   /** The playback speed; 1 is real time. */
   readonly speed: number;
@@ -91,7 +90,7 @@ export type RecordingControls = {
   subscribe(listener: (errorMessage: string | null) => void): () => void;
 };
 
-/** For `useSyncExternalStore`. `get` is null until the first snapshot. */
+/** A store that works with React's `useSyncExternalStore`. `get` returns null until the first snapshot. */
 export type MonitorStore = { get(): StackView | null; subscribe(listener: () => void): () => void };
 
 export type Monitor = {

@@ -1,6 +1,6 @@
 import type { StackEvent } from '../base/events.ts';
 
-/** The longest time that an action can take to reach a container. */
+/** A container event is attributed to an action only if it happens within this time of the announcement. */
 const maxActionMs = 600_000;
 /** The effects of an action may be reported up to this long after it ends. */
 const reportingDelayMs = 1_000;
@@ -9,12 +9,12 @@ const reportingDelayMs = 1_000;
 export const isAnnouncement = ({ source, mark, by }: StackEvent): boolean =>
   source === 'paws-top' && mark === 'cause' && by?.startsWith('action') === true;
 
-/** Whether an announced action had finished by `at` and can cause no more events. `log` is newest last. */
+/** Whether an announced action had finished by `at` and can cause no more events. `log` is oldest first. */
 export const isAnnouncedActionOver = (event: StackEvent, log: readonly StackEvent[], at: number): boolean =>
   isAnnouncement(event) &&
   log.some((later) => later.id > event.id && later.ends === event.text && later.at + reportingDelayMs < at);
 
-/** Returns the announced paws-top action that is still running on a member, or null. `log` is newest last. */
+/** Returns the announced paws-top action that is still running on a member, or null. `log` is oldest first. */
 export function runningActionOn(log: readonly StackEvent[], subject: string | null, at: number): string | null {
   for (let index = log.length - 1; index >= 0; index -= 1) {
     const event = log[index];

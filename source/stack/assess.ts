@@ -13,7 +13,7 @@ import type { Snapshot, UnhealedFault } from './snapshot.ts';
 import { strandedReasons } from './stranded.ts';
 import { isSnapshotStale, overallVerdict } from './verdict.ts';
 
-/** Builds the rows, and the verdicts of each system and the whole stack. It is pure: its only clock is `snapshot.at`. */
+/** Builds a report with the table rows and all verdicts. The function is pure: it uses `snapshot.at` as the time. */
 export function assessSnapshot(snapshot: Snapshot): Report {
   const containers = assessContainers(snapshot);
   const assessed = assessSystems(snapshot);
@@ -93,7 +93,7 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
   return new Map(systemNames.map((name) => [name, assessEachCluster(name)]));
 }
 
-/** Tags reasons with their cluster, and prefixes the text with its name unless the reason names a member. */
+/** Tags reasons with their cluster. The cluster's name is prepended to any reason that is not about a member. */
 const reasonsOf = (cluster: string, assessment: SystemAssessment | null): readonly Reason[] =>
   (assessment?.reasons ?? []).map((reason) => ({
     ...reason,

@@ -24,7 +24,7 @@ export function membersIn<Kind extends Name>(report: Report, system: Kind): read
   return [...new Map(rows.map((row) => [row.name, row])).values()];
 }
 
-/** Returns an error message if the `targets` of a change or their dependencies have several clusters; otherwise null. */
+/** Returns an error message if any system in `targets`, or one that it depends on, has several clusters; else null. */
 export function ambiguousClusterMessage({ clusters = [] }: Report, targets: readonly (string | null)[] = systemNames) {
   const concerned = systemNames.flatMap((name) =>
     targets.includes(name) ? [name, ...((systems[name] as System).dependsOn ?? [])] : [],
@@ -55,7 +55,7 @@ export function narrowSnapshotToCluster(snapshot: Snapshot, name: string): Snaps
   const several = systemNames.flatMap((system) => {
     const clusters = (systems[system] as System).clusters?.(snapshot) ?? [];
     const match = clusters.find((cluster) => cluster.name === name && name !== '');
-    // A single cluster may still match, because it can be the last one left of several.
+    // A system's only cluster may still match by name, because the system may have had several clusters earlier.
     return clusters.length < 2 && match === undefined ? [] : [{ system, match }];
   });
   const matches = several.filter(({ match }) => match !== undefined);

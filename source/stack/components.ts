@@ -16,7 +16,7 @@ export const componentDependenciesOf = (component: StackComponent): readonly Sta
     ? systemNames
     : systemNames.flatMap((name) => (name === component ? declaredDependencies(name) : []));
 
-/** Returns the system that a component only supports (Redis for the Sentinels); null if it has its own incidents. */
+/** Returns the system that a component exists to support (Redis, for the Sentinels); null if there is none. */
 export const systemSupportedBy = (component: StackComponent): Name | null =>
   systemByName(component)?.writes === undefined
     ? (systemNames.find((name) => declaredDependencies(name).includes(component)) ?? null)

@@ -35,8 +35,8 @@ export function containerDifferences(
 }
 
 /**
- * Converts an engine event (docs.docker.com, Engine API, system events) to a difference; only engine events reveal an
- * exit with an immediate restart. Returns null if the event is irrelevant or incomplete.
+ * Converts an engine event to a timeline event, or returns null if it is irrelevant or incomplete. Comparing reports
+ * would miss an exit that is followed by an immediate restart. See docs.docker.com, Engine API, system events.
  */
 export function engineEventToDifference(
   container: ComparedContainer,
@@ -77,7 +77,7 @@ export function engineEventToDifference(
 
 const defaultNetworkName = /^(bridge|default|podman)$/;
 
-/** Whether the container was created with this network. `network` is only its first; Compose prefixes all with the project. */
+/** Whether the container was created with this network: its first network, or one named after its Compose project. */
 function isOwnNetwork({ project, network }: ComparedContainer, name: string | undefined): boolean {
   if (name === undefined || network === undefined || name === network || name === project) return true;
   if (defaultNetworkName.test(network) && defaultNetworkName.test(name)) return true;

@@ -18,7 +18,7 @@ export function assessContainers(snapshot: Snapshot): { rows: readonly Container
   };
 }
 
-/** Reports each distinct notice once, with the containers that it prevents from running. */
+/** Returns one reason per distinct orchestrator notice. A scheduling problem also lists the affected containers. */
 const noticesOf = (containers: readonly SnapshotContainer[]): readonly Reason[] =>
   [...Map.groupBy(containers, ({ notice }) => notice?.text).values()].flatMap((group) => {
     const notice = group[0]?.notice;
@@ -48,7 +48,7 @@ function reasonsOf(containers: readonly SnapshotContainer[]): readonly Reason[] 
   });
 }
 
-/** Describes a container's problem, or returns null. Exit code 0 is fine for a one-shot container but not for the application. */
+/** Describes a container's problem, or returns null. Exiting with code 0 is fine only for a container without a role. */
 function describeProblem(container: SnapshotContainer): string | null {
   if (container.state === 'running') {
     if (container.health === 'unhealthy') return 'is running, but its health check fails';

@@ -37,7 +37,7 @@ function differencesBetween({ report: previous, systems, levels }: DiffBaseline,
     previous.engine.state === next.engine.state
       ? hostDifferences(previous, next)
       : [connectionEvent('engine', 'the container engine', next.engine)];
-  // Merge the loss of the engine and the resulting verdict change into one event.
+  // Merge a lost or restored engine connection and the resulting verdict change into one event.
   const engineVerdict = engine === null ? undefined : verdicts.find(({ system }) => system === 'engine');
   return [
     ...(engine === null ? [] : [{ ...engineVerdict, ...engine }]),

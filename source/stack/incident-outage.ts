@@ -4,15 +4,15 @@ import type { Incident } from './incidents.ts';
 
 /** Maximum time until polling notices an outage: one interval, one timeout and a margin, in ms. */
 const pollWindowMs = 3_000;
-/** Window before a failed heartbeat write, in ms. The previous write was acknowledged one second earlier. */
+/** How long before a failed heartbeat write its cause can lie, in ms. The write one second earlier had succeeded. */
 const heartbeatWindowMs = 2_000;
 /** A leader that is cut off or frozen may be noticed only when its lease has expired. */
 const leaseWindowMs = 30_000;
 
 /**
- * Sets the start time of an incident's current outage. The outage starts when it was observed, unless a cause explains
- * it: a fault that still keeps the lost leader unresponsive, or else the last cause shortly before. Faults on other
- * members do not change the start. `log` is ordered oldest first.
+ * Sets the start of an incident's current outage to the first of these that exists: the earliest fault that still
+ * affects the lost leader, the last cause shortly before the outage was observed, or the observation itself.
+ * `log` is ordered oldest first.
  */
 export function updateOutageStart(incident: Incident, log: readonly StackEvent[]): Incident {
   if (incident.outageSince === null) return incident;
@@ -54,7 +54,7 @@ function eventsOf({ events }: Incident, log: readonly StackEvent[]): readonly St
 const lostLeader = (events: readonly StackEvent[]): string | null =>
   events.findLast((event) => incidentSignalOf(event).detected && !incidentSignalOf(event).elected)?.subject ?? null;
 
-/** Whether the cause is a lasting fault (not a restart, not a planned action) that was not undone before the outage was seen. */
+/** Whether the cause is a fault that was still in effect when the outage was seen. Restarts and actions never are. */
 function isInEffect(cause: StackEvent, events: readonly StackEvent[], outageEvent: StackEvent): boolean {
   const { source, by, fact, subject, at } = cause;
   if (source === 'paws-top') return by?.startsWith('action') !== true;

@@ -6,9 +6,9 @@ import type { Incident } from './incidents.ts';
 
 /** An event that is reported late can move the start of an incident back by at most this much, in ms. */
 export const incidentLookbackMs = 5_000;
-/** An event this long after an incident's start can still be its cause, because stopping a container takes time, in ms. */
+/** An event up to this many ms after an incident's start can still be its cause, since stopping a container takes time. */
 const lateCauseMs = 10_000;
-/** A cause in the system itself, this soon after the start, replaces a cause attributed to a dependency, in ms. */
+/** Within this many ms of an incident's start, a cause in the system itself replaces a cause in a dependency. */
 const ownCauseMs = 2_000;
 
 const maxEvents = 500;
@@ -54,7 +54,7 @@ export const toIncidentCause = ({ code, text, by }: StackEvent): NonNullable<Inc
   by,
 });
 
-/** Strips a trailing parenthesis: `patroni1 killed (exit 137)` → `patroni1 killed`. */
+/** Strips a final remark in parentheses: `patroni1 killed (exit 137)` → `patroni1 killed`. */
 export const stripTrailingParentheses = (text: string): string => text.replace(/ \([^()]*\)$/, '');
 
 function beganAt({ from }: Incident, { at }: StackEvent, { isProblem }: IncidentSignal, floor: number): number {

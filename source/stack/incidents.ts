@@ -20,7 +20,7 @@ export type Incident = {
   readonly to: number | null;
   /** A short description of the first symptom. It is shown in place of the cause when no cause is known. */
   readonly symptom?: string;
-  /** null if unknown. `code` is that of the causing event; if a dependency failed, `system` names it instead. */
+  /** The cause, or null if unknown. It has either the `code` of the causing event or the `system` of a failed dependency. */
   readonly cause: Readonly<{ code?: EventCode; text: string; by: string | null; system?: StackComponent }> | null;
   /** Members that went down, stopped responding or changed their role. */
   readonly affected: readonly string[];
@@ -32,9 +32,9 @@ export type Incident = {
     readonly writableMs: number | null;
     readonly redundantMs: number | null;
   };
-  /** Longest finished downtime (no writable leader) in ms; 0 if there was none; null if the system never accepts writes. */
+  /** The duration of the longest write outage that has ended, in ms; 0 if none; null if the system never accepts writes. */
   readonly outageMs: number | null;
-  /** Data loss: the time span of acknowledged writes lost before an outage, in ms; 0 if none; absent if not checked. */
+  /** The time span of the acknowledged writes that were lost, in ms; 0 if none were lost; absent if not checked. */
   readonly lostMs?: number;
   /** The outage was detected by a failed write, so only a successful write ends it. */
   readonly hasFailedWrite?: true;
@@ -81,7 +81,7 @@ export function updateIncidents(incidents: Incidents, event: StackEvent, log: Lo
   // The component is unknown because the engine is unreachable, which the engine's incident already covers.
   if (signal.level === 'unknown' && signal.component !== 'engine' && indexOfOpen(incidents, 'engine', true) >= 0)
     return incidents;
-  // Do not split off a component that another system's incident already waits for, or that incident would never close.
+  // A component that is already part of another system's incident must stay there, or that incident would never close.
   const isOtherSystem =
     current !== undefined && current.system !== signal.component && !current.open.includes(signal.component);
   const preceding = isOtherSystem ? precedingEvents(incidents, event, signal.component, log) : [];
@@ -100,7 +100,7 @@ export function deriveIncidents(
   return log.slice(from).reduce((incidents, event) => updateIncidents(incidents, event, log), after);
 }
 
-/** Finds a component's open incident or, unless `strictly`, that of the system it serves (Redis for the Sentinels). */
+/** Finds a component's open incident. Unless `strictly` is set, falls back to that of the system it supports. */
 function indexOfOpen(incidents: Incidents, component: StackComponent, strictly: boolean): number {
   const own = incidents.findLastIndex(({ system, to }) => to === null && system === component);
   const served = strictly ? null : systemSupportedBy(component);
@@ -144,7 +144,7 @@ function openIncident(incidents: Incidents, event: StackEvent, component: StackC
   return upsertIncident(incidents, -1, withDependencyCause(withStackWideCause(incident, event, log), incidents));
 }
 
-/** Returns the component's recent events from the first symptom on, except our own changes that had already ended. */
+/** Returns the component's recent events from the first symptom on, without announcements of finished actions. */
 function precedingEvents(incidents: Incidents, event: StackEvent, component: StackComponent, log: Log): Log {
   const lastIds = incidents.flatMap(({ system, events }) => (system === component ? (events.at(-1) ?? 0) : []));
   const since = Math.max(0, ...lastIds);

@@ -27,7 +27,7 @@ export type MemberRowBase = ErrorFields & {
   readonly name: string;
   readonly reading: ReadingStatus;
   readonly ageMs: number | null;
-  /** The name of the member's container, and the route by which the member is reached. */
+  /** The name of the member's container. */
   readonly container: string;
   readonly via: ConnectionRoute | null;
 };
@@ -65,7 +65,7 @@ export type EtcdRow = MemberRowBase & {
   readonly term: number | null;
   readonly raftIndex: number | null;
   readonly appliedIndex: number | null;
-  /** Number of Raft entries behind the most advanced member. */
+  /** How many Raft entries this member is behind the most advanced member. */
   readonly lag: number | null;
   readonly dbBytes: number | null;
   readonly alarms: readonly string[];
@@ -107,7 +107,7 @@ export type RedisRow = MemberRowBase & {
 };
 
 export type SentinelRow = MemberRowBase & {
-  /** Member name, or the bare address when no member has it. */
+  /** The master according to this Sentinel: a member's name, or an address if no member has that address. */
   readonly masterSeen: string | null;
   readonly sdown: boolean | null;
   readonly odown: boolean | null;
@@ -133,7 +133,6 @@ export type PatroniReport = {
   readonly writable: boolean | null;
   readonly timeline: number | null;
   readonly paused: boolean;
-  /** The synchronous replication mode; null if unknown. */
   readonly syncMode: 'off' | 'on' | 'quorum' | null;
   /** Time for which no heartbeat write has been acknowledged, in ms; absent if writes succeed or none are sent. */
   readonly unwrittenMs?: number;
@@ -155,7 +154,7 @@ export type RedisReport = {
 
 export type SentinelReport = {
   readonly verdict: Level;
-  /** `needed` Sentinels must agree to declare o_down; `majority` Sentinels are required to elect a failover leader. */
+  /** `needed` Sentinels must agree that the master is down; `majority` must vote for the one that runs the failover. */
   readonly quorum: QuorumReport & { readonly majority: number };
   readonly tilt: boolean;
   readonly members: readonly SentinelRow[];
@@ -188,7 +187,7 @@ export type Report = {
   readonly hosts?: readonly HostRow[];
   /** Clients that are still connected to a former leader; absent if there are none. */
   readonly stranded?: readonly StrandedClient[];
-  /** Faults and temporary changes whose undo has not been confirmed; absent: none. */
+  /** Faults and temporary changes whose undo has not been confirmed; absent if there are none. */
   readonly unhealed?: readonly UnhealedFault[];
   /** All clusters of the systems that have more than one; absent if no system does. */
   readonly clusters?: readonly ClusterReport[];

@@ -34,7 +34,7 @@ export type EngineConnectionStatus = {
   readonly state: 'connected' | 'reconnecting';
   /** `Docker 20.10.24`, `Podman 5.2`; null before the first answer. */
   readonly version: string | null;
-  /** When the engine entered this state, in epoch ms. */
+  /** When the connection entered this state, in epoch ms. */
   readonly since: number;
   readonly problem: Problem | null;
   /** The state of each engine if there are several, as long as at least one responds. */
@@ -42,8 +42,8 @@ export type EngineConnectionStatus = {
 };
 
 /**
- * Everything known at one moment: immutable, JSON-serialisable and free of secrets. The UI renders its `report`,
- * `status --json` prints that report, and a recording is a sequence of snapshots. Each system's key holds its members.
+ * Everything known at one moment: immutable, JSON-serialisable and free of secrets. The UI and `status --json` show the
+ * report derived from it, and a recording is a sequence of snapshots. Each system's members are under the system's name.
  */
 export type Snapshot = {
   readonly schema: 1;
@@ -65,7 +65,7 @@ export type Snapshot = {
   readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
 } & BySystem<MembersBySystem>;
 
-/** Fails on an invalid project file, whose empty snapshot would look like a missing stack. @throws StackError `usage` */
+/** @throws StackError `usage` if a project file or `--cluster` is invalid, so that the stack does not just look missing */
 export function assertValidProjectFiles({ engine: { problem } }: Snapshot): void {
   if (problem?.kind === 'usage') throw new StackError(errorCodeOf(problem), problem.message);
 }

@@ -9,7 +9,7 @@ export const strandedClientKey = ({ system, member, client }: StrandedClient): s
 
 const clipName = (name: string): string => clip(name, 80);
 
-/** One message per pair of members: `backend still has 3 connections to patroni1 and none to the leader patroni2`. */
+/** Returns one message per former leader, such as `backend still has 3 connections to patroni1 and none to …`. */
 export const describeStrandedClients = (stranded: readonly StrandedClient[]): readonly string[] =>
   [...Map.groupBy(stranded, ({ member, leader }) => `${member} and none to the leader ${leader}`)].map(
     ([where, group]) => {

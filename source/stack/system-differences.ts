@@ -54,7 +54,7 @@ export function systemDifferences(previous: Report, next: Report, known: LastKno
   ]);
 }
 
-/** Scaling a service turns `redis` into `redis-1` and back, which must not read as a change of leader. */
+/** Whether scaling a service renamed a member (`redis` to `redis-1`). That must not be reported as a leader change. */
 const hasRenamedMember = (old: SystemTypes['report'], now: SystemTypes['report']): boolean =>
   now.members.some(({ name, container }) =>
     old.members.some((was) => container !== '' && was.container === container && was.name !== name),

@@ -24,8 +24,8 @@ export function updateKnownLevels(next: Report, before: KnownLevels | null = nul
 }
 
 /**
- * Lists verdict changes: one per component (fact `verdict.NAME`; null if an unhealthy component left the stack), and one
- * for the stack (fact `verdict`) unless a component's change is identical. Either way, `whole` has the stack's level.
+ * Returns one event for each component whose verdict changed, and one for the whole stack. If the only component that
+ * changed did so exactly as the stack did, its event stands for both. Either way, `whole` holds the stack's new level.
  */
 export function verdictDifferences(previous: Report, next: Report, was: KnownLevels): ChangeEvent[] {
   const is = levelsOf(next);

@@ -8,7 +8,7 @@ import type { Snapshot } from './snapshot.ts';
 /** While the engine is unreachable, readings older than this many poll intervals are stale. */
 const staleAfterIntervals = 3;
 
-/** Returns the overall verdict, worst reason first. If the container engine cannot be queried, it is unknown, not down. */
+/** Returns the overall verdict, worst reason first. An unreachable container engine counts as unknown, not as down. */
 export function overallVerdict(snapshot: Snapshot, reasons: readonly Reason[]): Report['verdict'] {
   const watched = hasMonitoredTargets(snapshot);
   const engine = engineReason(snapshot, watched);

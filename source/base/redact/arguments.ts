@@ -1,7 +1,7 @@
 /** Redacts possible secrets in Redis commands and shell commands. */
 import { mentionsSecret } from './secret-words.ts';
 
-/** Keeps a plain name, and the name in `NAME=value` or `token:value`. Fully redacts structured text with a secret. */
+/** Redacts an argument that mentions a secret: only the value in `NAME=value`, but all of any quoted text or JSON. */
 function redactArgument(argument: string): string {
   const text = withoutUrlPassword(argument);
   if (!mentionsSecret(text)) return text;
@@ -19,10 +19,10 @@ function withoutUrlPassword(text: string): string {
   return scheme >= 0 && colon >= 0 && colon < at ? `${text.slice(0, colon + 1)}…${text.slice(at)}` : text;
 }
 
-/** Hides every argument after one that mentions a secret, the rules of ACL SETUSER, and the arguments of scripts. */
+/** Redacts script arguments, ACL SETUSER rules, and all arguments that follow one that mentions a secret. */
 export function redactRedisCommand(args: readonly string[]): string {
   const marked = args.findIndex((arg) => mentionsSecret(arg) || /^setuser$/i.test(arg));
-  // EVAL script numkeys key… arg…; EVALSHA and FCALL likewise.
+  // The syntax of EVAL, EVALSHA and FCALL is `EVAL script numkeys key… arg…`.
   const lastKey = /^(eval|fcall)/i.test(args[0] ?? '') ? 2 + (Number(args[2]) || 0) : args.length;
   const lastVisible = Math.min(lastKey, marked < 0 ? args.length : marked);
   return args.map((arg, index) => (index > lastVisible ? '…' : redactArgument(arg))).join(' ');
@@ -30,10 +30,10 @@ export function redactRedisCommand(args: readonly string[]): string {
 
 /** Matches one shell argument, including its quoted parts; a quote may be unterminated. */
 const shellWord = /(?:[^\s'"\\]+|\\.?|'[^']*'?|"(?:[^"\\]+|\\.?)*"?)+/gs;
-/** Longer than any command that is displayed. */
+/** Commands are truncated to this length before redaction. No screen displays more than this. */
 const maxCommandLength = 4_000;
 
-/** Hides values, quoted SQL that mentions a secret, and the word after an option such as `--password`. */
+/** Redacts the value in `PASSWORD=value`, quoted SQL that mentions a secret, and the word after `--password` or similar. */
 export function redactShellCommand(command: string): string {
   let isValue = false;
   return command.slice(0, maxCommandLength).replace(shellWord, (word) => {

@@ -1,6 +1,6 @@
 import { redactSql } from './sql.ts';
 
-/** PostgreSQL's labels for logged SQL, and a password clause on a later line of such a statement. */
+/** Matches where SQL begins in a log line: after a label such as `STATEMENT:`, or at a password clause. */
 const sqlStart =
   /\b(?:STATEMENT|QUERY|statement|[Pp]arameters|execute \S{1,70}|was running|Process \d{1,10}): |\b(?=(?:password|PASSWORD) +(?:[Ee]?'|\$\w{0,63}\$))/;
 

@@ -9,7 +9,6 @@ const parts = /(?:pass|pw|auth|authorization|(?<![a-z])(?:pin|t?otp|mfa|jwt|cvv|
 /** Inserts underscores between the parts of camelCase names. */
 export const splitCamelCase = (text: string): string => text.replace(/([a-z])(?=[A-Z])/g, '$1_');
 
-/** Whether the text contains a term that suggests a secret. */
 export function mentionsSecret(text: string): boolean {
   return [text, splitCamelCase(text)].some((form) => [fragments, logins, parts].some((pattern) => pattern.test(form)));
 }

@@ -7,7 +7,7 @@ export type SqlToken = {
   readonly isOpen: boolean;
 };
 
-/** Returns the index after the token whose opening delimiter ends at `from`, or -1. */
+/** Returns the index just past the token's end, or -1 if it has none. `from` is just past its opening delimiter. */
 type FindEnd = (sql: string, from: number, opening: string) => number;
 
 /** Highest precedence first. PostgreSQL treats every non-ASCII character as a letter (src/backend/parser/scan.l). */
@@ -68,7 +68,7 @@ function endOfDollarQuote(sql: string, from: number, tag: string): number {
   return -1;
 }
 
-/** Block comments nest. */
+/** Finds the end of a block comment, which may contain nested block comments. */
 function endOfComment(sql: string, from: number): number {
   const delimiter = /\/\*|\*\//g;
   delimiter.lastIndex = from;

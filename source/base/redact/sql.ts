@@ -1,11 +1,11 @@
 /**
  * Redacts possible secrets in SQL. Matching values to columns would need a parser and the catalogue, so all values are
- * redacted in a statement that may involve a secret. In other statements, only strings of unclear purpose are.
+ * redacted in a statement that may involve a secret. Other statements lose only the strings whose purpose is unclear.
  */
 import { mentionsSecret, splitCamelCase } from './secret-words.ts';
 import { type SqlToken, tokenizeSql } from './sql-tokens.ts';
 
-/** Keys, hashes, connection strings, URLs, shell commands, and Unicode escapes, which could spell any name. */
+/** Signs that SQL may contain a secret. Unicode escapes are included because they could spell any name. */
 const sqlHints =
   /(?<![a-z])(?:key|hash|salt|md5|sha\d+|digest|hmac|scram|dblink|conninfo|connection|dsn|program|identified)(?![a-z])|:\/\/|u&["']/i;
 const isSensitive = (text: string): boolean => mentionsSecret(text) || sqlHints.test(splitCamelCase(text));
@@ -91,7 +91,7 @@ function hasNestedString(literal: string): boolean {
   return /'[^']+'|\$\w*\$./s.test(body);
 }
 
-/** Finds possible PINs and codes. Skips short numbers, limits and values of harmless names: `id = 4711`, `rows=1200`. */
+/** Finds numbers that may be PINs or codes. Short numbers, LIMIT values and values such as `id = 4711` are skipped. */
 const secretNumbers = (code: readonly SqlToken[]): readonly SqlToken[] =>
   code.filter(({ kind, text }, index) => {
     if (kind !== 'number' || text.length < 3) return false;
@@ -100,7 +100,7 @@ const secretNumbers = (code: readonly SqlToken[]): readonly SqlToken[] =>
     return !(before?.text === '=' && isName(name) && /(?:^"?|_)(?:id|cost|rows|width)"?$/i.test(name.text));
   });
 
-/** Yields wrongly quoted secrets such as `password "hunter2"`; failed statements also stay in pg_stat_activity. */
+/** Yields wrongly quoted secrets such as `password "hunter2"`, since pg_stat_activity also shows failed statements. */
 function* misquotedSecrets(code: readonly SqlToken[]): Iterable<SqlToken> {
   const isAboutRole = isRoleStatement(code);
   for (const [index, token] of code.entries()) {

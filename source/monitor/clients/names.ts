@@ -47,9 +47,9 @@ export const isLocalSession = ({ address }: Session): boolean => address === nul
 const slackMs = 20;
 
 /**
- * Maps the IDs of sessions from this machine to one member to the programs that opened them. Docker proxies a published
- * port over a new connection, which hides the source port. Such a session is matched to a program that is older than it
- * and has an unmatched connection. `queriedAtUptimeS` is the machine's uptime at the time of the query.
+ * Finds the local program that opened each session on one member, keyed by session ID. Docker's port proxy hides the
+ * client's source port, so a proxied session is matched to a program that started before the session did and still has
+ * an unmatched connection. `queriedAtUptimeS` is the machine's uptime when the sessions were queried.
  */
 export function programsBySession(
   sessions: readonly Session[],

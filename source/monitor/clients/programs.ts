@@ -17,8 +17,8 @@ const maxServers = 50;
 /**
  * Finds the local programs that own connections to the given peers. Linux only; other users' programs need root.
  *
- * A connection that lasts milliseconds is closed before a search of all processes finds its owner. With `catchesBrief`,
- * the sockets of the likely owners (programs that listen on a port) are read just before and after the kernel's table.
+ * Searching all processes is too slow for a connection that lasts milliseconds. With `catchesBrief`, the sockets of its
+ * likely owners (programs that listen on a port) are listed just before and just after /proc/net/tcp is read.
  */
 export function createLocalProgramFinder({ catchesBrief = false } = {}) {
   /** Socket owners cached by inode, so that processes are searched once per connection. null: not a client's socket. */

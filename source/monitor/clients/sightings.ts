@@ -7,7 +7,7 @@ export const rapidSamplingMs = 5_000;
 /** The pause between rapid samples. It is random, so that the samples do not synchronize with a client's requests. */
 export const rapidSamplingPauseMs = (): number => 10 + 20 * Math.random();
 
-/** A client that tries each member in turn would also be seen at the leader within this many sightings. */
+/** The sightings needed to confirm a client. One that merely tries each member would be seen at the leader by then. */
 const defaultMinSightings = 8;
 const minSpanMs = 1_000;
 
@@ -28,7 +28,7 @@ export function createIntermittentClientDetector(minSightings = defaultMinSighti
   const brief = new Set<string>();
   const isConfirmed = ({ count, first, last }: Tally): boolean => count >= minSightings && last - first >= minSpanMs;
   return {
-    /** Adds a sample. Returns its clients that were seen often at a former leader and never at the current one. */
+    /** Adds a sample and returns the clients in it that were often seen at a former leader but never at the current one. */
     add({ stranded, connectedToLeader }: LocatedClients, now: number): readonly StrandedClient[] {
       for (const link of connectedToLeader) leaderConnections.set(`${link.system} ${link.leader} ${link.client}`, link);
       for (const client of stranded) {

@@ -23,7 +23,6 @@ type StrandedClients = readonly StrandedClient[];
 
 export type LocatedClients = {
   readonly stranded: StrandedClients;
-  /** The clients that are connected to the new leader. */
   readonly connectedToLeader: readonly Pick<StrandedClient, 'client' | 'system' | 'leader'>[];
 };
 
@@ -38,7 +37,7 @@ export function createStrandedClientFinder() {
     const clientContainers = snapshot.containers.flatMap((clientContainer) => {
       const { id, role, network } = clientContainer;
       const pid = details.find(({ container }) => container.id === id)?.pid ?? null;
-      // Skip containers without their own network namespace: they list the sockets of all that share it.
+      // Skip containers that share a network namespace, because their socket tables include other programs' sockets.
       const isClient =
         (role === null || role === 'backend') && pid !== null && !/^(host$|container:)/.test(network ?? '');
       return isClient ? [{ id, pid, client: displayName(clientContainer) }] : [];
@@ -124,7 +123,7 @@ export function createStrandedClientFinder() {
       return (await Promise.all(checked)).flat();
     },
 
-    /** Whether the client's member was the leader shortly before monitoring began. */
+    /** Whether the member that the client is connected to was the leader shortly before monitoring began. */
     async hasLed(client: StrandedClient, context: ClientLookupContext): Promise<boolean> {
       const { log, clients } = memberOf(client, context);
       const wasLeader = (await clients?.())?.wasLeader?.(client, context.snapshot, log);

@@ -10,7 +10,7 @@ import { createPoller, type Poller, type TunnelProblemCheck } from './poller.ts'
 
 export type OpenMemberProbe = typeof openProbe;
 
-/** One poller per query. The first query is named after the system. */
+/** A member's pollers, keyed by probe kind. The first kind has the same name as the system. */
 type Pollers = ReadonlyMap<string, Poller<unknown>>;
 type Entry = { readonly access: MemberAccess; readonly key: string; readonly pollers: Pollers };
 
@@ -35,7 +35,7 @@ export function createMemberPollers(
     return { access, key: JSON.stringify(access), pollers };
   }
 
-  /** `redis` becomes `redis-1` when its service is scaled up, and keeps its readings. */
+  /** Finds a renamed member's entry, so that `redis` keeps its readings when scaling its service makes it `redis-1`. */
   const renamed = ({ system, container }: Member): Entry | undefined =>
     [...entries.values()].find(
       ({ access: { member } }) => container !== '' && member.system === system && member.container === container,
@@ -112,7 +112,7 @@ export function createMemberPollers(
           isTunnel(access.endpoint?.via) &&
           [...pollers.values()].some(({ history, isPolling }) => isPolling || history.problem?.kind === 'timeout'),
       ),
-    /** Returns when the next reading changes status purely through age, in epoch ms; null: never. */
+    /** Returns the next time (epoch ms) at which a reading will become stale or failed through age; null if none will. */
     nextChange(at: number, intervalMs: number): number | null {
       const changes = allPollers().flatMap((poller) => nextStatusChangeAt(poller.history, at, intervalMs) ?? []);
       return changes.length === 0 ? null : Math.min(...changes);
@@ -126,7 +126,7 @@ export function createMemberPollers(
 
 const failureDelayMs = 100;
 
-/** Delays failures. When ssh exits, all its connections drop at once, and the engine's loss must be detected first. */
+/** Delays a probe's errors so that, when ssh exits, the lost engine connection is noticed before members are blamed. */
 const withDelayedFailure = (probe: Probe<unknown>): Probe<unknown> => ({
   query: () => probe.query().catch((error: unknown) => sleep(failureDelayMs).then(() => Promise.reject(error))),
   close: () => probe.close(),

@@ -7,7 +7,7 @@ import type { Probe } from '../../systems/kit/connection.ts';
 
 /** Polls one member, and remembers its last successful response and its last failure. */
 export type Poller<T> = {
-  /** Polls now and resolves true. If a poll is already in flight, the call is dropped, not queued, and resolves false. */
+  /** Polls now and resolves to true. If a poll is already in progress, does nothing and resolves to false. */
   poll(): Promise<boolean>;
   readonly history: ProbeHistory<T>;
   readonly isPolling: boolean;

@@ -7,7 +7,6 @@ import { adjacentTime, countUntil, eventObservedAt, firstSnapshotTimeFrom, isSna
 import type { MetricHistory, SnapshotHistory, StackView, TimeTravel } from '../types.ts';
 
 export type PlayerOptions = {
-  /** The name shown in the header. */
   readonly name: string;
   readonly past: SnapshotHistory;
   /** All events of the recording, in the order they were logged. */
@@ -33,7 +32,7 @@ export const minPlaybackSpeed = 0.25;
 export const maxPlaybackSpeed = 600;
 /** Minimum time per frame, about what the eye can follow. Faster playback skips the snapshots in between. */
 const frameMs = 100;
-/** Maximum time to show the snapshot before a gap, so that playback skips e.g. a night when the machine was suspended. */
+/** Playback skips a gap in the recording, such as a night when the machine was suspended, after at most this long. */
 const gapMs = 1_000;
 /** The same limit as the live event log. */
 const maxEvents = 2_000;
@@ -145,7 +144,7 @@ const nextSpeed = (speed: number, by: 1 | -1): number =>
 
 const clampSpeed = (speed: number): number => Math.min(Math.max(speed, minPlaybackSpeed), maxPlaybackSpeed);
 
-/** Provides the events of a recording that were known at a given time, and the incidents derived from them. */
+/** Provides the recorded events that had been seen by a given time, and the incidents derived from them. */
 function createPlayedLog(recorded: readonly StackEvent[]) {
   /** Observation times, made non-decreasing so that a clock that was set back does not reorder the events. */
   const observedTimes = recorded.map(eventObservedAt);

@@ -4,7 +4,7 @@ import { StackError } from '../../base/errors.ts';
 
 const [closeFile, statFile, writeFile] = [promisify(close), promisify(stat), promisify(write)];
 
-/** Maximum write backlog for a slow disk. */
+/** Recording stops if more than this is waiting to be written to disk. */
 const maxBacklogBytes = 16 * 2 ** 20;
 const checkIntervalMs = 1_000;
 

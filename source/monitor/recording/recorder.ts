@@ -22,14 +22,13 @@ export type RecorderOptions = {
   readonly store: MonitorStore;
   readonly now: () => number;
   readonly version: string;
-  /** Subscribes to the reports of drills that finish while recording; `close` emits the last ones. Omit to record none. */
+  /** Subscribes to the reports of finished drills; `close` emits any that remain. If omitted, none are recorded. */
   readonly drillReports?: (emit: (report: unknown) => void) => { close(): Promise<void> };
   /** Called if recording fails, e.g. because the disk is full or the file was removed. `stop` is then unnecessary. */
   readonly onEnd: (error: StackError) => void;
 };
 
 export type SessionRecorder = {
-  /** Number of bytes written so far. */
   readonly bytes: number;
   /** The start time in epoch ms. */
   readonly since: number;

@@ -4,7 +4,7 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 const minuteMs = 60_000;
 /** A backward step up to this size is a routine clock correction and is ignored. */
 const clockToleranceMs = 1_000;
-/** Snapshot numbers in this range are taken to be epoch ms (years 2001 to 5138); no stack metric comes close to it. */
+/** Any number in a snapshot that lies in this range is treated as epoch ms (years 2001 to 5138). No metric is as large. */
 const [minTimestamp, maxTimestamp] = [1e12, 1e14];
 
 /**

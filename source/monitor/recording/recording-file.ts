@@ -10,7 +10,7 @@ import { StackError } from '../../base/errors.ts';
 export const recordKinds = {
   /** The recording's metadata as JSON. A later record replaces an earlier one. */
   meta: 1,
-  /** A full snapshot (keyframe), and a delta from the previous one: compressed frames from snapshot-codec.ts. */
+  /** `key` is a full snapshot and `delta` is the change since the previous snapshot (see snapshot-codec.ts). */
   key: 2,
   delta: 3,
   /** Events in the order they were logged, as compressed JSON. */
@@ -26,7 +26,7 @@ const version = 1;
 export const recordingHeaderLine = `paws-top recording ${version}\n`;
 const headerBytes = 17;
 const checkedFrom = 8;
-/** A record outside these limits is corrupt. They are checked before the checksum to speed up finding the next record. */
+/** A record outside these limits is corrupt. Checking them before the checksum speeds up the search for a valid record. */
 const maxPayloadBytes = 64 * 2 ** 20;
 const maxKind = 31;
 const [earliest, latest] = [Date.UTC(1980), Date.UTC(3000)];
@@ -68,7 +68,10 @@ export function openRecordingFile(path: string): RecordingFile {
       payload({ offset, length }) {
         const bytes = Buffer.from(read(offset, length));
         if (bytes.length === length) return bytes;
-        throw new StackError('precondition.recording-truncated', `${path} was truncated while in use; open it again`);
+        throw new StackError(
+          'precondition.recording-truncated',
+          `${path} was truncated after paws-top opened it; open it again`,
+        );
       },
       close: () => closeSync(descriptor),
     };
@@ -102,7 +105,7 @@ function checkFirstLine(path: string, start: string): void {
   const format = Number(/^paws-top recording (\d+)\n/.exec(start)?.[1] ?? 0);
   if (format <= version)
     throw new StackError('precondition.not-a-recording', `${path} is not a paws-top recording; ${hint}`);
-  const message = `${path} has recording format ${format}, but this version supports only format ${version}`;
+  const message = `${path} uses recording format ${format}, but this version of paws-top supports only format ${version}`;
   throw new StackError('precondition.unsupported-recording', `${message}; update paws-top to read it`);
 }
 

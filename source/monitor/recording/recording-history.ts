@@ -4,20 +4,20 @@ import { minuteMs } from './recording-metrics.ts';
 import { createMinuteMetricsCache, type MetricResolution, type RecordedMetrics } from './recording-minutes.ts';
 
 type HistoryWindow = { readonly minutes: number; readonly resolution: MetricResolution };
-/** How far back a view reaches, and the resolution to compute from snapshots. A full day of them takes minutes to read. */
+/** The period and resolution to load. Long periods are coarse, because reading a day of snapshots takes minutes. */
 const recent: HistoryWindow = { minutes: 10, resolution: 12 };
 const windowsBySpan: Readonly<Record<GraphSpan, HistoryWindow>> = {
   '10m': { minutes: 10, resolution: 60 },
   '2h': { minutes: 120, resolution: 1 },
   '24h': { minutes: 1_440, resolution: 1 },
 };
-/** Time slice for reading snapshots, and thus the longest that this can delay a key press. */
+/** Snapshots are read for at most this long at a time, so that key presses are not delayed noticeably. */
 const sliceMs = 15;
 
 export type RecordedMetricHistory = {
   /**
    * Returns the metric history up to `at` (epoch ms). `onLoaded` is called when more detail has loaded for the requested
-   * series. If it is omitted, all data is read synchronously, which can take seconds.
+   * series. Without `onLoaded`, all data is read synchronously, which can take seconds.
    */
   at(at: number, onLoaded?: () => void): MetricHistory;
   close(): void;
@@ -31,7 +31,7 @@ export type RecordedMetricHistory = {
 export function createRecordedMetricHistory(recordedMetrics: RecordedMetrics): RecordedMetricHistory {
   const { range } = recordedMetrics.past;
   const minutes = createMinuteMetricsCache(recordedMetrics);
-  /** One identity object per metric. They are discarded when more data is loaded, which invalidates the cached graphs. */
+  /** One cache key object per metric. They are discarded when more data is loaded, which invalidates the cached graphs. */
   const handles = new Map<string, { readonly key: string }>();
   /** The requested minutes that are not loaded at the required resolution yet. */
   const wanted = new Map<number, MetricResolution>();

@@ -87,7 +87,7 @@ function describeCorruption({ bytes, snapshots }: Loss, last: number, until: str
 }
 
 const describeClockSetBack = (last: number, at: number, laterMs: number): string =>
-  `The clock was set back from ${iso(last)} to ${iso(at)} during the recording: times after that are shown ${formatDuration(laterMs)} later.`;
+  `The clock was set back from ${iso(last)} to ${iso(at)} during the recording, so ${formatDuration(laterMs)} is added to all times shown after that point.`;
 
 const describeTruncation = (count: number): string =>
   `Skipped ${plural(count, 'byte')} at the end of the recording: the recorder was interrupted while writing.`;

@@ -41,7 +41,7 @@ export function* computePerSecondMetrics(
   const to = from + minuteMs;
   const history = createMetricHistory(intervalMs);
   const keys = new Set<string>();
-  // Include a snapshot before the minute (a value covers the time since then) and one after, to end the last second.
+  // Include snapshots just before and after the minute, which are needed to compute its first and last seconds.
   for (const snapshot of past.between(from - 2 * intervalMs, past.adjacentTime(to - 0.5, 1) ?? to)) {
     const report = assessSnapshot(snapshot);
     history.record(report, snapshot.at);

@@ -2,7 +2,7 @@ import { meanOfSlots } from '../history-rings.ts';
 import { computePerSecondMetrics, estimateMinuteMetrics, type MinuteMetrics, minuteMs } from './recording-metrics.ts';
 import type { RecordedSnapshots } from './recording-snapshots.ts';
 
-/** Cache sizes in minutes: two days of coarse data (about 10 kB each with 13 members), and per-second data (50 kB each). */
+/** How many minutes are cached. With 13 members, a coarse minute takes about 10 kB and a per-second minute 50 kB. */
 const maxCoarseMinutes = 2_880;
 const maxPerSecondMinutes = 30;
 
@@ -49,7 +49,7 @@ export function createMinuteMetricsCache({ past, recorded, intervalMs }: Recorde
     },
     isKnown: (minute: number, resolution: MetricResolution): boolean =>
       (resolution === 60 && perSecond.has(minute)) || (coarseOf(minute)?.resolution ?? 0) >= resolution,
-    /** Computes a minute's metrics from its snapshots, yielding after each. If they are unreadable, keeps the known values. */
+    /** Computes a minute's metrics, yielding after each snapshot. If a snapshot is unreadable, the cached values are kept. */
     *read(minute: number, resolution: MetricResolution): Generator<void, void> {
       const known = coarseOf(minute);
       let metrics = known?.metrics ?? {};

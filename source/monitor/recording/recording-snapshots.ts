@@ -18,7 +18,7 @@ export type RecordedSnapshots = SnapshotHistory & {
   keysBetween(from: number, to: number): readonly number[];
 };
 
-/** Reads snapshots from a recording, decoding each one's minute from its keyframe only as far as needed. */
+/** Reads snapshots from a recording. Each is decoded on demand, starting from the keyframe that precedes it. */
 export function createRecordedSnapshots(
   file: RecordingFile,
   entries: readonly SnapshotIndexEntry[],

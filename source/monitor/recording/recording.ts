@@ -20,7 +20,7 @@ export type OpenedRecording = {
   /** The raw reports of the drills that finished during the recording. */
   readonly drills: readonly unknown[];
   readonly historyAt: RecordedMetricHistory['at'];
-  /** User-facing notes about data that could not be read. */
+  /** User-facing notes about unreadable data and shifted times. */
   readonly notes: readonly string[];
   close(): void;
 };
@@ -35,7 +35,10 @@ export function openRecording(path: string): OpenedRecording {
   const events = upgradeEvents(recordedEvents);
   if (snapshots.length === 0) {
     file.close();
-    throw new StackError('precondition.empty-recording', `${path} has no data: recording ended before the first poll`);
+    throw new StackError(
+      'precondition.empty-recording',
+      `${path} contains no readable snapshot, so there is nothing to show`,
+    );
   }
   const past = createRecordedSnapshots(file, snapshots);
   const history = createRecordedMetricHistory({
@@ -65,7 +68,7 @@ export function openRecording(path: string): OpenedRecording {
   };
 }
 
-/** Adds `code` and `ends` to the events of version 0.1.0. There, an action's last event begins with its announcement. */
+/** Adds `code` and `ends` to events from version 0.1.0, where an action's last event repeats its announcement's text. */
 function upgradeEvents(events: readonly StackEvent[]): readonly StackEvent[] {
   const announcements: string[] = [];
   return events.map((event) => {

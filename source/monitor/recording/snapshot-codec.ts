@@ -6,7 +6,7 @@ import { createValueReader, createValueWriter } from './snapshot-values.ts';
 /** An encoded snapshot. A keyframe is the full snapshot as JSON; a delta needs every frame since its keyframe. */
 export type SnapshotFrame = { readonly key: boolean; readonly bytes: Uint8Array };
 
-/** The number of value kinds. A change is one varint: positions skipped times this number, plus the kind. */
+/** The maximum number of value kinds. Each change is stored as one varint: `skippedPositions * kindCount + kind`. */
 const kindCount = 16;
 
 /**
@@ -33,7 +33,7 @@ export function createSnapshotEncoder(keyEveryMs = 60_000) {
   };
 }
 
-/** Layout: elapsed time, number of changes, each change's position and kind, then the values. Similar data stays together. */
+/** Encodes the elapsed time, the number of changes, each change's position and kind, and finally all the values. */
 function encodeDelta(before: Snapshot, after: Snapshot, write: ReturnType<typeof createValueWriter>): Uint8Array {
   const changes = diffJson(before, after);
   const [head, values] = [createByteWriter(), createByteWriter()];

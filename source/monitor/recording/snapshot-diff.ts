@@ -38,7 +38,7 @@ function sameShape(before: object, after: object, keys: readonly string[] | null
   return others.length === keys.length && others.every((key, index) => key === keys[index]);
 }
 
-/** Returns the smallest subtrees that differ, by ascending index. Identical objects are not traversed. */
+/** Returns the smallest subtrees that differ, by ascending index. Objects shared by both trees are skipped. */
 export function diffJson(before: unknown, after: unknown): readonly JsonChange[] {
   const changes: JsonChange[] = [];
   let index = 0;

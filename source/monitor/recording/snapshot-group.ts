@@ -56,7 +56,7 @@ export function createSnapshotGroup() {
       const decoded: Snapshot[] = [];
       let all = whole();
       return (index) => {
-        if ((ends[index] ?? 0) > all.length) all = whole(); // frames were added since
+        if ((ends[index] ?? 0) > all.length) all = whole(); // frames were added after `open` was called
         for (let next = decoded.length; next <= index; next += 1) {
           const frame: SnapshotFrame = { key: next === 0, bytes: all.subarray(ends[next - 1] ?? 0, ends[next]) };
           decoded.push(decoder.decode(frame));

@@ -80,7 +80,7 @@ type SnapshotLocation = { readonly group: SnapshotGroup; readonly index: number;
 /** Stores the snapshots of one retention tier, oldest first. */
 function createTierStore({ everyMs, groupMs, keptMs }: RetentionTier) {
   let groups: SnapshotGroup[] = [];
-  /** The open group, and the number of the time interval it covers. */
+  /** The group being filled. `number` is the index of the period that it covers, counted from the epoch. */
   let current: { readonly group: SnapshotGroup; readonly number: number; changes: number } | null = null;
   let lastAt = Number.NEGATIVE_INFINITY;
 

@@ -9,9 +9,9 @@ const kinds = {
   false: 3,
   /** An integer, as the difference from the previous value. */
   integer: 4,
-  /** An integer, as the difference in memory pages. */
+  /** An integer, as the difference from the previous value in units of 4096 bytes (memory pages). */
   pages: 5,
-  /** A timestamp, as the difference from the previous value minus the elapsed time. */
+  /** A timestamp, stored as `value - previous value - elapsed time`. */
   timestamp: 6,
   tenths: 7,
   hundredths: 8,
@@ -23,7 +23,7 @@ const kinds = {
 } as const;
 
 const pageBytes = 4_096;
-/** Larger numbers are treated as epoch ms (2001 onwards). No stack metric comes close, and one would still decode correctly. */
+/** Larger numbers are encoded as epoch ms (2001 onwards). A metric this large would still decode correctly. */
 const minTimestamp = 1e12;
 const scales = [
   [kinds.tenths, 10],
