@@ -35,10 +35,7 @@ export function openRecording(path: string): OpenedRecording {
   const events = upgradeEvents(recordedEvents);
   if (snapshots.length === 0) {
     file.close();
-    throw new StackError(
-      'precondition.empty-recording',
-      `${path} contains no readable snapshot, so there is nothing to show`,
-    );
+    throw new StackError('precondition.empty-recording', `${path} has no readable snapshots to show`);
   }
   const past = createRecordedSnapshots(file, snapshots);
   const history = createRecordedMetricHistory({
