@@ -7,7 +7,7 @@ import { systemByName } from '../systems/systems.ts';
 import type { MetricFamily, MetricLabels, MetricSample } from './exposition.ts';
 import { clustersWithMetricLabels, createGauge } from './gauges.ts';
 
-/** Fixed label values. A cause's own text contains member names and would create an unbounded number of series. */
+/** Maps event codes to `cause` labels. A cause's text contains member names, so it would create too many series. */
 const faultByCode: Readonly<Record<string, string>> = {
   'container.killed': 'killed',
   'container.stopped': 'stopped',
@@ -47,9 +47,9 @@ export type MetricCounters = {
   families(): readonly MetricFamily[];
 };
 
-/** Counts events since startup. Every series starts at 0, because Prometheus's `increase` would miss its first increment. */
+/** Counts events since startup. Series start at 0; otherwise Prometheus's `increase` would miss the first increment. */
 export function createMetricCounters(): MetricCounters {
-  const unwritable = createCounter('unwritable_seconds', 'Time during which the cluster did not accept writes.');
+  const unwritable = createCounter('unwritable_seconds', 'Total time during which the cluster did not accept writes.');
   const ended = createCounter('incidents', 'Number of incidents that have ended.');
   const drills = createCounter('drills', 'Number of finished drills.');
   const drillOutage = createCounter('drill_outage_seconds', 'Total downtime measured by drills.');

@@ -71,6 +71,6 @@ export function buildStackGauges(view: Pick<StackView, 'report' | 'snapshot'>): 
     createGauge('member_up', 'Whether the member answers.', up),
     createGauge('member_leader', 'Whether the member is the leader.', leads),
     createGauge('member_lag_bytes', 'Replication lag of the replica behind its leader.', memberMetric('lagBytes')),
-    createGauge('member_lag_entries', 'Number of Raft entries behind the most advanced member.', memberMetric('lag')),
+    createGauge('member_lag_entries', 'Lag behind the most advanced member, in Raft entries.', memberMetric('lag')),
   ];
 }

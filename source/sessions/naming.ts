@@ -42,7 +42,7 @@ export function createClientNamer(memberAccess: MemberAccess) {
         (isLocalSession(session) ? memberAccess.member.name : String(session.address));
     },
 
-    /** Names the clients of a proxy that has no session list, using its sockets. Returns one name per connection. */
+    /** Returns one client name per connection to a proxy. Reads its sockets, because it has no session list. */
     async nameSockets({ engine, containers, access }: SessionContext): Promise<readonly string[]> {
       const details = containers.find(({ container }) => container.name === memberAccess.member.container);
       if (details?.pid == null || details.container.network === 'host') return [];

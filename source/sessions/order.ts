@@ -10,7 +10,7 @@ const rankOf = ({ state }: SessionRow): number => ranks[state] ?? 2;
 /**
  * Sorts sessions into a lock tree: blockers first, each with its waiters beneath it, then active and
  * idle-in-transaction sessions, longest first. A session with several blockers goes under one that is itself blocked,
- * as that one ends last.
+ * because that blocker finishes last.
  */
 export function toBlockingTree(rows: readonly SessionRow[]): readonly BlockingTreeSession[] {
   const byKey = new Map(rows.map((row) => [row.key, row]));

@@ -22,7 +22,7 @@ type SessionsDependencies = {
   /** Returns the latest report, or null if there is none yet. */
   readonly report: () => Report | null;
 };
-/** The open sources, keyed by their access as JSON. Scan progress is kept for as long as the key is unchanged. */
+/** The open sources, keyed by their access as JSON. A source keeps its scan progress until its access changes. */
 type OpenSources = Map<string, { readonly access: MemberAccess; readonly source: SessionSource }>;
 
 /** Polls the client sessions of all members for as long as a sessions view is open. */
@@ -105,7 +105,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
     },
     async explain(row) {
       const { access, title, explain } = await memberOf(row);
-      if (explain === undefined) throw new StackError('rejected.no-plan', `${title} has no query plans`);
+      if (explain === undefined) throw new StackError('rejected.no-plan', `${title} cannot explain queries`);
       return explain(access, row);
     },
   };

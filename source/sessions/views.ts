@@ -18,7 +18,6 @@ import { toBlockingTree } from './order.ts';
 
 const timeoutMs = 1_000;
 
-/** The member that a row comes from. */
 type Origin = Omit<RowMember, 'key'>;
 /** One member's contribution to a sessions view. */
 export type MemberSessionData = Omit<SessionsState, 'readFailures' | 'rows'> & {
@@ -78,7 +77,7 @@ export async function openSessionSource(view: SessionView, access: MemberAccess)
   }
 }
 
-/** Lists every field, including the tree position: V8 makes a slow dictionary object if this many are spread or added. */
+/** Sets every field explicitly, because V8 uses a slow dictionary object if this many are spread or added later. */
 const rowOf = (session: Session, at: Origin, client: string): Required<BlockingTreeSession> => ({
   key: sessionKeyOf(at, session.id),
   client,
@@ -132,7 +131,7 @@ export const mergeSessionData = (
   readFailures,
 });
 
-/** Returns the client addresses that have no name. Each may belong to a container started since the last discovery. */
+/** Joins the addresses of all unnamed clients. Each may belong to a container started since the last discovery. */
 export const unnamedClientsFingerprint = ({ rows, connectionGroups = [], slow = [] }: SessionsState): string =>
   [...new Set([...rows, ...connectionGroups, ...slow].map(({ client }) => client))]
     .filter((client) => isIP(client) > 0)

@@ -3,8 +3,8 @@ import type { BlockingSession, PostgresClientIdentity, PostgresProbeResult } fro
 import type { PatroniMemberProblem } from './leader.ts';
 
 /**
- * Lists the problems that block, or will block, clients of a writable database. Only `nonMemberSlots` are checked,
- * because a missing member is reported separately. `containers` maps addresses to container names.
+ * Lists the problems that block, or will block, clients of a writable database. Only slots in `nonMemberSlots` are
+ * checked, because a missing member is reported separately. `containers` maps addresses to container names.
  */
 export function findPostgresClientProblems(
   { held, connections, maxConnections, slots = [], partlyRestored }: PostgresProbeResult,
@@ -39,11 +39,11 @@ export function findPostgresClientProblems(
     problems.push({
       code: full ? 'patroni.connections-exhausted' : 'patroni.connections-high',
       text: topClients.length === 0 ? usage : `${usage}; ${formatList(topClients)}`,
-      fix: 'End idle sessions, or raise max_connections (patronictl edit-config --pg max_connections=…) and restart',
+      fix: 'End idle sessions, or raise max_connections (patronictl edit-config --pg max_connections=…) and restart Postgres',
     });
   }
   if (old !== undefined) {
-    const text = `cannot vacuum recent changes: a transaction of ${describeSession(old)} has been open for ${formatElapsed(old.ms)}`;
+    const text = `cannot vacuum dead rows: ${describeSession(old)} has had a transaction open for ${formatElapsed(old.ms)}`;
     problems.push({ code: 'patroni.old-transaction', text, fix: terminateAdvice(old) });
   }
   return [...problems, ...slots.filter(({ name }) => nonMemberSlots.includes(name)).map(slotProblem)];
@@ -54,7 +54,10 @@ type Slot = NonNullable<PostgresProbeResult['slots']>[number];
 function slotProblem({ name, bytes: retained, limitBytes }: Slot): PatroniMemberProblem {
   const slot = `slot ${sanitizeLine(name)}`;
   if (retained === null)
-    return { code: 'patroni.slot-lost', text: `has removed WAL that ${slot} needs: its consumer must start over` };
+    return {
+      code: 'patroni.slot-lost',
+      text: `has removed WAL that ${slot} needs: its consumer must be resynchronised`,
+    };
   const limit = limitBytes === null ? 'until the disk is full' : `up to a limit of ${formatBytes(limitBytes)}`;
   const text = `retains ${formatBytes(retained)} of WAL for the unused ${slot}, ${limit}`;
   return { code: 'patroni.slot-unused', text };

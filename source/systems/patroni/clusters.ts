@@ -4,7 +4,7 @@ import { type Cluster, dropOtherClustersHeartbeat } from '../kit/clusters.ts';
 
 type PatroniSnapshotRow = NonNullable<Snapshot['patroni']>[number];
 
-/** Groups members by scope (as reported, else as configured) and Citus group. Members with no known scope join the first. */
+/** Groups members into clusters by reported or configured scope and Citus group. The first cluster gets those with no scope. */
 export function splitPatroniClusters(snapshot: Snapshot): readonly Cluster[] {
   const nodes = snapshot.patroni ?? [];
   const clusterOf = ({ cluster, reading }: PatroniSnapshotRow): string | null => {

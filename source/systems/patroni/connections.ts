@@ -50,7 +50,6 @@ function databaseUser(patroni: readonly MemberAccess[], containers: readonly Con
   return { ...(known?.credentials ?? noCredentials), database: known?.database ?? 'postgres' };
 }
 
-/** The Postgres login that an application uses. */
 type DatabaseUser = Credentials & { readonly database: string };
 
 type PostgresTarget = {
@@ -173,7 +172,7 @@ function proxiesOf(members: readonly MemberAccess[], memberConnections: Connecti
   };
 }
 
-/** Returns the endpoint for another port of a member, reached like the monitored port; null if it is not published. */
+/** Returns the endpoint of another port, by the same route as the member's monitored port; null if it is not published. */
 function endpointForPort(
   member: MemberAccess,
   port: number,

@@ -26,7 +26,7 @@ export const patronictlConsole: SystemConsole = {
   }),
 };
 
-/** Returns the libpq variables. Connects over TCP like a client: to loopback first, then to the container's addresses. */
+/** Returns libpq variables for a TCP connection that tries loopback first, then the container's addresses. */
 export function libpqEnv({ postgres }: MemberAccess, details: ContainerDetails): Readonly<Record<string, string>> {
   const { username, password } = postgres?.credentials ?? noCredentials;
   const certificateFiles = postgres?.certificate?.files;

@@ -47,7 +47,7 @@ export function noFailoverCandidateReason(
   const names = formatList(replicas.map(({ node }) => node.name));
   if (replicas.every(({ row }) => hasNofailoverTag(row)))
     return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload CLUSTER`;
-  const remedy = 'start the last leader, or promote a replica manually (patronictl failover) and accept data loss';
+  const remedy = 'start the last leader, or promote a replica manually (patronictl failover), which may lose data';
   const reasons = obstacles.filter((text) => text !== null);
   if (reasons.length === replicas.length)
     return `no failover candidate: ${formatList(reasons)} (maximum_lag_on_failover is ${formatBytes(maximumLagBytes)}); ${remedy}`;

@@ -25,7 +25,7 @@ export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => 
   async function create(text: string): Promise<MarkerWriteResult> {
     const created = await markers.create('heartbeat', text);
     if (created.outcome !== 'acked') return created;
-    // The write is acknowledged whether or not this succeeds.
+    // The write counts as acknowledged even if the marker cannot be made readable.
     await markers
       .list('heartbeat', prefix)
       .then((own) => makeReadable(client, own))
@@ -58,13 +58,13 @@ export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => 
   };
 };
 
-/** pg_dump fails on a large object that its role cannot read. Skips the GRANT if it would fire an event trigger. */
+/** Lets all roles read the markers, unless that would fire an event trigger. pg_dump fails on unreadable large objects. */
 async function makeReadable(client: PostgresClient, markers: readonly TestWriteMarker[]): Promise<void> {
   if ((await client.query("select from pg_catalog.pg_event_trigger where evtenabled <> 'D'")).length > 0) return;
   for (const { oid } of markers) await client.query(`grant select on large object ${Number(oid)} to public`);
 }
 
-/** Drops the table that a killed 0.1.0 process left behind. Rows are never deleted, because deletes would be published. */
+/** Drops the table left by a killed paws-top 0.1.0. It never deletes single rows, as logical replication would publish that. */
 async function sweepLegacyTable(
   client: PostgresClient,
   isAbandoned: Parameters<HeartbeatConnection['sweep']>[0],

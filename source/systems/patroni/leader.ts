@@ -87,7 +87,7 @@ function voteOf(node: PatroniNode, nodes: readonly PatroniNode[]): string | null
   return row === undefined ? null : (findPatroniNode(nodes, row.name, row.host)?.name ?? row.name);
 }
 
-/** Whether the member is down or reports a non-primary role. If all do, writes fail regardless of the leader key. */
+/** Whether the member is down or reports a non-primary role. If that is true of all members, writes certainly fail. */
 const isNoPrimary = (node: PatroniNode): boolean =>
   isKnownDown(node) ||
   (node.presence === 'current' && !reportsPrimary(node.status) && node.database.status?.inRecovery !== false);
@@ -196,7 +196,7 @@ function assessSyncWaits(name: string, status: PostgresProbeResult, nodes: reado
   const isRecentlyLost = nodes.some(
     (node) => node.name !== name && node.presence !== 'current' && (node.silentMs ?? Infinity) < standbyReplacementMs,
   );
-  if (isRecentlyLost) return uncertain({ code, text: `${text}; Patroni replaces it in its next cycle` });
+  if (isRecentlyLost) return uncertain({ code, text: `${text}; Patroni picks another in its next cycle` });
   const fix =
     'Start a replica, or allow commits without one: patronictl edit-config --set synchronous_mode_strict=false';
   return unwritable({ code, text, fix });

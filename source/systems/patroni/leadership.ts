@@ -32,7 +32,7 @@ export const patroniLeadership: LeadershipOperations = {
     const candidates = state.report.patroni?.syncMode === 'off' ? rows : rows.filter(({ role }) => isSyncRole(role));
     return candidates.map(({ name }) => name);
   },
-  /** If the sync standby is briefly down, Patroni picks another streaming replica and keeps it. */
+  /** Returns the replica that Patroni makes the sync standby if the current one goes down, even briefly. */
   nextCandidate: (state, excluded) => eligibleReplicas(state, excluded).find(({ role }) => role === 'replica')?.name,
   isSyncStandby: (name, { patroni }) => isSyncRole(patroni?.members.find((row) => row.name === name)?.role),
   describeLeaderLoss(leader, { outage, hasCandidate }, state) {
@@ -54,7 +54,6 @@ export const patroniLeadership: LeadershipOperations = {
   },
 };
 
-/** Describes the impact on clients while these replicas are down. */
 export function describeReplicaImpact(names: readonly string[], outage: MemberOutage, state: StackState): string {
   const { report } = state;
   if (!names.some((name) => patroniLeadership.isSyncStandby?.(name, report)))

@@ -1,5 +1,5 @@
 /**
- * Test writes to PostgreSQL. Each is a marker: a small large object whose content names the write.
+ * Test writes to PostgreSQL. Each is a marker: a PostgreSQL large object of a few bytes that identifies the write.
  *
  * A table would disturb the database: `FOR ALL TABLES` publishes its rows, change data capture streams them, and creating it fires
  * event triggers. Large objects live in system catalogs, which logical decoding skips (PostgreSQL manual, Logical Replication,
@@ -24,7 +24,7 @@ const maxMarkerBytes = 1_000;
 /** `lo_unlink` locks each object until the commit; the default `max_locks_per_transaction` is 64. */
 export const maxMarkersPerDelete = 50;
 
-/** Before PostgreSQL 16, large object functions do not check for read-only mode, so every write statement checks it. */
+/** Before PostgreSQL 16, large object functions do not check for read-only mode, so each write tests this condition. */
 const isWritableSql = "(not pg_is_in_recovery() and current_setting('transaction_read_only') = 'off')";
 const writableQuery = { name: 'writable', text: `select ${isWritableSql} as writable` };
 
@@ -81,7 +81,7 @@ export function createTestWriteMarkerStore(client: PostgresClient) {
       if (warning !== null) return { outcome: 'indeterminate', why: warning };
       if (row?.written === true) return { outcome: 'acked', previous: row.previous ?? null };
       if (row?.writable === false) return { outcome: 'failed', why: 'the server is read-only', readOnly: true };
-      const why = 'no large object was available for the test write';
+      const why = 'could not find or create a large object for the test write';
       return { outcome: 'failed', why, readOnly: false, previous: null };
     } catch (error) {
       return classify(error);
@@ -91,7 +91,7 @@ export function createTestWriteMarkerStore(client: PostgresClient) {
   return {
     create: (kind: TestWriteMarkerKind, text: string): Promise<MarkerWriteResult> =>
       write(`create-${kind}`, createSql(kind), [contentOf(kind, text)]),
-    /** Overwrites the marker that starts with `prefix` with a text of the same length. `previous` is null if there is none. */
+    /** Overwrites the marker that starts with `prefix` with a text of the same length. `previous` is null if no marker matches. */
     replace: (kind: TestWriteMarkerKind, prefix: string, text: string): Promise<MarkerWriteResult> =>
       write(`replace-${kind}`, replaceSql(kind), [contentOf(kind, prefix), contentOf(kind, text)]),
     /** Commits a write that leaves nothing behind. */

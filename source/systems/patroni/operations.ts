@@ -32,7 +32,7 @@ export const patroniOperations: SystemOperations = {
     `the Patroni leader steps down within its lease of ${formatLeaseTtl(state)}, and writes fail`,
   pauseImpact: {
     before: (state) =>
-      `Patroni's lease of ${formatLeaseTtl(state)} usually survives, because etcd is paused too; otherwise a new leader is elected on resume.`,
+      `Patroni's lease of ${formatLeaseTtl(state)} usually does not expire, because etcd is paused too. If it does, a new leader is elected on resume.`,
     after: 'Patroni elects a new leader if the lease has expired',
   },
   leadership: patroniLeadership,

@@ -72,7 +72,7 @@ function lagOf(node: PatroniNode, leader: PatroniNode | null, listed: PatroniClu
 export const isSyncRole = (role: string | null | undefined): boolean =>
   role === 'sync_standby' || role === 'quorum_standby';
 
-/** Uses the member's own status. Before Patroni 3.0.4 that omits streaming, so the leader's streams are checked instead. */
+/** Whether the member reports streaming. Patroni before 3.0.4 does not report that, so the leader's streams are used then. */
 export function isStreaming(node: PatroniNode, leader: PatroniNode | null): boolean {
   const { status } = node;
   if (status === null || isStreamDropped(node, leader)) return false;
@@ -86,7 +86,7 @@ export function isStreaming(node: PatroniNode, leader: PatroniNode | null): bool
   return streamOf(node, streams)?.state === 'streaming';
 }
 
-/** Whether the leader has dropped a standby's stream. A hung standby keeps reporting `streaming`. Cascading replicas are exempt. */
+/** Whether the leader has dropped a standby's stream, even if the standby still reports `streaming`. False for cascading replicas. */
 export function isStreamDropped(node: PatroniNode, leader: PatroniNode | null): boolean {
   const streams = leader?.database.status?.replication;
   if (streams === undefined || node.database.status?.unheardMs === undefined || node.status?.tags.replicatefrom)

@@ -25,7 +25,6 @@ import {
 } from './leader.ts';
 import { buildPatroniRow, isStreamDropped, isStreaming, isSyncRole } from './rows.ts';
 
-/** A replica that lags by more than this is reported. */
 const lagWarningBytes = 16 * 2 ** 20;
 /** Patroni's default `maximum_lag_on_failover`. */
 const defaultMaximumLag = 2 ** 20;
@@ -108,7 +107,7 @@ export function assessPatroni(
   return { report: { ...report, verdict: worstLevelOf(reasons) }, reasons };
 }
 
-/** Corrects the reported writability with the heartbeat writes, which prove it either way. */
+/** Corrects the reported writability using the heartbeat writes, which show whether writes actually succeed. */
 function verifyWithHeartbeat(
   reported: Writability,
   leader: PatroniNode,
@@ -124,8 +123,8 @@ function verifyWithHeartbeat(
 }
 
 /**
- * Reports synchronous mode with a streaming replica but no sync standby yet. A standby counts once Postgres waits for
- * it and `/sync` names it: the key is stale after a start, and Patroni updates Postgres first (replication_modes.rst).
+ * Reports synchronous mode with a streaming replica but no sync standby yet. Postgres and the `/sync` key must both
+ * list the standby, because the key is stale after a start and Patroni updates Postgres first (replication_modes.rst).
  */
 function missingSyncStandbyReasons(
   nodes: readonly PatroniNode[],
@@ -141,7 +140,7 @@ function missingSyncStandbyReasons(
   return [reason('patroni.no-sync-standby', 'degraded', null, text)];
 }
 
-/** A member's own role reflects the key of one cycle ago, while its cluster view reflects the current key (patroni/api.py). */
+/** Checks the member's cluster view, which follows the `/sync` key at once; its own role lags by a cycle (patroni/api.py). */
 function isListedAsSync(status: PatroniProbeResult | null): boolean {
   const listed = status?.cluster?.members.find(({ name }) => name === status.name);
   return listed === undefined || isSyncRole(listed.role);
@@ -193,7 +192,7 @@ function leaderReasons(
   return state?.problem === undefined ? [] : [problemReason(holder.name, 'leader', state.problem.level, state.problem)];
 }
 
-/** Detects split brain: several members report being primary at once. It is certain if their Postgres all accept writes. */
+/** Detects split brain: several members report being primary at once. It is certain if several servers accept writes. */
 function splitBrainReasons(nodes: readonly PatroniNode[], intervalMs: number): readonly Reason[] {
   const primaries = filterReadAtSameTime(
     nodes.filter((node) => node.presence === 'current' && reportsPrimary(node.status)),
@@ -225,7 +224,7 @@ function dcsReason({ name, status }: PatroniNode, etcd: EtcdQuorumState): Reason
   return problemReason(name, 'leader', 'degraded', problem);
 }
 
-/** Rates a leader that is down or unresponsive. The database is down until another member holds the key. */
+/** Returns the severity and the consequence of a leader being down or unresponsive; null for any other member. */
 function assessLeaderOutage(
   node: PatroniNode,
   leader: PatroniNode | null,
@@ -274,5 +273,5 @@ function findReplicaProblem(
     return { code: 'patroni.postgres-refused', text: 'answers, but its Postgres refuses connections' };
   if (node.database.presence !== 'silent') return null;
   const cause = sanitizeLine(node.postgres.problem?.message ?? 'no answer');
-  return { code: 'patroni.postgres-unavailable', text: `answers, but its Postgres does not: ${cause}` };
+  return { code: 'patroni.postgres-unavailable', text: `answers, but its Postgres cannot be queried: ${cause}` };
 }

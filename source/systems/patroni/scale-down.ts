@@ -38,7 +38,7 @@ export const patroniScaleDown: ScaleDownRules = {
     const [only, ...more] = members.filter(({ name }) => remains(name));
     const alone = only !== undefined && more.length === 0 && members.length > 1;
     if (settings.synchronous_mode_strict !== true || syncMode === 'off' || !alone) return null;
-    return `${only.name} alone would not accept writes, because synchronous_mode_strict is on: turn it off first`;
+    return `${only.name} alone would not accept writes, because synchronous_mode_strict is on: turn that setting off first`;
   },
   planSwitchover,
   /** Commits wait for a stopped sync standby until Patroni's next cycle. */
@@ -55,7 +55,7 @@ type HandoverPlan = {
   readonly to: string;
   /** The `synchronous_node_count` that makes `to` a sync standby; null if synchronous mode is off. */
   readonly syncNodeCount: number | null;
-  /** Whether `to` can be switched over to already. In synchronous mode, it must be a sync standby first. */
+  /** Whether `to` is already eligible for the switchover. In synchronous mode, it must be a sync standby first. */
   readonly isCandidateReady: boolean;
 };
 
@@ -67,7 +67,8 @@ function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): 
   const { leader } = patroni;
   if (leader === null) return 'Patroni has no leader, so the remaining members may lack data: wait for a leader';
   if (remains(leader)) return null;
-  if (patroni.paused) return `cannot remove the Patroni leader ${leader} in maintenance mode: turn that off first`;
+  if (patroni.paused)
+    return `cannot remove the Patroni leader ${leader} in maintenance mode: use "Maintenance off" first`;
   const to = bestCandidateOf(staying);
   if (to === undefined) return `cannot remove the Patroni leader ${leader}: no remaining member can take over`;
   const syncNodeCount = patroni.syncMode === 'off' ? null : members.length - 1;

@@ -24,9 +24,8 @@ export const patroniRestartRequirements: ColdStartRequirements = {
   },
 };
 
-/** The cluster state that Patroni left in etcd. */
 type PatroniStoredState = {
-  /** The members that `/sync` allows to lead: the leader first, then the standbys that have all acknowledged writes. */
+  /** The members that `/sync` allows to lead: the leader first, then the standbys that have every acknowledged write. */
   readonly sync: readonly string[];
   /** Whether quorum commit was used, in which case no single standby is known to have all writes. */
   readonly quorum: boolean;
@@ -35,7 +34,7 @@ type PatroniStoredState = {
 };
 
 /**
- * Determines which other members must start so that Patroni can elect a leader. It promotes only members named in
+ * Determines which other members must start so that Patroni can elect a leader. Patroni promotes only members in
  * `/sync` (patroni/ha.py, is_healthiest_node). With asynchronous replication, only the last leader has all writes.
  */
 export function requiredPatroniMembers(
@@ -56,7 +55,7 @@ export function requiredPatroniMembers(
     const staying = members.find(({ isInProfile }) => isInProfile)?.service ?? 'NAME';
     return {
       services: [],
-      why: `Patroni can promote only ${formatList(named)}, whose data is gone; \`patronictl failover --candidate ${staying} --force\` promotes ${staying}, but the writes that it never received are lost`,
+      why: `Patroni can promote only ${formatList(named)}, whose data is gone; \`patronictl failover --candidate ${staying} --force\` promotes ${staying}, but any writes that ${staying} never received are lost`,
     };
   }
   if (stored.quorum) {

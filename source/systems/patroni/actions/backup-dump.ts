@@ -34,7 +34,6 @@ type DumpLeaderOptions = {
   readonly leader: PostgresExecTarget;
   readonly path: string;
   readonly signal: AbortSignal;
-  /** Called with the total number of bytes received so far. */
   readonly onBytes?: (bytes: number) => void;
 };
 

@@ -47,7 +47,7 @@ export const backupAction: Action = {
     if (leader === null) return refusedPreview('Patroni has no leader');
     return createActionPreview({
       effects: [
-        `The backup is read from ${leader} while it keeps serving clients; they are not blocked.`,
+        `The backup is read from ${leader}, which keeps serving clients without blocking them.`,
         ...(exists ? [`${path} already exists. It is replaced once the new backup is complete.`] : []),
       ],
       commands: [`${pgDumpallArgv.join(' ')}   # on ${leader}, into ${path}`],
@@ -58,7 +58,7 @@ export const backupAction: Action = {
     if (choice === cancelChoice.id) return cancelledMessage;
     const path = resolveUserPath(input.trim());
     if (choice !== replaceChoice.id && (await checkOutputPath(path)).exists) {
-      throw new StackError('precondition.file-exists', `${path} was created in the meantime; no backup was saved`);
+      throw new StackError('precondition.file-exists', `${path} now exists; no backup was saved`);
     }
     const { member, write } = await prepareLeaderDump(dependencies);
     log(`reading from ${member}`);

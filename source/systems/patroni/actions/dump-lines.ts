@@ -8,7 +8,7 @@ export type DumpPiece =
   | { readonly kind: 'line'; readonly text: string }
   | { readonly kind: 'rows'; readonly bytes: Buffer };
 
-/** Lines are limited because they are held in memory. Rows are streamed and have no limit. */
+/** The length of a SQL line is limited because the line is held in memory. COPY rows are streamed and have no limit. */
 export const maxDumpLineBytes = 16 * 1024 * 1024;
 const maxQuotedNewlines = 200_000;
 
@@ -24,7 +24,7 @@ export function createDumpSplitter() {
   let inRows = false;
   /** Whether `pending` starts in the middle of a row. */
   let midRow = false;
-  /** The current line, split into the part already scanned for quotes and the rest. `quote` closes the open quote. */
+  /** The current line: the part already scanned for quotes, and the rest. `quote` is the pending closing delimiter. */
   let [scanned, unscanned] = ['', ''];
   let quote: string | null = null;
   let quotedNewlines = 0;
@@ -87,7 +87,7 @@ export function createDumpSplitter() {
 /** The tag of a dollar quote cannot follow a letter: `a$b$` is an identifier (PostgreSQL manual, Lexical Structure). */
 const token = /['"\\]|--|(?<![\w$\x80-\xff])\$(?:[A-Za-z_\x80-\xff][\w\x80-\xff]{0,200})?\$/g;
 
-/** pg_dump escapes a quote by doubling it, never with a backslash (string_utils.c, appendStringLiteral). */
+/** Returns the quote still open after `text`, or null. pg_dump escapes quotes only by doubling (appendStringLiteral). */
 function openQuoteAfter(text: string, openBefore: string | null): string | null {
   let open = openBefore;
   for (let at = 0; at < text.length; ) {

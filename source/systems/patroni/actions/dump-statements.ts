@@ -2,7 +2,7 @@
 
 import { invalidDumpError } from './dump-lines.ts';
 
-/** Names have at most 63 bytes, each of which may be a doubled quote. */
+/** Matches a SQL identifier. A name has at most 63 bytes, but each quote in it is written twice. */
 const identifier = String.raw`"(?:[^"]|""){1,200}"|[^\s";]{1,200}`;
 
 /** Decodes an identifier from a dump as UTF-8 and removes its quotes. */
@@ -31,7 +31,7 @@ const databaseStatementPattern = new RegExp(
 
 export type DatabaseStatement = {
   readonly database: string;
-  /** `opens` sets the connection limit or template flag, and is applied when the database is opened to clients. */
+  /** An `opens` statement sets the connection limit or template flag. It runs when clients are let into the database. */
   readonly kind: 'creates' | 'opens' | 'other';
   /** The text before and after the name. */
   readonly before: string;

@@ -25,7 +25,6 @@ export type DumpSummary = {
   readonly version: string | null;
   /** pg_cron can be created only in the database set in `cron.database_name`, and therefore not in a temporary one. */
   readonly hasPgCron: boolean;
-  /** Uncompressed size of the SQL. */
   readonly bytes: number;
   readonly rows: number;
 };
@@ -40,7 +39,7 @@ const maxEmptyLines = 1_000;
 const builtInDatabases: readonly string[] = ['postgres', 'template1'];
 const notADump = 'is not a pg_dumpall dump';
 const reencodedMessage = (how: string): string =>
-  `was saved ${how}, which changes the data; create the dump with pg_dumpall --file`;
+  `was saved ${how}, which corrupts the data; create the dump with pg_dumpall --file`;
 
 /** Summarises a dump as it is streamed, in bounded memory. After the first problem it only checks for the footer. */
 export function createDumpScanner() {
@@ -68,7 +67,9 @@ export function createDumpScanner() {
     if (emptyLines > maxEmptyLines) throw invalidDumpError(`has more than ${maxEmptyLines} empty lines in a row`);
     if (text === '') return;
     if (/^DROP (DATABASE|ROLE|TABLESPACE) /.test(text)) {
-      throw invalidDumpError('was created with --clean, which drops databases that are in use; omit that option');
+      throw invalidDumpError(
+        'was created with --clean, which would drop databases that are in use; create it again without --clean',
+      );
     }
     version ??= /^-- Dumped from database version (\S+)/.exec(text)?.[1] ?? null;
     hasPgCron ||= text.startsWith('CREATE EXTENSION IF NOT EXISTS pg_cron ');
@@ -98,7 +99,7 @@ export function createDumpScanner() {
 
   function finalProblem(complete: boolean): string | null {
     if (!hasHeader) return notADump;
-    if (!complete || !pieces.isBalanced()) return 'is truncated: its last line is missing';
+    if (!complete || !pieces.isBalanced()) return 'is truncated: the end of the dump is missing';
     const missing = [...databases.values()].find(
       ({ name, createOptions }) => createOptions === null && !builtInDatabases.includes(name),
     );

@@ -94,7 +94,7 @@ function describeEffects(
     ];
   }
   if (parameter === 'unknown')
-    return ['PostgreSQL could not be queried, so it is unknown whether the value is valid and requires a restart.'];
+    return ['PostgreSQL could not be queried, so it is unknown whether the value is valid or a restart is needed.'];
   const { name, displayValue, context } = parameter;
   const now =
     currentSettingValue(config, setting) === undefined ? [`${name} is currently ${displayValue} (the default).`] : [];
@@ -145,8 +145,8 @@ async function readBaseline(access: MemberAccess, name: string | null): Promise<
 }
 
 /**
- * Waits until the member has applied the change, and describes the result. It is applied when the value changes, a
- * restart is pending, or `settleSeconds` have passed (the value may have been the same). @throws StackError `timeout`
+ * Waits until the member has applied the change, and describes the result. The wait ends when the value changes, a
+ * restart is pending, or `settleSeconds` have passed (the new value may equal the old one). @throws StackError `timeout`
  */
 function waitUntilApplied(
   { signal }: ActionRunContext,
@@ -166,5 +166,5 @@ function waitUntilApplied(
     if (!changed && elapsedSeconds < settleSeconds) return null;
     return parameter === null ? 'applied' : `${parameter.name} is ${redactSettingValue(parameter.displayValue)}`;
   };
-  return pollUntil(check, { intervalMs: 300, timeoutMs: applyTimeoutMs, what: `${access.member.name} has applied it` });
+  return pollUntil(check, { intervalMs: 300, timeoutMs: applyTimeoutMs, what: `${access.member.name} has the change` });
 }

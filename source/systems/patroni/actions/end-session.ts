@@ -10,7 +10,7 @@ import { queryPostgresOnce } from '../probes/query-once.ts';
 import { patroniAccessOf } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';
 
-/** Returns the query text only after 3 s of runtime: a shorter query may be over by the time the user confirms. */
+/** Reads one session. Includes its query only if that has run for 3 s: a shorter one may end before the user confirms. */
 const query = `
 select usename as user, datname as database, application_name as application, backend_type as kind,
   to_char(backend_start at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS') as since,
@@ -49,7 +49,7 @@ export const endPostgresSessionAction: Action = {
     const applicationNote = application === '' ? '' : `, as "${application}"`;
     return createActionPreview({
       effects: [
-        `${sanitizeLine(stringOrEmpty(row.user))} is connected to ${sanitizeLine(stringOrEmpty(row.database))}${applicationNote}, since ${stringOrEmpty(row.since)} UTC.`,
+        `${sanitizeLine(stringOrEmpty(row.user))} is connected to ${sanitizeLine(stringOrEmpty(row.database))}${applicationNote} (since ${stringOrEmpty(row.since)} UTC).`,
         ...(runs === null ? [] : [`Cancelling makes this query fail: ${sanitizeLine(redactSql(runs, true))}`]),
         'Ending the session rolls back its open transaction, and the client must reconnect.',
       ],

@@ -45,7 +45,7 @@ const patroniMinimums: Readonly<Record<string, readonly [minimum: number, defaul
   max_locks_per_transaction: [32, 64],
 };
 
-/** Returns why PostgreSQL would reject the value, or null if these checks find no problem. */
+/** Returns why PostgreSQL or Patroni would reject the value, or null if these checks find no problem. */
 export function validateParameterValue(
   { name, type, context, allowed, min, max }: PostgresParameter,
   value: unknown,
@@ -64,7 +64,7 @@ export function validateParameterValue(
       return `${name} must be between ${min} and ${max}`;
     const [minimum, defaultValue] = patroniMinimums[name] ?? [];
     if (minimum !== undefined && numeric < minimum)
-      return `Patroni requires ${name} to be at least ${minimum}, and would use ${defaultValue} instead`;
+      return `Patroni requires ${name} to be at least ${minimum}; it replaces a lower value with ${defaultValue}`;
   }
   return null;
 }

@@ -5,18 +5,17 @@ import type { ContainerDetails, MemberAccess } from '../../../engine/types.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 import { libpqEnv } from '../console.ts';
 
-/** How to reach the leader's Postgres with the client programs inside its container. Contains secrets. */
+/** How to reach a member's Postgres with the client programs inside its container. Contains secrets. */
 export type PostgresExecTarget = {
   readonly member: string;
   readonly containerId: string;
   /** The libpq environment variables, including the password. */
   readonly env: Readonly<Record<string, string>>;
-  /** The roles that Patroni logs in as, as far as the container's environment reveals them. */
+  /** The roles that Patroni logs in as, if they are named in the container's environment. */
   readonly roles: readonly string[];
 };
 
 const leaderTimeoutMs = 10_000;
-/** Only this many characters from the end of stderr are kept. */
 const maxStderrLength = 8_192;
 
 /** @throws StackError `precondition` if there is no Patroni, no leader, or no container for the leader */
@@ -44,7 +43,7 @@ export async function findPostgresLeader(dependencies: ActionDependencies): Prom
   return found;
 }
 
-/** Every Patroni member that has a container, whatever its role. */
+/** Returns a target for every Patroni member that has a container, whatever its role. */
 export function postgresExecTargets(
   access: readonly MemberAccess[],
   containers: readonly ContainerDetails[],
@@ -66,14 +65,13 @@ const extendPathScript = `for folder in /usr/lib/postgresql/*/bin /usr/pgsql-*/b
 done`;
 
 export type PostgresExecProcess = {
-  /** The process's stdin and stdout. */
   readonly stdio: Duplex;
   stderrTail(): string;
   /** Returns null while the process is running. */
   exitCode(): number | null;
 };
 
-/** Runs a shell script with the arguments `argv` in the leader's container. Secrets stay out of the command line. */
+/** Runs a shell script with the arguments `argv` in the member's container. Secrets stay out of the command line. */
 export async function execInPostgresContainer(
   { engine }: Pick<ActionDependencies, 'engine'>,
   { containerId, env }: PostgresExecTarget,

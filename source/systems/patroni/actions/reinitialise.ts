@@ -8,12 +8,11 @@ import { fetchPatroniJson, formatPatroniRequest, patroniAccessOf, sendPatroniCha
 import { patroniUnavailableReason } from './restart.ts';
 
 const requestTimeoutMs = 20_000;
-/** Long enough to copy the leader's data over the network. */
 const copyTimeoutMs = 900_000;
 const path = '/reinitialize';
 const body = { force: true };
 
-/** Reads the state from the report, because Patroni only provides `replication_state` since 3.0.4 (docs/releases.rst). */
+/** Reads the state from the report, because Patroni before 3.0.4 has no `replication_state` (docs/releases.rst). */
 const isStreamingSince = (member: string, { snapshot, report }: StackState, since: number): boolean =>
   (snapshot.patroni?.find(({ name }) => name === member)?.reading.at ?? 0) >= since &&
   report.patroni?.members.find(({ name }) => name === member)?.state === 'streaming';
@@ -35,14 +34,16 @@ export const reinitialiseReplicaAction: Action = {
   preview: async ({ targets, stackState }) => {
     const name = targets[0]?.name ?? '';
     const syncStandbyWarning = patroniLeadership.isSyncStandby?.(targets[0]?.member ?? name, stackState.report)
-      ? ['It is the sync standby: commits wait until Patroni picks another; without one, they are only on the leader.']
+      ? [
+          'It is the sync standby: commits wait until Patroni picks another. If there is none, only the leader has them.',
+        ]
       : [];
     const redundancyWarning =
       (stackState.report.patroni?.canLose ?? 0) < 2 ? ['Redundancy is reduced until the copy is complete.'] : [];
     return createActionPreview({
       effects: [
-        `The data directory of ${name} is deleted and copied from the leader, ${stackState.report.patroni?.leader}. paws-top waits until it is streaming.`,
-        'The copy uses the replication user. If the log shows that its login fails, fix that first, or the replica is left empty.',
+        `The data directory of ${name} is deleted and copied from the leader, ${stackState.report.patroni?.leader}. paws-top waits until ${name} is streaming.`,
+        'The copy uses the replication user. If the log shows that this user cannot log in, fix that first, or the replica is left empty.',
         ...syncStandbyWarning,
         ...redundancyWarning,
       ],

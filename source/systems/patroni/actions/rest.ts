@@ -28,7 +28,7 @@ export function patroniAccessList(
   const connections = access.filter(({ member, endpoint }) => member.system === 'patroni' && endpoint !== null);
   const rank = ({ member }: MemberAccess): number => (member.name === first ? 0 : 1);
   const [best, ...others] = connections.toSorted((a, b) => rank(a) - rank(b));
-  if (best === undefined) throw new StackError('unreachable.no-member', 'no Patroni member is reachable');
+  if (best === undefined) throw new StackError('unreachable.no-member', 'no Patroni member has a known address');
   return [best, ...others];
 }
 

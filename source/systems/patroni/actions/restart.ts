@@ -38,7 +38,9 @@ async function restartOne(context: ActionRunContext, name: string, body: object)
 
 const restartWarnings = (names: readonly string[], { report }: StackState): readonly string[] => [
   ...(names.includes(report.patroni?.leader ?? '')
-    ? [`${report.patroni?.leader} is the leader: writes stop for about 2 s while Postgres restarts; no failover.`]
+    ? [
+        `${report.patroni?.leader} is the leader: writes stop for about 2 s while Postgres restarts, without a failover.`,
+      ]
     : []),
   ...(report.patroni?.members ?? [])
     .filter(({ name, role }) => names.includes(name) && role === 'sync_standby')
@@ -135,8 +137,8 @@ function orderedPending(state: StackState): readonly string[] {
 }
 
 /**
- * Some settings, such as max_connections, must not be lower on a standby than on the leader. A replica that restarts
- * before the leader lowers one still has a restart pending. In that case the leader goes next, then the replicas again.
+ * Some settings, such as max_connections, must not be lower on a standby than on the leader. When one is lowered, a
+ * replica's restart stays pending until the leader has restarted. The leader then goes next, followed by the replicas.
  */
 async function restartPending(context: ActionRunContext): Promise<string> {
   const { dependencies, stackState, signal } = context;

@@ -12,7 +12,7 @@ type Leftovers = {
   readonly subscriptions: readonly { readonly name: string; readonly database: string }[];
 };
 
-/** Also terminates the restore's sessions, because psql keeps running in the container if paws-top is killed. */
+/** Lists a restore's leftovers and terminates its sessions, because psql keeps running if paws-top is killed. */
 const leftoversQuery = (pattern: string): string => `select json_build_object(
   'sessions', (select count(pg_terminate_backend(pid)) from pg_stat_activity where application_name ~ '${pattern}'),
   'databases', (select coalesce(json_agg(datname order by datname), '[]') from pg_database where datname ~ '${pattern}'),
@@ -34,7 +34,7 @@ function dropScript({ databases, roles, subscriptions }: Leftovers): string {
     SELECT 'ALTER DATABASE ${database} IS_TEMPLATE false' FROM pg_database WHERE datname = '${database}' AND datistemplate \\gexec
     SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '${database}';
     DROP DATABASE IF EXISTS ${database} WITH (FORCE);`;
-  // This role exists only if no swap happened, so the roles added as its members are unused. Keep any that own objects.
+  // The temporary role exists only before the swap, so its member roles are unused. Drop them unless they own objects.
   const dropRole = (role: string): string => `
     DO $$ DECLARE added text; BEGIN
       FOR added IN SELECT member::regrole::text FROM pg_auth_members WHERE roleid = to_regrole('${role}') AND member <> current_user::regrole LOOP
@@ -45,7 +45,7 @@ function dropScript({ databases, roles, subscriptions }: Leftovers): string {
   return [...subscriptions.map(dropSubscription), ...databases.map(dropDatabase), ...roles.map(dropRole)].join('\n');
 }
 
-/** A terminated session takes a moment to exit, and another process may be removing the same objects. */
+/** Cleanup is repeated, because a terminated session exits slowly and another process may be removing the same objects. */
 const maxRounds = 20;
 const maxFailures = 3;
 
@@ -66,7 +66,7 @@ export async function removeRestoreLeftovers(server: RestoreServer, runId?: stri
       await sleep(250);
       continue;
     }
-    // The role is created first and removed last, unless the swap removes it.
+    // The temporary role is created first and cleaned up last, so if it is missing, the swap has dropped it.
     reached ??= leftovers.roles.length === 0 ? 'swapped' : 'not-swapped';
     await runPsql(server, dropScript(leftovers)).catch((error: unknown) => {
       failures += 1;

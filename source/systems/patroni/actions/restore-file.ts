@@ -24,7 +24,7 @@ export async function fileFingerprint(path: string): Promise<string> {
     throw new StackError('precondition.unreadable-file', `cannot read ${path}`, { cause: error });
   });
   if (!file.isFile())
-    throw new StackError('precondition.not-a-file', `${path} is not a regular file; restore must read it twice`);
+    throw new StackError('precondition.not-a-file', `${path} must be a regular file, because it is read twice`);
   return [path, file.ino, file.size, file.mtimeMs].join();
 }
 
@@ -54,7 +54,7 @@ export async function* readDumpChunks(path: string): AsyncGenerator<Buffer> {
   }
 }
 
-/** Returns why the server's version cannot restore this dump, or null if it can. `server` is `server_version_num`. */
+/** Returns why the dump cannot be restored on this server version, or null. `server` is `server_version_num`. */
 export function restoreVersionProblem(path: string, dump: Pick<DumpSummary, 'version'>, server: number): string | null {
   if (server < 130_000) return 'restore requires PostgreSQL 13 or newer';
   const serverMajor = Math.floor(server / 10_000);

@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 export const newRestoreRunId = (): string => randomBytes(4).toString('hex');
 
 /**
- * Returns the names of the objects that one restore creates. Such a database never holds live data: before the swap it
- * is a partial copy, and afterwards it is the replaced database. It is therefore always safe to drop all of them.
+ * Returns the names of one restore's temporary objects. A database with such a name never holds live data: before the
+ * swap it is a partial copy, and afterwards it holds the replaced data. It is therefore always safe to drop.
  */
 export function temporaryRestoreNames(runId: string) {
   const run = `paws_top_restore_${runId}`;
@@ -19,7 +19,7 @@ export function temporaryRestoreNames(runId: string) {
   };
 }
 
-/** A regular expression, valid in JavaScript and PostgreSQL, for the names of one restore, or by default of any. */
+/** Returns a regex, valid in JavaScript and PostgreSQL, for the temporary names of one restore (default: all restores). */
 export const temporaryRestoreNamePattern = (runId = '[0-9a-f]{8}'): string =>
   `^paws_top_restore_${runId}(_(new|old)[0-9]+)?$`;
 

@@ -24,7 +24,6 @@ const endMark = 'paws-top: end of script';
 export type RestoreServer = { readonly engine: Engine; readonly leader: PostgresExecTarget };
 
 type PsqlOptions = {
-  /** Default `postgres`. */
   readonly database?: string;
   readonly applicationName?: string;
   /** How long psql may go without reading input or exiting. The default allows for the checkpoint of a DROP DATABASE. */
@@ -58,7 +57,7 @@ export async function runPsql(
   try {
     for await (const piece of typeof script === 'string' || Buffer.isBuffer(script) ? [script] : script) {
       if (stop.aborted) break;
-      if (!psql.stdio.write(piece)) await once(psql.stdio, 'drain', { signal: stop }).catch(() => {}); // reported below
+      if (!psql.stdio.write(piece)) await once(psql.stdio, 'drain', { signal: stop }).catch(() => {}); // thrown below
       timer.refresh();
     }
     if (!stop.aborted) psql.stdio.end(`\n\\echo ${endMark}\n`);

@@ -5,7 +5,7 @@ import { incompleteRestoreSetting, isTemporaryRestoreName } from './restore-name
 
 /** pg_dump's comment on each object, between two lines of `--` (pg_backup_archiver.c, _printTocEntry). */
 const objectComment = /^-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*); Owner: /;
-/** Earlier paws-top versions kept heartbeat and ledger tables here. They interfere with publications and are not restored. */
+/** Earlier paws-top versions kept tables in this schema. A restore skips them, because they disturb publications. */
 const pawsTopSchema = 'paws_top';
 
 /** Re-encodes a string as latin1 text of its UTF-8 bytes, the form in which dump lines are held. */
@@ -70,6 +70,6 @@ export function createDumpRewriter(targets: ReadonlyMap<string, string>) {
   };
 }
 
-/** Always passes a connection string, because psql could mistake a plain database name for one. */
+/** Builds `\connect` with a connection string, because psql could misread a bare database name as a connection string. */
 const connectCommand = (database: string): string =>
   `\\connect -reuse-previous=on ${quoteSqlIdentifier(`dbname='${database.replace(/['\\]/g, '\\$&')}'`)}`;

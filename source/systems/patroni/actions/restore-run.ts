@@ -74,7 +74,7 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
   await release();
 }
 
-/** Cleans up after a failure. `state` describes which data the server has; `keepEntry` applies to the journal. */
+/** Cleans up after a failure. `state` says which data the server has; `keepEntry` is true if the journal entry must stay. */
 async function recover({ server, inPlace }: RestoreOptions, runId: string, stage: 'loading' | 'swapping' | 'swapped') {
   const states = {
     loading: 'the old data is unchanged',
@@ -115,18 +115,18 @@ async function load({ server, dump, inPlace, signal, log }: RestoreOptions, { ru
     throw new StackError('precondition.file-changed', 'the file changed during the restore');
 }
 
-/** Aborts the load when disk space runs low. An in-place load has no old data to fall back on, so its limit is lower. */
+/** Aborts the load when disk space runs low. An in-place load continues longer, as there is no old data to keep. */
 async function stopBeforeDiskIsFull(server: RestoreServer, inPlace: boolean, stop: AbortController): Promise<void> {
   while (await sleep(spaceCheckMs, true, { signal: stop.signal }).catch(() => false)) {
     const free = await readFreeDiskBytes(server);
     if (free === null || free >= (inPlace ? minFreeDiskBytes / 2 : minFreeDiskBytes)) continue;
     const advice = inPlace ? 'free up space' : 'free up space, or restore with --in-place';
-    const reason = `stopped with ${formatBytes(free)} of disk space left on ${server.leader.member}: ${advice}`;
+    const reason = `stopped because ${server.leader.member} has only ${formatBytes(free)} of disk space left: ${advice}`;
     stop.abort(new StackError('precondition.disk-full', reason));
   }
 }
 
-/** Cannot be interrupted, because the swap is short and its outcome must be known. */
+/** Swaps the old and new databases. This cannot be interrupted, because it is brief and its outcome must be known. */
 async function swap(server: RestoreServer, plan: RestorePlan): Promise<void> {
   const { run } = temporaryRestoreNames(plan.runId);
   const session = { applicationName: run, database: run };
@@ -139,7 +139,7 @@ async function swap(server: RestoreServer, plan: RestorePlan): Promise<void> {
         await runPsql(server, swapDatabasesSql(plan), session);
         return;
       } catch (error) {
-        // Retry, because a session may take longer to exit than the rename waits.
+        // Retry, because the rename may time out before a terminated session has exited.
         if (attempt === swapAttempts || toProblem(error).kind !== 'rejected') throw error;
       }
     }

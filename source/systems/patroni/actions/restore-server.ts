@@ -7,7 +7,6 @@ import { queryJsonWithPsql, type RestoreServer } from './restore-psql.ts';
 
 type DatabaseObject = { readonly name: string; readonly database: string };
 
-/** The state of the server that a dump is restored into. */
 export type RestoreServerInfo = {
   /** `server_version_num`, such as 150014. */
   readonly version: number;
@@ -35,7 +34,7 @@ const jsonArraySql = (value: string, from: string): string =>
 const databaseObjectSql = (name: string, database: string): string =>
   `json_build_object('name', ${name}, 'database', ${database})`;
 
-/** PostgreSQL 15 added the locale provider and `daticulocale`, 16 the ICU rules, and 17 renamed the column to `datlocale`. */
+/** PostgreSQL 15 added the locale provider and `daticulocale`, 16 added ICU rules, and 17 renamed `daticulocale` to `datlocale`. */
 const serverInfoQuery = `select json_build_object(
   'version', current_setting('server_version_num')::int,
   'systemId', (select system_identifier::text from pg_control_system()),

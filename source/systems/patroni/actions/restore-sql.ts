@@ -44,7 +44,7 @@ function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; 
   return { early, late };
 }
 
-/** Creates the new roles and an empty database for each one in the dump. Only superusers can connect to these databases. */
+/** Builds SQL that creates the new roles and, for each database in the dump, an empty one open only to superusers. */
 export function restoreSetupSql(plan: RestorePlan): Buffer {
   const { staged } = temporaryRestoreNames(plan.runId);
   const create = (database: DumpDatabase, index: number): string => {
@@ -82,7 +82,7 @@ export function swapDatabasesSql(plan: RestorePlan): Buffer {
   const swaps = plan.dump.databases.map((database, index) => ({ database, lines: swap(database, index) }));
   return script([
     'BEGIN;',
-    // Patroni cannot connect while the locks are held, so the commit must not wait for a standby. The next commit does.
+    // Patroni cannot connect while the locks are held, so this commit must not wait for a standby. The next one will.
     "SET LOCAL synchronous_commit = local; SET LOCAL lock_timeout = '3s';",
     `DROP ROLE ${run};`,
     ...splitGlobals(plan).late,
@@ -93,7 +93,7 @@ export function swapDatabasesSql(plan: RestorePlan): Buffer {
   ]);
 }
 
-/** Runs concurrently with the swap until it commits, and terminates the sessions in each database that the swap has locked. */
+/** Builds SQL that runs alongside the swap and terminates the sessions in each database that the swap has locked. */
 export function terminateSessionsSql({ runId }: RestorePlan): string {
   return `SET default_transaction_isolation = 'read committed';
 DO $$ BEGIN
@@ -108,7 +108,7 @@ DO $$ BEGIN
 END $$;`;
 }
 
-/** Opens the databases of an in-place restore to clients. */
+/** Builds SQL that lets clients connect to the databases again after an in-place restore. */
 export const finishInPlaceRestoreSql = ({ dump }: RestorePlan): Buffer =>
   script([
     'BEGIN;',
@@ -124,7 +124,7 @@ const openToClientsSql = (database: DumpDatabase): readonly string[] =>
 
 /**
  * A dump omits the properties of `postgres` and `template1`, so their owner, privileges, limit, comment and settings
- * are copied. Settings are moved in the catalog, because converting them back to SET would require each one's type.
+ * are taken from the old databases. Settings are moved in the catalog, because SET would require each one's type.
  */
 const copyProperties = (from: string, to: string): string => `DO $$
 DECLARE old pg_database; new pg_database; item record;

@@ -31,7 +31,7 @@ export const incompleteRestoreMessage = (databases: readonly string[]): string =
 const identityQuery = `select json_build_object('systemId', system_identifier::text, 'isPrimary', not pg_is_in_recovery())
   from pg_control_system()`;
 
-/** Removes the leftovers of an interrupted restore. After an in-place restore, it fails until the databases are restored. */
+/** Removes the leftovers of an interrupted restore. Throws while an in-place restore has left databases incomplete. */
 export const cleanUpInterruptedRestore: RunUndo = async ({ data }, { engine, access }) => {
   const runId = String(data.runId);
   if (!/^[0-9a-f]{8}$/.test(runId)) throw new StackError('precondition.damaged-journal', 'invalid journal entry');
@@ -53,7 +53,7 @@ export const cleanUpInterruptedRestore: RunUndo = async ({ data }, { engine, acc
     const failed = answers.find((answer) => answer.status === 'rejected');
     if (failed === undefined && cluster.length === 0) return null; // the cluster was reinitialised
     const detail = failed === undefined ? '' : ` (${toProblem(failed.reason).message})`;
-    throw new StackError('unreachable.no-leader', `PostgreSQL has no single primary${detail}; run heal again later`);
+    throw new StackError('unreachable.no-leader', `found no primary, or more than one${detail}; run heal again later`);
   }
   const reached = await removeRestoreLeftovers(primary.server, runId);
   const incomplete = await listPartlyRestoredDatabases(primary.server, runId);

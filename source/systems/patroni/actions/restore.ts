@@ -19,7 +19,7 @@ import {
   readRestoreServerInfo,
 } from './restore-server.ts';
 
-/** Returns the names that are not in `others`, except `template1`, sanitised for display. */
+/** Returns `names` without `template1` and without those in `others`, sanitised for display. */
 const namesNotIn = (names: readonly string[], others: readonly string[]): readonly string[] =>
   names.filter((name) => !others.includes(name) && name !== 'template1').map(sanitizeLine);
 
@@ -41,7 +41,7 @@ async function inspectServer(dependencies: ActionDependencies, dump: ScannedDump
   return { server, info, obstacle };
 }
 
-/** Returns why the restore must run in place, or null. The text omits the free space, because a preview must be stable. */
+/** Returns why the restore must run in place, or null. It omits the free space, so that the preview does not change. */
 async function inPlaceReason(dependencies: ActionDependencies, dump: ScannedDump, info: RestoreServerInfo) {
   if (dump.hasPgCron) return 'pg_cron cannot be created in a temporary database';
   const required = estimateRestoreBytes(dump, info);
@@ -50,13 +50,13 @@ async function inPlaceReason(dependencies: ActionDependencies, dump: ScannedDump
   const free = await Promise.all(members.map((leader) => readFreeDiskBytes({ engine: dependencies.engine, leader })));
   const full = members.filter((_, index) => (free[index] ?? required) + info.leftoverBytes < required);
   if (full.length === 0) return null;
-  return `A second copy needs about ${formatBytes(required)}, more than is free on ${formatList(full.map(({ member }) => member))}`;
+  return `Keeping the old data during the restore needs about ${formatBytes(required)}, more than is free on ${formatList(full.map(({ member }) => member))}`;
 }
 
 function describeEffects(dump: ScannedDump, info: RestoreServerInfo, member: string): readonly string[] {
   const sentence = (start: string, names: readonly string[], end = ''): readonly string[] =>
     names.length === 0 ? [] : [`${start}${formatList(names)}${end}.`];
-  const replaced = `Databases on ${member} that are replaced from ${basename(dump.path)}: `;
+  const replaced = `Databases on ${member} that are replaced with those in ${basename(dump.path)}: `;
   return [
     ...sentence(replaced, namesNotIn(databasesOf(dump), []), '. Their clients are disconnected'),
     ...sentence(
@@ -67,7 +67,7 @@ function describeEffects(dump: ScannedDump, info: RestoreServerInfo, member: str
     ...sentence(
       'Subscriptions that are dropped: ',
       affectedObjects(info.subscriptions, dump),
-      '. Their slots stay on the publishers and retain WAL; subscriptions in the file are restored disabled',
+      '. Their slots stay on the publishers and retain WAL; subscriptions in the file are restored but left disabled',
     ),
     ...sentence(
       'Logical replication slots that are dropped: ',
@@ -79,7 +79,7 @@ function describeEffects(dump: ScannedDump, info: RestoreServerInfo, member: str
 }
 
 const swapEffect =
-  'The old data stays in use until the new data is complete; writes made until then are discarded with it.';
+  'The old data stays in use until the new data is complete; any writes made in the meantime are lost.';
 const inPlaceEffect =
   'The restore runs in place: the old data is dropped first, and is lost if the restore fails or is interrupted.';
 

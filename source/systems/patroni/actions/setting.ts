@@ -23,7 +23,7 @@ const managedParameters: ReadonlySet<string> = new Set([
 /** Parses input such as `name = value`, `postgresql.use_slots = off` or `name =`. @throws StackError `usage` */
 export function parseSettingChange(text: string): SettingChange {
   const match = /^\s*([A-Za-z_][\w.]*)\s*=\s*(.*?)\s*$/.exec(text);
-  if (match === null) throw new StackError('usage.invalid-setting', 'expected NAME = VALUE, or NAME = to unset it');
+  if (match === null) throw new StackError('usage.invalid-setting', 'expected NAME = VALUE (omit VALUE to unset)');
   const [, name = '', rawValue = ''] = match;
   if (name === 'pause')
     throw new StackError('usage.pause-setting', 'use "Maintenance on" or "Maintenance off" instead');
@@ -105,8 +105,8 @@ export function timingWarnings(config: UnknownRecord, setting: SettingChange): r
   };
   const needed = timing('loop_wait') + 2 * timing('retry_timeout');
   const name = key as keyof typeof defaultTimings;
-  const ttlWarning = `loop_wait + 2 × retry_timeout is ${formatDuration(needed * 1_000)}, more than ttl ${formatDuration(timing('ttl') * 1_000)}: one slow etcd request can demote the leader.`;
-  const minimumWarning = `Patroni will use ${minTimings[name]} instead, its minimum for ${name}.`;
+  const ttlWarning = `loop_wait + 2 × retry_timeout is ${formatDuration(needed * 1_000)}, more than ttl (${formatDuration(timing('ttl') * 1_000)}): one slow etcd request can demote the leader.`;
+  const minimumWarning = `The minimum for ${name} is ${minTimings[name]}, so Patroni will use that instead.`;
   const isBelowMinimum = timing(name) < minTimings[name];
   return [...(needed > timing('ttl') ? [ttlWarning] : []), ...(isBelowMinimum ? [minimumWarning] : [])];
 }

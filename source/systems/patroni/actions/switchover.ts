@@ -46,8 +46,8 @@ export async function switchOverWithRetry(request: SwitchoverRequest, log: (text
 }
 
 /**
- * Asks Patroni to promote the candidate, even if there is no leader. While a healthy leader could switch over instead,
- * Patroni refuses unless the candidate is equally suitable. @throws StackError like `switchOverPatroni`
+ * Asks Patroni to promote the candidate, even if there is no leader. If the leader is healthy, Patroni accepts only
+ * a candidate that it would accept for a switchover. @throws StackError like `switchOverPatroni`
  */
 export async function failOverPatroni({ access, candidate }: { access: readonly MemberAccess[]; candidate: string }) {
   const nodes = await fetchNodeStatuses(access);
@@ -90,7 +90,7 @@ function syncStandby(nodes: readonly PatroniNodeStatus[]): string | null {
   return rows.find(({ role }) => isSyncRole(role))?.name ?? null;
 }
 
-/** Sends the request once: to the leader if it has just answered, and otherwise to another member that has. */
+/** Sends the request once: to the leader if it answered the status request, or else to another member that did. */
 async function send(nodes: readonly PatroniNodeStatus[], leader: string, path: string, body: object): Promise<string> {
   const answering = nodes.filter(({ status }) => status !== null);
   const node = answering.find(({ access }) => access.member.name === leader) ?? answering[0];

@@ -26,7 +26,7 @@ export async function readSyncNodeCount(access: readonly MemberAccess[]): Promis
   return typeof count === 'number' ? count : null;
 }
 
-/** A null count removes the setting. Tries the leader first, because it then applies the change at once. @throws StackError */
+/** A null count removes the setting. Asks the leader first, so that the change applies at once. @throws StackError */
 export async function setSyncNodeCount(
   access: readonly MemberAccess[],
   leader: string | null,
@@ -44,7 +44,7 @@ export async function setSyncNodeCount(
   }
 }
 
-/** Waits until the candidate is a sync standby and can therefore be switched over to. @throws StackError `timeout` */
+/** Waits until the candidate is a sync standby, which a switchover requires. @throws StackError `timeout` */
 export async function waitForSyncStandby(
   access: readonly MemberAccess[],
   { leader, candidate }: { readonly leader: string; readonly candidate: string },
@@ -82,7 +82,7 @@ async function tryEachMember<T>(
   throw lastError;
 }
 
-/** A journal undo step that restores the Patroni setting that a profile change modifies temporarily. */
+/** A journal undo step that resets `synchronous_node_count` after a profile change has raised it temporarily. */
 export type PatroniConfigUndo = {
   readonly op: 'patroni-settle';
   readonly name: string;

@@ -5,7 +5,7 @@ import { explainSessionQuery, fetchFullQueryText } from './explain.ts';
 import { postgresClientRemedies } from './remedies.ts';
 import { openSessionsProbe } from './sessions.ts';
 
-/** A client that still reads from a former leader after this long probably does so on purpose. */
+/** A client that still reads from the former leader this long after a failover probably does so on purpose. */
 const recentFailoverMs = 3_600_000;
 
 export const postgresClientQueries: ClientQueries = {
@@ -13,7 +13,7 @@ export const postgresClientQueries: ClientQueries = {
   fullQuery: fetchFullQueryText,
   explain: explainSessionQuery,
 
-  // A rejected write remains the session's last query. After a rollback, only the server log shows it.
+  // A rejected write remains the session's last query. If the client then rolled back, only the server log shows the write.
   async writing(sessions, _, log) {
     const writers = sessions.filter(({ query }) => /^\s*(begin\s*;\s*)?(insert|update|delete|merge)\b/i.test(query));
     const rolledBack = sessions.filter(({ query }) => /^\s*rollback\b/i.test(query));

@@ -64,7 +64,7 @@ export async function explainSessionQuery(access: MemberAccess, session: Session
     classifyError(error) {
       if (error instanceof Error) error.message = redactSqlError(error.message, text);
       return systemErrorCodeOf(error) === '55P03'
-        ? new StackError('rejected.locked', 'cannot explain the query: EXPLAIN is blocked by a lock too')
+        ? new StackError('rejected.locked', 'cannot explain the query: EXPLAIN timed out waiting for a lock')
         : classifyPostgresError(error, subject);
     },
   });

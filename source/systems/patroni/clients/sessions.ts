@@ -18,12 +18,12 @@ type ActivityRow = {
   readonly blocked_by: readonly string[];
 };
 
-/** SQL for whether PostgreSQL may have truncated a query. It cuts between characters, up to four bytes before the limit. */
+/** True in SQL if a query may be truncated. PostgreSQL cuts between characters, up to four bytes before the limit. */
 export const truncatedQueryConditionSql = (column: string): string =>
   `octet_length(${column}) >= pg_size_bytes(current_setting('track_activity_query_size')) - 4`;
 
 /**
- * For PostgreSQL 12–18. Calls pg_blocking_pids only for waiting sessions, because it briefly locks the lock manager
+ * For PostgreSQL 12–18. Calls pg_blocking_pids only for waiting sessions, because each call briefly blocks the lock manager
  * (see the manual). Autovacuum workers are included because they can block sessions too.
  */
 const sessionsQuery = {
@@ -59,7 +59,7 @@ export function openSessionsProbe(access: MemberAccess, timeoutMs: number): Prob
   });
 }
 
-/** Most statements are the same as in the previous poll, so their redacted text is reused instead of tokenising them again. */
+/** Most statements are the same as in the previous poll, so the mapper caches their redacted text. */
 function createSessionMapper(): (rows: readonly ActivityRow[]) => readonly Session[] {
   let previous = new Map<string, string>();
   return (rows) => {

@@ -5,9 +5,9 @@ import { recordOrEmpty } from '../../kit/fields.ts';
 import type { PatroniFacts } from './examine.ts';
 
 const walSegmentBytes = 16 * 2 ** 20;
-/** A slot in use lags by one or two segments. It lags this much only if it has no consumer. */
+/** A slot that retains this much WAL counts as abandoned. A slot in use retains only one or two segments. */
 const abandonedSlotBytes = 4 * walSegmentBytes;
-/** Higher threshold for a member's slot, because a few minutes of downtime retain WAL too. Capped at half of any limit. */
+/** The threshold for a member's slot is higher, because even a few minutes of downtime make the slot retain WAL. */
 const memberSlotBytes = 16 * walSegmentBytes;
 
 /** Warns about replication slots that retain WAL, long before the disk is full or the limit is reached. */
@@ -16,7 +16,7 @@ export const patroniSlotChecks: readonly DoctorCheck[] = [
     id: 'patroni.slots',
     area: 'patroni',
     what: 'no unused replication slot retains WAL',
-    why: 'WAL retained for an unused slot fills the disk; beyond max_slot_wal_keep_size it is removed, and the consumer must be synchronised from scratch.',
+    why: 'WAL retained for an unused slot fills the disk; if it exceeds max_slot_wal_keep_size, the WAL is removed and the consumer must be synchronised from scratch.',
     fix: 'Start the consumer of the slot, or drop the slot.',
     source: 'postgresql.org/docs/current/view-pg-replication-slots.html (wal_status); max_slot_wal_keep_size',
     find: findSlotsRetainingWal,
@@ -25,7 +25,7 @@ export const patroniSlotChecks: readonly DoctorCheck[] = [
 
 type Slot = NonNullable<PatroniFacts['postgres']>['slots'][number];
 
-/** Reports each slot once, preferring the leader, because Patroni also keeps its permanent slots on the replicas. */
+/** Reports each slot once, on the leader if possible, because Patroni also keeps its permanent slots on the replicas. */
 function findSlotsRetainingWal(facts: DoctorFacts): readonly CheckProblem[] {
   const owners = slotOwnersOf(facts);
   const reported = new Set<string>();
@@ -40,7 +40,7 @@ function findSlotsRetainingWal(facts: DoctorFacts): readonly CheckProblem[] {
 const rank = ({ postgres }: PatroniFacts): number => (postgres?.inRecovery === false ? 0 : 1);
 
 /**
- * Maps slot names to the members that exist or are expected back, including those of other profiles. Slot names are
+ * Maps slot names to members, including members that are stopped or belong to other profiles. Slot names are
  * derived as in Patroni (patroni/dcs, slot_name_from_member_name).
  */
 function slotOwnersOf({ stackState, patroni, compose }: DoctorFacts): ReadonlyMap<string, string> {
@@ -71,7 +71,7 @@ function slotProblemsOf(
   const { name, walStatus } = slot;
   const fix = owner === null ? dropSlotAdvice(name, config) : `Start ${owner}; reinitialise it if it does not stream.`;
   if (walStatus === 'lost' || walStatus === 'unreserved') {
-    const text = `WAL that slot ${name} still needs has been or is about to be removed`;
+    const text = `slot ${name} needs WAL that has been removed or is about to be`;
     const resyncFix = owner === null ? `Its consumer must start over from a new snapshot. ${fix}` : fix;
     return [{ level: 'bad', subject: member, text, how, fix: resyncFix }];
   }
@@ -85,7 +85,7 @@ function slotProblemsOf(
   const since = slot.since === null || now === null ? '' : ` for ${formatDuration(Math.max(0, now - slot.since))}`;
   const consumer =
     owner === null ? `slot ${name}, which has been unused${since}` : `${owner}, which has been disconnected${since}`;
-  const limitNote = limit === null ? 'only the disk size limits it' : `the limit is ${formatBytes(limit)}`;
+  const limitNote = limit === null ? 'it can grow until the disk is full' : `the limit is ${formatBytes(limit)}`;
   const text = `${formatBytes(bytesHeld)} of WAL is retained for ${consumer}; ${limitNote}`;
   return [{ level: 'warning', subject: member, text, how, fix }];
 }

@@ -20,7 +20,7 @@ export const patroniWalChecks: readonly DoctorCheck[] = [
     area: 'patroni',
     what: 'WAL is archived',
     why: 'Segments that cannot be archived are kept until the disk is full, and they delay a shutdown of the leader.',
-    fix: 'Find the error of archive_command in the log of the leader, then fix or remove the command.',
+    fix: 'Check the log of the leader for the error from archive_command, then fix or remove the command.',
     source:
       'postgresql.org/docs/current/monitoring-stats.html (pg_stat_archiver); https://github.com/patroni/patroni/issues/1905',
     find: ({ patroni }) => patroni.flatMap(findArchiveFailure),
@@ -53,6 +53,6 @@ function findDivergedTimelines(facts: DoctorFacts): readonly CheckProblem[] {
 
 function findArchiveFailure({ member, postgres }: PatroniFacts): readonly CheckProblem[] {
   if (postgres?.archiveFailing !== true) return [];
-  const text = 'the last WAL segment could not be archived';
+  const text = 'the last attempt to archive a WAL segment failed';
   return [{ level: 'bad', subject: member, text, how: 'select * from pg_stat_archiver' }];
 }

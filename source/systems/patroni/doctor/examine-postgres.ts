@@ -14,7 +14,7 @@ import type { PatroniFacts } from './examine.ts';
 type PostgresFacts = NonNullable<PatroniFacts['postgres']>;
 
 /**
- * For PostgreSQL 12–18. Slots are read as JSON, because `wal_status` exists only since 13. Retained WAL is measured
+ * For PostgreSQL 12–18. Slots are read as JSON, because version 12 has no `wal_status`. Retained WAL is measured
  * from this server's newest WAL: written on a primary, received on a standby.
  */
 const factsQuery = `

@@ -79,7 +79,7 @@ function pendingRestartReasonsOf(own: UnknownRecord): NonNullable<PatroniFacts['
   return Object.fromEntries(reasons.map(([name, reason]) => [name, changeOf(recordOrEmpty(reason))]));
 }
 
-/** Reads use_pg_rewind from etcd first. The member's file overrides it (docs/patroni_configuration.rst) but rarely sets it. */
+/** Reads use_pg_rewind from etcd, or else from the member's file. In Patroni the file takes precedence, but it rarely sets this. */
 async function readUsesRewind(
   { engine, details, access }: ExaminedMember,
   config: UnknownRecord,
@@ -97,7 +97,7 @@ async function readUsesRewind(
   return recordOrEmpty(own.file.postgresql).use_pg_rewind === true;
 }
 
-/** Python imports its modules before it parses arguments, so `patronictl version` is enough to reveal a missing one. */
+/** Python imports its modules before it parses arguments, so `patronictl version` reveals a missing module. */
 async function tryPatronictl(engine: Engine, id: string): Promise<PatroniFacts['patronictl']> {
   const { exitCode, output } = await engine.control.command(id, ['patronictl', 'version']);
   const lines = output.split(/\r?\n/).filter((line) => line.trim() !== '');
@@ -120,7 +120,6 @@ export type PatroniFacts = {
     readonly inRecovery: boolean;
     readonly dataChecksums: boolean;
     readonly walLogHints: boolean;
-    /** Whether the last attempt to archive a WAL segment failed. */
     readonly archiveFailing: boolean;
     /** Values as SHOW prints them, with units. */
     readonly settings: Readonly<Record<string, string>>;

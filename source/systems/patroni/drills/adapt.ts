@@ -29,7 +29,7 @@ function replaceDelayFault(drill: Drill): Drill {
   const { target } = only;
   return {
     ...drill,
-    does: `This kernel cannot delay packets (no netem): ${typeof target === 'string' ? 'the sync standby' : target.member} loses 5 % of them instead, and sends at most 1000 kbit/s.`,
+    does: `This kernel cannot delay packets (no netem). Instead, ${typeof target === 'string' ? 'the sync standby' : target.member} loses 5 % of its packets and sends at most 1000 kbit/s.`,
     breaks: [
       { fault: { kind: 'loss', percent: 5 }, target },
       { fault: { kind: 'rate', kbit: 1000 }, target },

@@ -4,7 +4,7 @@ import { parseInjectionTime } from '../../kit/drills/network-rules.ts';
 import type { DrillTarget } from '../../kit/drills/types.ts';
 
 /**
- * Kills the postmaster, the postgres process whose parent is not one. Needs only a shell and /proc. Exits with 3 if
+ * Kills the postmaster, which is the top-level postgres process. Needs only a shell and /proc. Exits with 3 if
  * there is no postmaster, and with 1 if this user may not kill it.
  */
 const script = `
@@ -24,8 +24,8 @@ done
 exit 3`;
 
 /**
- * Sends SIGKILL to the postmaster as the container's user, or else as root. Resolves with the time in epoch ms, by the
- * engine's clock if its `date` prints fractions. Throws `rejected` if there is no postmaster or it cannot be killed.
+ * Sends SIGKILL to the postmaster as the container's user, or else as root. Resolves with the kill time in epoch ms (by
+ * the engine's clock if the container's `date` has subsecond precision). Throws `rejected` if the kill fails.
  */
 export async function crashPostgres(control: ContainerControl, target: DrillTarget): Promise<number> {
   const before = Date.now();

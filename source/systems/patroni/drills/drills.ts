@@ -56,7 +56,7 @@ export const patroniDrills: DrillSupport = {
     {
       id: 'patroni-leader-pause',
       label: 'freeze leader',
-      does: 'Freezes the container of the Patroni leader; when resumed, it still acts as the leader.',
+      does: 'Freezes the container of the Patroni leader; when resumed, it briefly believes that it is still the leader.',
       breaks: [{ fault: { kind: 'pause' }, target: 'patroni.leader' }],
       expects: { patroni: expectNewLeader },
       ...holdUntilRecovered,
@@ -151,7 +151,7 @@ export const patroniDrills: DrillSupport = {
   stopsByMs: (state) => maxLeaderDemotionMs(effectivePatroniSettings(state)),
 };
 
-/** Picks a replica that no commit waits for. In quorum mode no single replica is required, so it picks the last one. */
+/** Picks a replica that no commit waits for. In quorum mode, commits need no particular replica, so the last is picked. */
 function replicaOf(patroni: PatroniReport | null): string | null {
   const replicas = (patroni?.members ?? []).filter((row) => row.name !== patroni?.leader && row.role !== null);
   const asyncReplica = replicas.filter((row) => !isSyncRole(row.role)).toSorted(compareByName)[0];

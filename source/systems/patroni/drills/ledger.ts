@@ -37,7 +37,7 @@ export function openPostgresLedgerStore(access: readonly MemberAccess[], run: st
   return {
     system: 'patroni',
     isMultiWriter: false,
-    // A backend that waits for a standby does not notice a disconnect, and the shipped stack allows 50 connections.
+    // Each hung write holds a server connection even after the client disconnects, and the shipped stack allows 50.
     maxHungWrites: 30,
     connect: (member) => openLedgerConnection(requireLedgerMemberAccess(access, member), prefix),
     prepare: () => onAnyPrimary((client) => confirmWrite(client, 'cannot send test writes to PostgreSQL')),
@@ -77,7 +77,7 @@ export function openPostgresLedgerStore(access: readonly MemberAccess[], run: st
 const cleanMsPerMarker = 10;
 const dependentObjects = '2BP01';
 
-/** Drops a table that version 0.1.0 left in schema paws_top, and the schema once empty. Sends no DDL if there is no table. */
+/** Drops a table left by paws-top 0.1.0, then the paws_top schema if it is empty. Sends no DDL if there is no table. */
 export async function dropLegacyTable(
   client: PostgresClient,
   name: string,
@@ -109,7 +109,7 @@ async function confirmWrite(client: PostgresClient, failureText: string): Promis
 
 async function readIds(client: PostgresClient, prefix: string): Promise<ReadonlySet<string>> {
   const markers = await createTestWriteMarkerStore(client).list('ledger', prefix);
-  await confirmWrite(client, 'the final read was not confirmed');
+  await confirmWrite(client, 'could not confirm that the test writes are durable');
   return new Set(markers.map(({ text }) => text.slice(prefix.length)));
 }
 

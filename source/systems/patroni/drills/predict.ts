@@ -28,7 +28,6 @@ type PredictionSettings = ReturnType<typeof effectivePatroniSettings>;
 const leaseCheckMs = 500;
 /** A candidate queries the other members' state and waits this long for an unresponsive one (patroni/ha.py). */
 const peerQueryTimeoutMs = 2000;
-/** A step that explains something and takes no time. */
 const note = (text: string): PredictionStep => predictionStep(0, 0, text);
 const promote = predictionStep(500, 2000, '0.5–2 s to promote');
 
@@ -63,7 +62,7 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
     : predictNoDowntime('Patroni keeps its leader, so writes continue');
 }
 
-/** Whether the fault stops the leader from renewing its lease. A partition from only the replicas or Redis does not. */
+/** Whether the fault stops the leader from renewing its lease. A partition does so only if it cuts off etcd. */
 const losesLease = (fault: Fault): boolean =>
   makesMemberUnavailable(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('etcd'));
 
@@ -79,7 +78,7 @@ function predictLeaderLoss(
   isEtcdLeaderLost: boolean,
 ): DowntimePrediction {
   if (input.stackState.report.patroni?.members.length === 1) {
-    return sumPredictionSteps([note('there is no other member'), healingPredictionStep(input), restartStep]);
+    return sumPredictionSteps([note('no other member can take over'), healingPredictionStep(input), restartStep]);
   }
   if (fault.kind === 'stop' || fault.kind === 'restart') return sumPredictionSteps(handover);
   const condition = causesPeerTimeouts(fault) ? 'unresponsive' : 'dead';
@@ -107,7 +106,7 @@ function leaseExpiryStep(
   return predictionStep(from, to, `${rule}, ${known}so it expires ${formatSecondsRange(from, to)} ${after}`);
 }
 
-/** Narrows the range by the lease time left (rounded down to seconds), unless a renewal may precede the fault. */
+/** Narrows the expiry range using the lease time left (whole seconds), unless the lease may be renewed before the fault. */
 function narrowLeaseRange([from, to]: readonly [number, number], leftMs: number | null): readonly [number, number] {
   if (leftMs === null || leftMs < from + 1000 || leftMs > to) return [from, to];
   return [Math.max(from, leftMs - 1000), Math.min(to, leftMs + 1000)];
@@ -116,7 +115,7 @@ function narrowLeaseRange([from, to]: readonly [number, number], leftMs: number 
 /** A new etcd leader resets every lease to its full ttl plus an election timeout (etcd server/lease/lessor.go, Promote). */
 function renewedLeaseSteps({ ttlMs }: PredictionSettings, { facts }: PredictionInput): readonly PredictionStep[] {
   const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
-  const text = `the new etcd leader resets the lease to its full ${formatSecondsRange(ttlMs)}, plus ${formatSecondsRange(etcdElectionMs)}`;
+  const text = `the new etcd leader resets the lease to its full ${formatSecondsRange(ttlMs)}, plus an election timeout of ${formatSecondsRange(etcdElectionMs)}`;
   return [etcdElectionStep(etcdElectionMs), predictionStep(ttlMs, ttlMs + etcdElectionMs, text)];
 }
 
@@ -126,7 +125,7 @@ function predictCrash(settings: PredictionSettings, { stackState }: PredictionIn
   const detection = [...assumedDefaultsNote(settings), nextCycleStep(settings, 'the crash')];
   const others = (stackState.report.patroni?.members.length ?? 0) > 1;
   if (primaryStartTimeoutMs === 0 && others)
-    return sumPredictionSteps([...detection, note('primary_start_timeout is 0, so it fails over'), ...handover]);
+    return sumPredictionSteps([...detection, note('primary_start_timeout is 0, so Patroni fails over'), ...handover]);
   // A standby reconnects after wal_retrieve_retry_interval (default 5 s), unless Patroni drops it sooner.
   const waitMs = Math.min(5000, loopWaitMs + 1000);
   const again = predictionStep(0, waitMs, `up to ${formatSecondsRange(waitMs)} until a sync standby confirms again`);
@@ -139,14 +138,14 @@ const nextCycleStep = ({ loopWaitMs }: PredictionSettings, event: string): Predi
 
 const restartStep = predictionStep(500, 5000, 'then Patroni reacquires the leader key and starts Postgres within 5 s');
 
-/** Connecting to a dead etcd member costs Patroni a second, and it retries some of them to refresh the member list. */
+/** Patroni loses a second on each connection to a dead etcd member, and tries some again to refresh its member list. */
 const deadEtcdConnectMs = 4000;
-/** Time for the last attempt to overrun and for Postgres to stop. */
+/** Allows for Patroni's last etcd request to run past retry_timeout, and for Postgres to stop. */
 const demotionMs = 2000;
 
 /**
- * Upper bound in ms until a leader without etcd is read-only. It retries for retry_timeout, after a full cycle and a
- * failed attempt to publish its WAL position (retry_timeout / 3 if etcd accepts connections but has no quorum).
+ * Returns the longest time that a leader stays writable after losing etcd: one cycle, a failed attempt to publish its WAL
+ * position (retry_timeout / 3 if etcd accepts connections but has no quorum), and then retries for retry_timeout.
  * Measured: 4 to 10.3 s with retry_timeout 5 and loop_wait 2.
  */
 export const maxLeaderDemotionMs = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs: number; retryTimeoutMs: number }) =>
@@ -154,7 +153,8 @@ export const maxLeaderDemotionMs = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs
 
 /** Without the DCS the leader demotes itself, and reacquires the leader key when etcd is back. */
 function predictEtcdOutage(settings: PredictionSettings, input: PredictionInput): DowntimePrediction {
-  if (settings.failsafe) return predictNoDowntime('failsafe_mode keeps the leader as long as it reaches every member');
+  if (settings.failsafe)
+    return predictNoDowntime('with failsafe_mode, the leader stays while it can reach every member');
   return sumPredictionSteps([
     ...assumedDefaultsNote(settings),
     note(`without etcd the leader goes read-only within ${formatSecondsRange(maxLeaderDemotionMs(settings))}`),

@@ -73,7 +73,7 @@ export async function fetchPatroniScope(access: readonly MemberAccess[], timeout
   });
 }
 
-/** Reads the leader key under Patroni's default prefix, and searches for the prefix if it is not there. @throws StackError */
+/** Reads the leader key. If it is not under Patroni's default prefix, searches for the actual prefix. @throws StackError */
 export async function readLeaderKey(gateway: EtcdGateway, scope: string, timeoutMs: number): Promise<PatroniLeaderKey> {
   const read = (at: string) => gateway.call('/v3/kv/range', { key: toBase64(`${at}leader`) }, timeoutMs);
   let prefix = `/service/${scope}/`;

@@ -22,10 +22,10 @@ const ranges = (prefix: string) => [
 /** Watches Patroni's keys on the etcd members passed to `follow`, until closed. Calls `onWatchEnded` when a watch dies. */
 export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void, onWatchEnded: () => void) {
   const watching = new Set<string>();
-  /** The first member whose watch reopened after all were down. Its recovery is reported on behalf of all. */
+  /** The first member whose watch reopened after all were down. Only its recovery is reported. */
   let firstRecovered: string | null = null;
   const settling = new Map<string, NodeJS.Timeout>();
-  /** For each member whose watch broke, the time when it did, in monotonic ms. */
+  /** The time at which each member's watch broke, in monotonic ms. */
   const brokenSince = new Map<string, number>();
   let gap: string | null = null;
   let timer: NodeJS.Timeout | null = null;

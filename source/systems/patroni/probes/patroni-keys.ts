@@ -12,7 +12,7 @@ import {
 } from '../../kit/fields.ts';
 import { maintenanceModeEvent } from '../changes.ts';
 
-/** Which etcd member reported a change and when (monotonic ms). If delivered late, the change happened after `lateSince`. */
+/** Which etcd member reported a change, and when (monotonic ms). For a late report, `lateSince` is the earliest possible time. */
 export type KeyChangeOrigin = { readonly at: number; readonly from: string; readonly lateSince?: number };
 
 type Event = NonNullable<PushNotification['event']>;

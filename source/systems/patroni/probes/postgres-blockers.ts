@@ -19,12 +19,12 @@ type SessionBlockers = NonNullable<PostgresProbeResult['held']>;
 const lockWaitThresholdMs = 8_000;
 const syncWaitThresholdMs = 3_000;
 const oldTransactionThresholdMs = 900_000;
-/** Fraction of the connections available to ordinary roles at which the server counts as nearly full. */
+/** The server counts as nearly full when this fraction of its non-reserved connections is in use. */
 const nearlyFullRatio = 0.9;
-/** Delay before rechecking, so that a brief wait for the standby after a long statement, or a connection burst, can pass. */
+/** A second check after this delay filters out connection bursts and long statements that wait only briefly for a standby. */
 const recheckDelayMs = 200;
 
-/** Measures waits from `waitstart` (PostgreSQL 14+), else from the query start. The root blocker is not itself waiting. */
+/** Measures lock waits from `waitstart` (PostgreSQL 14+) or the query start, and finds a blocker that is not itself waiting. */
 const lockQuery = `
 with waiting as materialized (
   select pid, extract(epoch from clock_timestamp() - coalesce(

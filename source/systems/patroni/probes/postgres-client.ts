@@ -91,7 +91,7 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): Po
 
 /** Returns the TLS mode to try after the server refused `tried`, or null. Never retries a server that failed verification. */
 function tlsFallback(mode: SslMode, tried: TlsSetting, best: TlsSetting, error: unknown): TlsSetting | null {
-  // The server rejected the client certificate (server-only, or from another CA). Retry without it, because a
+  // The server rejected the client certificate (for example, because of its CA). Retry without it, because a
   // certificate is needed only if pg_hba.conf requires one.
   if (typeof tried === 'object' && /_ALERT_/.test(systemErrorCodeOf(error))) return true;
   // As in libpq, `allow` falls back to TLS, and `prefer` falls back to plaintext after `hostssl … reject`.
@@ -103,7 +103,7 @@ function tlsFallback(mode: SslMode, tried: TlsSetting, best: TlsSetting, error: 
 function newClient({ credentials: { username, password }, database, pooled }: PostgresLogin, socket: Socket): Client {
   return new Client({
     user: username ?? 'postgres',
-    // A function, so that pg never looks for a password in the environment or in ~/.pgpass.
+    // Pass a function, so that pg never looks for a password in the environment or in ~/.pgpass.
     password: () => {
       if (password === null) throw new Error(passwordNotFoundText);
       return password;
@@ -142,8 +142,8 @@ export function classifyPostgresError(error: unknown, subject: string): StackErr
 const sslRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
 
 /**
- * Connects to Postgres or a pooler, using TLS if the server offers it and failing if sslmode requires it but it is not
- * offered. `onSocket` receives each new socket. `tls` is false (plaintext), true (try TLS) or a client certificate.
+ * Connects to Postgres or a pooler, with TLS if the server offers it. Fails if sslmode requires TLS and the server has
+ * none. `onSocket` receives each new socket. `tls` is false (plaintext), true (try TLS) or a client certificate.
  */
 async function openPostgresSocket(
   endpoint: Endpoint,

@@ -13,7 +13,7 @@ const keyOf = ({ endpoint }: MemberAccess): string => `${endpoint?.host} ${endpo
 
 /**
  * Patroni members that share a host cannot all use the default PostgreSQL port, so ports are read from `GET /cluster`
- * (Patroni, docs/rest_api.rst). Until its port is known a member is not queried, as another might answer.
+ * (Patroni, docs/rest_api.rst). A member's Postgres is not queried until its port is known, or the wrong one might answer.
  */
 export async function resolvePostgresPorts(found: DiscoveredStack): Promise<DiscoveredStack> {
   const all = found.access.filter(({ postgres }) => postgres !== null);

@@ -146,7 +146,6 @@ function atLeastZero(value: unknown): number | null {
   return number === null ? null : Math.max(0, number);
 }
 
-/** The cumulative statistics counters and the current number of sessions. */
 type Counters = { readonly transactions: number; readonly sessionMs: number | null; readonly connections: number };
 type TransactionRateState = Counters & {
   readonly at: number | null;
@@ -169,9 +168,9 @@ const minSampleIntervalMs = 900;
 const statsFlushIntervalMs = 1_000;
 
 /**
- * Updates the transactions per second (two decimals), keeping the previous rate until 0.9 s have passed. The rate is
- * null for the first sample and after a statistics reset. `ownQueries` counts paws-top's queries that the statistics do not
- * show yet. They arrive late and in batches and are subtracted from each increase, so an idle database shows 0.
+ * Updates the transactions per second, rounded to two decimals, at most once every 0.9 s. The rate is
+ * null for the first sample and after a statistics reset. `ownQueries` counts paws-top's queries that are not yet in
+ * the statistics. They are subtracted when they appear there, so that an idle database shows 0.
  *
  * A session that reads no table, such as one that only checks for the primary, flushes its count only when it ends or
  * does a catalog lookup, as after a promotion (pgstat_report_stat in pgstat.c). Minutes of transactions then arrive at

@@ -14,7 +14,7 @@ import {
 } from './postgres-query.ts';
 
 const sizeEveryMs = 30_000;
-/** Back-off after the size query times out, which happens for a database with very many files. */
+/** How long to skip the size query after it times out, which happens if a database has very many files. */
 const sizeBackoffMs = 600_000;
 
 /**

@@ -26,7 +26,7 @@ import { openJsonClient } from '../../kit/http.ts';
 import { parsePatroniSettings } from './settings.ts';
 
 const slowEveryMs = 10_000;
-/** Fetch `/cluster` only on every third poll. Requests are costly: Patroni is Python and closes the connection each time. */
+/** Fetch `/cluster` only on every third poll. Requests are costly, because Patroni closes the connection after each. */
 const clusterEvery = 3;
 /** Without a DCS, `/cluster` and `/history` may hang, each blocking one of Patroni's five threads (patroni/api.py). */
 const backoffAfterHangMs = 5000;

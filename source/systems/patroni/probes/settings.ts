@@ -50,7 +50,7 @@ const isOn = (value: unknown): boolean => /^(true|yes|on|1)$/i.test(String(value
 /** Used when no member reports its settings. */
 const defaults = parsePatroniSettings({}) as PatroniSettings;
 
-/** Returns the settings reported by the leader, or else by any member. The synchronous mode is the observed one. */
+/** Returns the settings reported by the leader, or else by any member. `synchronousMode` is taken from the report. */
 export function effectivePatroniSettings({
   snapshot,
   report,

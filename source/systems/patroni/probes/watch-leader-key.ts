@@ -16,8 +16,8 @@ export type LeaderKeyWatch = { close(): void };
 
 /**
  * Watches Patroni's leader key on all etcd members at once and uses the first notification, so a killed or paused
- * member adds no delay. A broken watch resumes where it stopped. Resolves once a watch is open, or after emitting a
- * note that none is.
+ * member adds no delay. A broken watch resumes where it stopped. Resolves once a watch is open. If none can be
+ * opened, emits a note and still resolves.
  */
 export async function watchLeaderKey(
   access: readonly MemberAccess[],
@@ -52,7 +52,6 @@ export async function watchLeaderKey(
 
 export type PatroniKeyWatcherOptions = {
   readonly emit: (push: PushNotification) => void;
-  /** Selects the key ranges to watch under Patroni's prefix. */
   readonly rangesOf: (prefix: string) => readonly EtcdRange[];
   readonly maxRetryDelayMs?: number;
   readonly onWatchOpened?: (member: string, brokenAt: number | null) => void;
