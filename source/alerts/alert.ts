@@ -30,7 +30,6 @@ export type Alert = {
   readonly cause: (NonNullable<Incident['cause']> & { readonly at: number }) | null;
   readonly members: readonly string[];
   readonly outages: Readonly<Partial<Record<StackComponent, Outage>>>;
-  /** How many times the problem has occurred. */
   readonly times: number;
   /** Total time spent at a level other than ok. */
   readonly unwellMs: number;
@@ -38,7 +37,7 @@ export type Alert = {
   readonly unwatchedMs: number;
 };
 
-/** Write downtime. `since` is null while writes are accepted. `lostMs` is the data loss window; null if not measured. */
+/** A write outage. `since` is null while writes succeed. `lostMs` is the time span of the lost writes; null if unknown. */
 type Outage = { readonly since: number | null; readonly longestMs: number; readonly lostMs: number | null };
 
 export type AlertNotification = { readonly event: 'opened' | 'updated' | 'closed'; readonly alert: Alert };
@@ -65,7 +64,7 @@ export function updateAlerts(
   const isEngineOnlyProblem = all.length > 0 && all.every(({ system }) => system === 'engine');
   const alerts: Alert[] = [];
   const notifications: AlertNotification[] = [];
-  // Drop recovered, unsent alerts about slow responses: they are not the start of an incident with a known cause.
+  // If an open incident has a known cause, drop earlier unsent alerts that were only slow responses and have recovered.
   const hasCause = state.incidents.some(({ to, cause }) => to === null && cause !== null);
   const kept = hasCause
     ? before.filter((alert) => alert.told !== null || alert.level !== 'ok' || confirmedSince(alert) !== null)
@@ -110,7 +109,7 @@ function dueNotification(alert: Alert): AlertNotification['event'] | null {
   return level !== told && seenAt - levelSince >= delayMs ? 'updated' : null;
 }
 
-/** Adds an unhealthy component to an alert that just began or covers a component it depends on; else opens a new one. */
+/** Adds an unhealthy component to an alert that has not been sent yet or is about a related component, or to a new alert. */
 function assignComponent(alerts: readonly Alert[], part: StackComponent, now: number): readonly Alert[] {
   if (alerts.some(({ parts }) => parts.includes(part))) return alerts;
   const isRelated = (other: StackComponent, peak: Level) =>
@@ -185,7 +184,7 @@ function applyIncidents(alert: Alert, { incidents, report }: AlertInput): Alert 
   };
 }
 
-/** Updates an outage from the incidents' exact times, or from the reports if it began before this process started. */
+/** Updates an outage using the incidents' exact times. An outage older than this process is timed from the reports. */
 function updateOutage(
   known: Outage | undefined,
   writable: readonly (boolean | null)[],

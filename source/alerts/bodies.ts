@@ -8,11 +8,11 @@ const json = (value: unknown): Body => ({
   text: JSON.stringify(value),
 });
 
-/** Formats a message for each service, so that none of its text is interpreted as markup. */
+/** One formatter per kind of receiver. Each ensures that the message text is not interpreted as markup. */
 export const alertBodyFormatters: Readonly<Record<HttpAlertReceiver['kind'], (message: AlertMessage) => Body>> = {
   webhook: json,
 
-  // The body is the message (docs.ntfy.sh/publish). Since ntfy 2.16, it replaces one with the same sequence id.
+  // The body is plain text (docs.ntfy.sh/publish). In ntfy 2.16+, a message replaces any with the same sequence ID.
   ntfy: ({ title, text, level, incident }) => ({
     headers: {
       'content-type': 'text/plain; charset=utf-8',

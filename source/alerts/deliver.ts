@@ -73,10 +73,10 @@ async function post(receiver: HttpAlertReceiver, message: AlertMessage, options:
         if (text.length > maxErrorLength) finish();
       });
     }
-    // The agent would replay a refused CONNECT as if it were the receiver's response.
+    // Handle a refused CONNECT here; otherwise the agent passes the proxy's response on as the receiver's.
     request.on('proxyConnect', ({ statusCode = 200 }: { readonly statusCode?: number }) => {
       if (statusCode === 200) return;
-      const hint = statusCode === 407 ? 'check the user and password in its URL' : 'check its rules, or set NO_PROXY';
+      const hint = statusCode === 407 ? 'check the credentials in its URL' : 'check its access rules, or set NO_PROXY';
       end({ message: `the proxy in ${proxy?.variable} answered HTTP ${statusCode} (${hint})`, isRetryable: true });
     });
     request.on('error', ({ code = 'no connection' }: NodeJS.ErrnoException) =>

@@ -4,11 +4,11 @@ import type { HttpAlertReceiver } from './receivers.ts';
 
 type Kind = HttpAlertReceiver['kind'];
 
-/** The message is rejected or the URL is permanently gone (RFC 9110, 15.5). Retrying would delay later messages. */
+/** These statuses mean that the message or URL is rejected for good (RFC 9110, 15.5), so delivery is not retried. */
 const permanent = [400, 410, 413, 415, 422];
 /**
- * Statuses that need an operator's action, by service. A self-hosted webhook or ntfy server may return 404 during a
- * deployment. Slack: api.slack.com/changelog/2016-05-17-changes-to-errors-for-incoming-webhooks.
+ * Further statuses that are not retried, by service. A 404 from a self-hosted webhook or ntfy server is retried, because
+ * it may be due to a deployment. Slack: api.slack.com/changelog/2016-05-17-changes-to-errors-for-incoming-webhooks.
  */
 const permanentByService: Readonly<Record<Kind, readonly number[]>> = {
   slack: [401, 403, 404],
@@ -21,12 +21,12 @@ const causes: Readonly<Record<number, string>> = {
   401: 'unauthorized: check the credentials in the URL or header',
   403: 'forbidden: check that the URL or header still has permission to post',
   404: 'not found: check the URL',
-  407: 'the proxy requires authentication: add user and password to its URL',
+  407: 'the proxy requires authentication: add a user name and password to the proxy URL',
   410: 'gone: configure a new URL',
 };
 
 const createAnother = 'create a new incoming webhook';
-/** The whole body of Slack's error response is one such code (api.slack.com/messaging/webhooks, "Handling errors"). */
+/** Explanations of the codes that Slack sends as an error body (api.slack.com/messaging/webhooks, "Handling errors"). */
 const slackCauses: ReadonlyMap<string, string> = new Map([
   ['action_prohibited', 'a Slack administrator has restricted this webhook; ask for permission to post'],
   ['channel_is_archived', `the channel is archived; unarchive it or ${createAnother}`],
@@ -37,7 +37,7 @@ const slackCauses: ReadonlyMap<string, string> = new Map([
   ['no_service', `the webhook is disabled or removed; ${createAnother}`],
   ['no_service_id', 'the URL is incomplete or invalid; check it'],
   ['no_team', 'the workspace in the URL does not exist; check the URL'],
-  ['posting_to_general_channel_denied', 'the creator of the webhook may not post to this channel; choose another'],
+  ['posting_to_general_channel_denied', "the webhook's creator is not allowed to post here; use another channel"],
   ['team_disabled', `the workspace is disabled; ${createAnother}`],
   ['user_not_found', `the user does not exist; ${createAnother}`],
 ]);

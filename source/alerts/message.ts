@@ -90,14 +90,14 @@ function titleOf({ stack, systems, level, event, cause, by, reasons, durationMs 
   return reason === undefined ? recovered : `${recovered} (was: ${headlineOf(reason)})`;
 }
 
-/** Strips the now outdated explanation after a reason's colon. A single word before a colon is a name, and is kept. */
+/** Removes the explanation after a reason's colon, which is outdated after recovery. A leading `name:` prefix is kept. */
 function headlineOf(reason: string): string {
   const parts = reason.split(': ');
   const headline = parts.findIndex((part) => part.includes(' '));
   return headline < 0 ? reason : parts.slice(0, headline + 1).join(': ');
 }
 
-/** Receivers show the text below the title, so it leaves out the reason that the title gives. */
+/** Builds the message body. It omits any reason that is already in the title, because receivers show both. */
 function textOf({ event, reasons, outages, members, from, times, unwatchedMs }: Facts, title: string): string {
   return [
     ...(event === 'closed' ? [] : reasons.filter((reason) => !title.endsWith(` – ${reason}`))),

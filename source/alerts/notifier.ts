@@ -16,7 +16,7 @@ import type { AlertReceiver } from './receivers.ts';
 export type NotifierOptions = Pick<OutboxOptions, 'log'> & {
   readonly store: MonitorStore;
   readonly env: NodeJS.ProcessEnv;
-  /** null means the auto-discovered project. */
+  /** The project name; null if the project is discovered automatically. */
   readonly project: string | null;
   readonly cluster: string | null;
   readonly signal: AbortSignal;
@@ -91,16 +91,16 @@ async function acquireSenderLock(
         await adoptLegacyQueue(under(projectStateDir), folder);
         return { stack, folder, lock };
       }
-      const text = `process ${lock.heldBy.pid} is already sending these alerts; this process takes over when it exits`;
+      const text = `process ${lock.heldBy.pid} is already sending these alerts; this process will take over when that one exits`;
       if (!hasLoggedWait) log(text, 'info');
       hasLoggedWait = true;
     }
-    await sleep(lockRetryMs, undefined, { signal }).catch(() => {}); // aborted
+    await sleep(lockRetryMs, undefined, { signal }).catch(() => {}); // rejects only when aborted
   }
   return null;
 }
 
-/** Migrates the queue that version 0.1.0 shared among all engines. The first notifier takes it, to avoid duplicates. */
+/** Takes over the queue that version 0.1.0 shared among all container engines. It is moved, so that nothing is sent twice. */
 async function adoptLegacyQueue(legacy: string, folder: string): Promise<void> {
   const [from, to] = [join(legacy, outboxName), join(folder, outboxName)];
   if (!existsSync(from) || existsSync(to)) return;

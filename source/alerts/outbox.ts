@@ -25,7 +25,7 @@ export type OutboxOptions = {
 
 const maxQueued = 200;
 const pauseMs = { first: 1_000, maxBackoff: 30_000, maxRetryAfter: 300_000 };
-/** A rejection arrives faster than this, so a receiver that takes longer is assumed to be processing the message. */
+/** A receiver that has not rejected a message within this time is assumed to have accepted it. */
 const assumeAcceptedMs = 250;
 
 /** Opens the persistent queue for one receiver. Messages are saved to disk first and then sent oldest first. */
@@ -82,7 +82,7 @@ export async function openOutbox({ path, send, log }: OutboxOptions): Promise<Ou
       if (failures === 0) continue;
       const backoffMs = Math.min(pauseMs.maxBackoff, pauseMs.first * 2 ** (failures - 1));
       const retryAfterMs = Math.min(pauseMs.maxRetryAfter, failure?.retryAfterMs ?? 0);
-      await sleep(Math.max(backoffMs, retryAfterMs), undefined, { signal }).catch(() => {}); // closed
+      await sleep(Math.max(backoffMs, retryAfterMs), undefined, { signal }).catch(() => {}); // ends early on close
     }
   }
 

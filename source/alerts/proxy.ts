@@ -18,7 +18,7 @@ export function findHttpProxy(target: URL, env: NodeJS.ProcessEnv): HttpProxy | 
   if (/^socks/i.test(value) && value.includes('://')) return null;
   const parsed = URL.parse(value.includes('://') ? value : `http://${value}`);
   const url = parsed !== null && isUsable(parsed) ? parsed : null;
-  // A proxy on another machine would connect to its own loopback.
+  // Bypass a remote proxy for a loopback target, because the proxy would connect to its own machine instead of ours.
   return isLoopback(target) && (url === null || !isLoopback(url)) ? null : { variable, url };
 }
 
@@ -34,7 +34,7 @@ const isUsable = ({ protocol, username, password }: URL): boolean =>
 const isLoopback = ({ hostname }: URL): boolean => /^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname);
 const withoutBrackets = (host: string): string => host.replace(/^\[|\]$/g, '');
 
-/** An entry is `*`, an address, a CIDR range, or a domain, which includes its subdomains; it may end in a port. */
+/** Matches a NO_PROXY entry: `*`, an address, a CIDR range or a domain (with its subdomains), optionally with a port. */
 function isExcluded(target: URL, entry: string): boolean {
   const [, name = entry, port] = /^(\[.*\]|[^:]*):(\d+)$/.exec(entry) ?? [];
   if (port !== undefined && port !== (target.port || (target.protocol === 'https:' ? '443' : '80'))) return false;

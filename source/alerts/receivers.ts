@@ -38,7 +38,8 @@ export async function loadAlertReceiver(
   const line = env[`PAWS_${kind.toUpperCase()}_HEADER`] || header;
   if (!line) return { kind, url: parsed.href, headers: {} };
   const [, name, value] = /^([\w-]+): *([ -~]+)$/.exec(String(line).trim()) ?? [];
-  if (name === undefined || value === undefined) throw invalid('the header must be "Name: value" on one ASCII line');
+  if (name === undefined || value === undefined)
+    throw invalid('the header must be "Name: value" on one line, in ASCII');
   return { kind, url: parsed.href, headers: { [name]: value } };
 }
 

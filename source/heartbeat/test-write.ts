@@ -9,10 +9,10 @@ import { systems } from '../systems/systems.ts';
 const timeoutMs = 5_000;
 
 type Write = { readonly since: number; readonly answer: Promise<WriteOutcome> };
-/** Unanswered writes by member. Each occupies a server process, so it is awaited again rather than repeated. */
+/** The unanswered write of each member. It occupies a server process, so the next test waits for it instead of writing. */
 const pending = new Map<string, Write>();
 
-/** Sends a test write that leaves no data behind. null means it could not be sent, not that other clients' writes fail. */
+/** Sends a test write that leaves no data behind. Returns null if it could not be sent; writes may still work then. */
 export async function sendTestWrite(access: MemberAccess): Promise<HeartbeatState | null> {
   const open = await (systems[access.member.system] as System).writes?.testWrite?.();
   if (open === undefined || (access.postgres ?? access).endpoint === null) return null;
@@ -25,7 +25,7 @@ export async function sendTestWrite(access: MemberAccess): Promise<HeartbeatStat
     if (write === undefined) {
       const since = Date.now();
       const client = open(access);
-      // The member's own probe reports a failed connection.
+      // A failed connection is not reported here, because the member's regular probe reports it.
       if ((await Promise.race([client.ready().catch(() => null), timeout.promise])) !== true) {
         client.close();
         return null;

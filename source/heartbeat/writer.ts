@@ -7,7 +7,7 @@ import { withMemberTimeout } from '../systems/kit/timeout.ts';
 /** The normal write interval. During an outage, writes are retried every `retryMs`, the rate at which members are polled. */
 const writeIntervalMs = 1_000;
 const retryMs = 150;
-/** After an outage has lasted this long, its end needs no precise timing and the normal interval applies again. */
+/** Once an outage has lasted this long, retries slow down to the normal interval, because precise timing matters less. */
 const fastRetryLimitMs = 120_000;
 /** Reconnect after this many writes, because only a new connection reveals what new clients experience. */
 const writesPerConnection = 10;
@@ -16,7 +16,7 @@ const connectTimeoutMs = 2_000;
 const reportAfterMs = { refused: 1_500, silent: 5_000 };
 /** After this long without a response, the other members are tried as well. */
 const silentMs = 3_000;
-/** The maximum retry interval before the first acknowledged write, since each attempt may add a line to a server log. */
+/** Until a write has succeeded once, retries slow down to this interval, because each may add a line to a server log. */
 const maxBackoffMs = 30_000;
 /** Shorter outages are not reported. */
 const minOutageMs = 1_000;
@@ -30,7 +30,7 @@ export type HeartbeatNotice =
       readonly at: number;
       readonly member: string;
       readonly outageMs: number;
-      /** Data loss: the writes acknowledged in this period before the outage are gone. 0 if none was lost. */
+      /** The time span of the acknowledged writes that were lost; 0 if none were lost. */
       readonly lostMs: number;
     };
 
@@ -42,7 +42,7 @@ export type HeartbeatWriter = {
   close(): Promise<void>;
 };
 
-/** `silent`: writes hang instead of failing. */
+/** A period in which writes are not acknowledged. `silent` is true if they hang instead of failing. */
 type Outage = { readonly since: number; readonly why: string; readonly silent: boolean; isReported: boolean };
 
 type WriteTarget = {
@@ -188,10 +188,10 @@ export function startHeartbeatWriter(
     target.writeCount += 1;
     for (const other of targets.values()) if (other !== target && other.requestedAt === null) drop(other);
     if (known === null) {
-      target.connection?.sweep(isAbandoned).catch(() => undefined); // retried on the next start
+      target.connection?.sweep(isAbandoned).catch(() => undefined); // the next start sweeps again
       return;
     }
-    // A value missing on the same member without an outage was deleted on purpose; that is not data loss.
+    // Data can be lost only after an outage or a change of member. Otherwise, a missing value was deleted on purpose.
     const mayLose = known.member !== member || ended !== null;
     const lostMs = mayLose && (before ?? 0) < known.value ? known.value - Math.max(before ?? 0, firstValue) : 0;
     const outageMs = ended === null ? 0 : now - ended.since;
@@ -224,7 +224,6 @@ export function startHeartbeatWriter(
         if (timer === null) tick();
         return;
       }
-      // No members are left to write to.
       if (timer !== null) clearTimeout(timer);
       [timer, outage, last, misses] = [null, null, null, 0];
     },

@@ -42,6 +42,5 @@ function etcdctlVariables(
 const tlsNote =
   ' Add ETCDCTL_CACERT for a private CA, and ETCDCTL_CERT and ETCDCTL_KEY if etcd requires a client certificate.';
 
-/** Quotes text for a POSIX shell if necessary. */
 const shellQuote = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

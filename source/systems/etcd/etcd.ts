@@ -11,7 +11,6 @@ import type { EtcdFacts } from './doctor/examine.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
 import { assessEtcd, type EtcdQuorumState } from './rules.ts';
 
-/** Lists changes of quorum, leader and alarms. */
 function diffEtcdReports(old: EtcdReport, now: EtcdReport): ChangeEvent[] {
   const hasQuorum = (report: EtcdReport) => report.quorum.healthy >= report.quorum.needed;
   const isQuorumLost = (report: EtcdReport) => report.verdict === 'down' && !hasQuorum(report);
@@ -46,13 +45,13 @@ function leaderChanges(old: EtcdReport, { leader, term }: EtcdReport): ChangeEve
   return [leader === null ? election : { ...election, ...leaderFact }];
 }
 
-/** etcd members detect a lost leader and elect a new one themselves, so a new leader implies all phases at once. */
+/** A new etcd leader means that the failure was detected, a leader was elected and writes are accepted, all at once. */
 function interpretEtcdFact({ topic, value }: Fact): FactInterpretation {
   if (topic !== 'etcd.leader') return {};
   return value === null ? { acceptsWrites: false } : { detected: true, elected: true, acceptsWrites: true };
 }
 
-/** In the order of their graphs. */
+/** The metrics recorded for each etcd member, in the order in which their graphs are shown. */
 const etcdMetrics: readonly RowMetric<EtcdRow>[] = [
   latencyMetric('etcd'),
   rowMetric('lag', { key: 'etcd-lag', label: 'raft lag', unit: 'count', minScale: 10 }),

@@ -9,7 +9,7 @@ export const etcdLeadership: LeadershipOperations = {
       .flatMap(({ name }) => (excluded.includes(name) ? [] : [name])),
   describeLeaderLoss: (leader, { outage, hasCandidate }) =>
     hasCandidate
-      ? `${leader} is the etcd leader: electing a new one takes about 1 s, which you can avoid by switching over before you ${outage.verb} it.`
+      ? `${leader} is the etcd leader: electing a new one takes about 1 s. To avoid that delay, switch over before you ${outage.verb} ${leader}.`
       : `${leader} is the etcd leader and no member can take over: etcd rejects writes ${describeDowntimeEnd(outage)}.`,
   switchoverImpact: 'is the etcd leader and transfers leadership first, so clients are not affected.',
   switchoverCommands: ({ candidate }, state) => [

@@ -33,7 +33,7 @@ function etcdEnv({ endpoint, credentials, tls }: MemberAccess, details: Containe
 }
 
 export const etcdScaleDownRules: ScaleDownRules = {
-  /** Stopped members still count, so the remaining ones must be a majority of all, or the systems that use etcd fail. */
+  /** Stopped members still count toward the cluster size, so a majority of all members must remain to keep the quorum. */
   obstacle({ stackState: { report }, remains, hasDependents }) {
     const { etcd } = report;
     const voters = (etcd?.members ?? []).filter(({ learner }) => !learner);
@@ -41,7 +41,7 @@ export const etcdScaleDownRules: ScaleDownRules = {
     if (etcd === null || stay.length === voters.length || stay.length >= etcd.quorum.needed) return null;
     if (stay.length === 0 && !hasDependents) return null;
     const left = stay.length === 0 ? 'none' : `only ${formatList(stay)}`;
-    return `etcd requires ${etcd.quorum.needed} of its ${etcd.quorum.size} members, but ${left} would remain: remove the others from the cluster first (etcdctl member remove ID)`;
+    return `etcd requires ${etcd.quorum.needed} of its ${etcd.quorum.size} members, but ${left} would remain: first remove the departing members from the cluster (etcdctl member remove ID)`;
   },
   effects: (_state, sizes) => redundancyWarnings('etcd', sizes),
 };

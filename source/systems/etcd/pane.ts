@@ -89,7 +89,7 @@ export const etcdPeerReports: ListPeerReports = ({ etcd }, self) => {
       );
       const id = own ?? peer?.memberId;
       const role = status?.leaderId !== null && status?.leaderId === id ? 'leader' : 'not the leader';
-      const membership = peer === undefined ? 'not in its member list' : peer.learner ? 'learner' : 'voter';
+      const membership = peer === undefined ? 'not listed as a member' : peer.learner ? 'learner' : 'voter';
       return [row.name, `${role}, ${membership}`];
     });
 };

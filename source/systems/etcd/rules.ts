@@ -65,7 +65,7 @@ export function assessEtcd(
   };
 }
 
-/** Returns the member list of the member furthest in the Raft log, which knows the latest membership change. */
+/** Returns the member list from the member with the most advanced Raft log, because that list is the most recent. */
 function latestMemberList(nodes: readonly EtcdNode[]): MemberList {
   let best: EtcdProbeResult | null = null;
   for (const { status } of nodes) {
@@ -90,7 +90,7 @@ function isVoter(node: EtcdNode, peers: MemberList): boolean {
 
 type AgreedLeader = { readonly leaderId: string; readonly term: number };
 
-/** Returns the leader named by the most members; the later term breaks a tie. Null if a majority knows no leader. */
+/** Returns the most often reported leader; the later term breaks a tie. Returns null if most members report no leader. */
 function agreedLeader(nodes: readonly EtcdNode[]): AgreedLeader | null {
   const current = nodes.filter((node) => node.presence === 'current' && node.reading.value?.learner === false);
   const reporters = current.length > 0 ? current : nodes.filter((node) => node.status !== null);
@@ -113,7 +113,7 @@ function nameOf(id: string, nodes: readonly EtcdNode[], peers: MemberList): stri
   return (peer && findMemberForEtcdPeer(peer, nodes)?.name) ?? peer?.name ?? id;
 }
 
-/** `refuses`: there is a quorum, but an alarm makes etcd reject writes. */
+/** The state of the quorum. `refuses` means that there is a quorum, but an alarm makes etcd reject writes. */
 export type EtcdQuorumState = 'held' | 'refuses' | 'lost' | 'leaderless' | 'unknown';
 
 /**
@@ -127,7 +127,8 @@ function raisedAlarms(nodes: readonly EtcdNode[]): readonly EtcdAlarm[] {
 
 function alarmReason({ memberId, alarm }: EtcdAlarm, nodes: readonly EtcdNode[], peers: MemberList): Reason {
   if (memberId === wholeClusterId && alarm === 'CORRUPT') {
-    const advice = 'compare `etcdctl endpoint hashkv --cluster`, replace the member that differs, and disarm the alarm';
+    const advice =
+      'run `etcdctl endpoint hashkv --cluster`, replace the member whose hash differs, and disarm the alarm';
     return createReason('etcd.corrupt', 'down', null, `etcd members hold different data (CORRUPT alarm): ${advice}`);
   }
   const node = nodes.find((member) => member.reading.value?.memberId === memberId) ?? null;
@@ -144,8 +145,8 @@ function alarmReason({ memberId, alarm }: EtcdAlarm, nodes: readonly EtcdNode[],
 }
 
 /**
- * Reports `lost` only when certain: too many voters are down, or the responding ones have no leader. A member that we
- * cannot reach may still vote, and a follower learns within an election timeout that the leader has lost its majority.
+ * Returns `lost` only if too many voters are down, or if a minority responds and has no leader. An unreachable member
+ * may still be voting, so the quorum counts as held while the responding members report a leader.
  */
 function quorumState(voters: readonly EtcdNode[], size: number, needed: number, hasLeader: boolean): EtcdQuorumState {
   const out = voters.filter(isKnownDown).length;

@@ -6,14 +6,13 @@ import { createChangeEvent, eventFactFields, pairRowsByName } from '../kit/chang
 import type { FactInterpretation } from '../system.ts';
 import { masterChangedEvent } from './sentinel/event-builders.ts';
 
-/** Lists the changes of master and of replication links between two reports. */
 export function diffRedisReports(old: RedisReport, now: RedisReport): ChangeEvent[] {
   const mastersOf = (report: RedisReport) => {
     if (report.master === null || report.masters !== undefined) return [];
     const masters = report.members
       .filter((row) => row.replicated && row.role === 'master' && row.reading === 'ok')
       .map((row) => row.name);
-    // A real split brain has the verdict "down". Otherwise one of the replies predates the other node's promotion.
+    // Two masters are a split brain only if the verdict is "down". Otherwise, the old master's reply is just outdated.
     return masters.length > 1 && report.verdict !== 'down' ? [report.master] : masters;
   };
   const [masters, oldCount] = [mastersOf(now), mastersOf(old).length];

@@ -5,8 +5,8 @@ import { type Cluster, dropOtherClustersHeartbeat, firstSortedName } from '../ki
 import { redisReplicationSets } from './replication-sets.ts';
 
 /**
- * Splits the snapshot by master: each cluster gets its servers and its Sentinels' data for that master only. Unassigned
- * servers join the first cluster; unassigned Sentinels join the first cluster that has Sentinels.
+ * Splits the snapshot into one cluster per master, with the servers and the Sentinel data of that master. Leftover
+ * servers go into the first cluster, and leftover Sentinels into the first cluster that has Sentinels.
  */
 export function splitRedisByMaster(snapshot: Snapshot): readonly Cluster[] {
   const sets = redisReplicationSets(snapshot);

@@ -58,7 +58,6 @@ const natMappingsOf = (
 type RedisSetup = {
   readonly nodes: readonly MemberAddress[];
   readonly sentinels: readonly MemberAddress[];
-  /** The master's name in Sentinel; null if unknown. */
   readonly masterName: string | null;
   /** Name of the member that is master; null if there is no master or it is unknown. */
   readonly master: string | null;
@@ -84,13 +83,13 @@ function hostConnections(redis: RedisSetup): readonly ConnectionString[] {
         `current Redis master, ${address.name}`,
         ['redis-cli', 'ioredis', 'redis-py'],
         (password) => urlOf(redis, address, password),
-        withTlsNote(redis, 'This URL does not follow a failover: the node then becomes a replica and rejects writes.'),
+        withTlsNote(redis, 'This URL does not follow a failover: afterwards, it points to a read-only replica.'),
       ),
     ),
   ];
 }
 
-/** Uses the user `default` (Redis 6+): redis-cli sends the empty user of `redis://:PASSWORD@`, which Redis refuses. */
+/** Builds a node's URL. The user defaults to `default` (Redis 6+), because Redis refuses an empty user from redis-cli. */
 function urlOf({ credentials: { node }, tls }: RedisSetup, address: MemberAddress, password: PasswordFormatter) {
   const isOpen = node.username === null && node.password === null;
   const login = isOpen ? '' : `${percentEncode(node.username ?? 'default')}:${password(node.password)}@`;
@@ -113,7 +112,7 @@ function sentinelConnections(redis: RedisSetup): readonly ConnectionString[] {
       'ioredis via Sentinel',
       ['ioredis'],
       (password) => ioredisSnippet(monitored, password),
-      noted('Import Redis from ioredis.', 'natMap maps the addresses from the Sentinels to the published ports.'),
+      noted('Import Redis from ioredis.', 'natMap translates the addresses that Sentinels return to published ports.'),
     ),
     buildConnectionString(
       'redis-py via Sentinel',
@@ -200,10 +199,10 @@ const escapeProperty = (text: string): string =>
     .replaceAll('\\', '\\\\')
     .replace(/^ |[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
-/** Connections for clients in containers on the stack's network. */
+/** Builds the connection strings for clients that run in containers on the stack's network. */
 function networkConnections(sentinels: readonly MemberAddress[], masterName: string | null): ConnectionString[] {
   if (sentinels.length === 0 || masterName === null) return [];
-  const note = `Use this for sentinel.nodes; other clients take the same addresses. The master name is ${masterName}.`;
+  const note = `Use these addresses for sentinel.nodes in Spring, or in any other client. The master name is ${masterName}.`;
   const format = () => sentinels.map(formatHostPort).join(',');
   return [buildConnectionString('inside the network: Sentinels', ['Spring Boot 3'], format, note)];
 }

@@ -1,7 +1,6 @@
 import type { SystemConsole } from '../kit/actions/console.ts';
 import { containerPortOf } from '../kit/connection-strings.ts';
 
-/** The interactive console for a Redis server or Sentinel. */
 export const createRedisConsole = (defaultPort: number): SystemConsole => ({
   clients: ['redis-cli', 'valkey-cli', 'keydb-cli'],
   command: ({ access: { endpoint, credentials, tls }, details, client }) => ({

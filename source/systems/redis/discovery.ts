@@ -8,7 +8,7 @@ const server = /^(redis|valkey|keydb)-server$/;
 /** In process listings, a Sentinel has `[sentinel]` in its process title. */
 const isSentinel = (args: readonly string[]): boolean => args.includes('--sentinel') || args.includes('[sentinel]');
 
-/** Detects a Redis that is private to its container from the address in its process title (`redis-server 127.0.0.1:6379`). */
+/** Whether Redis listens only inside its container, according to its process title (`redis-server 127.0.0.1:6379`). */
 function isContainerPrivate({ args: [title = ''], listening = [] }: MemberConfig): boolean {
   const [, port] = /^(?:127\.[\d.]+|unixsocket):(.*)$/.exec(title) ?? [];
   return port !== undefined && listening.length > 0 && !listening.includes(Number(port));
@@ -28,7 +28,7 @@ export const redisDiscovery: DiscoveryRules = {
     const configured = (name: string) => optionValue(args, name) ?? stringAtPath(file, name);
     const host = configured('replica-announce-ip') ?? configured('slave-announce-ip') ?? env.REDIS_REPLICA_IP ?? null;
     const port = configured('replica-announce-port') ?? env.REDIS_REPLICA_PORT ?? null;
-    // Include the announced port if set: the address is then the host's, which several servers may share.
+    // If a port is announced, the address is that of the host machine, and only the port tells its servers apart.
     return [host === null || port === null ? host : joinHostPort(host, port)];
   },
   port: 6379,
@@ -54,7 +54,7 @@ export const redisDiscovery: DiscoveryRules = {
   },
 };
 
-/** A setting under any of its names; the command line overrides the file. */
+/** Reads a setting that has several possible names. The command line takes precedence over the config file. */
 const setting = ({ args, file }: MemberConfig, ...names: readonly string[]): string | null =>
   [...names.map((name) => optionValue(args, name)), ...names.map((name) => stringAtPath(file, name))].find(Boolean) ??
   null;
@@ -78,7 +78,7 @@ export const sentinelDiscovery: DiscoveryRules = {
     (argv.some((token) => token.toLowerCase().includes('sentinel')) || env.REDIS_SENTINEL_QUORUM !== undefined),
   ports: [26379],
 
-  // REDIS_PASSWORD is not conclusive here, because it may be the master's password.
+  // REDIS_PASSWORD is left out of this list, because it may be the master's password rather than the Sentinel's.
   readConfigFile: (config, read) =>
     readRedisConf(config, read, {
       passwordVariables: [
@@ -190,7 +190,7 @@ async function readRedisConf(
   return user === null ? directives : { ...directives, ...user };
 }
 
-/** Parses redis.conf or sentinel.conf. Keys are lowercased, the last duplicate wins, and Sentinel keys include the master. */
+/** Parses redis.conf or sentinel.conf; the last duplicate wins. A Sentinel key looks like `sentinel monitor mymaster`. */
 export function parseRedisConf(text: string): Record<string, string> {
   const directives: Record<string, string> = {};
   for (const line of text.split(/\r?\n/)) {

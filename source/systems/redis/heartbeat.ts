@@ -6,7 +6,7 @@ const key = 'paws-top:heartbeat';
 /** This timeout matters only for a client that is shutting down. */
 const timeoutMs = 5_000;
 
-/** Writes the heartbeat to our own field of a hash shared by all paws-top instances. Redis deletes the hash when it is empty. */
+/** Each paws-top process writes its heartbeat to its own field of one shared hash. Redis deletes the hash once it is empty. */
 export const openRedisHeartbeatConnection: OpenHeartbeatConnection = (access, name) => {
   const client = openRedisMemberClient(access, timeoutMs);
   return {

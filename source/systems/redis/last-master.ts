@@ -72,8 +72,8 @@ export function requiredRedisServicesByRole(
 }
 
 /**
- * Requires all Redis nodes and Sentinels: failing back needs a majority of all Sentinels ever known, and only the
- * Sentinels may change the master, because their saved state is trusted at every start.
+ * Requires every Redis node and Sentinel that has data but is outside the profile. Moving the master back into the profile
+ * needs a majority of all known Sentinels. Only they may move it, because every start relies on their saved state.
  */
 function requireRedisAndSentinels(master: string, declared: readonly DeclaredMember[]): RequiredMembers {
   const absent = declared.filter(({ role, isInProfile }) => (role === 'redis' || role === 'sentinel') && !isInProfile);
@@ -82,7 +82,7 @@ function requireRedisAndSentinels(master: string, declared: readonly DeclaredMem
     return { services: serviceNamesOfMembers(withData), why: `the last Redis master is ${master}` };
   }
   const staying = declared.find(({ role, isInProfile }) => role === 'redis' && isInProfile)?.service ?? 'another node';
-  const fix = `run \`replicaof no one\` on ${staying} to make it master, losing any writes that it did not receive`;
+  const fix = `run \`replicaof no one\` on ${staying} to make it master; any writes that it did not receive are lost`;
   return { services: [], why: `the last Redis master was ${master}, and its data is gone; ${fix}` };
 }
 

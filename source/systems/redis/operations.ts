@@ -39,7 +39,7 @@ export const redisLeadership: LeadershipOperations = {
     const { prepareRedisSwitchover } = await import('./scale-down.ts');
     await undoLeftoverChanges(dependencies);
     const begun = await prepareRedisSwitchover(await dependencies.access(), candidate);
-    const { signal } = new AbortController(); // never aborted: a partial switchover is worse than a full one
+    const { signal } = new AbortController(); // never aborted, so that the switchover is not left half done
     await withTemporaryChanges({ dependencies, log }, `planned switchover to ${candidate}`, [begun], () =>
       begun.run({ dependencies, log, signal, onStep: () => {}, waitForTurn: async () => {} }),
     );

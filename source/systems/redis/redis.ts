@@ -49,13 +49,13 @@ export const redis: System<Redis> = {
   // The Sentinels detect the failure and elect the new master.
   subscribeToFailover: async (connections, emit) =>
     (await import('./sentinel/watch.ts')).watchSentinelFailover(connections, emit),
-  // The current master is also derived from the Sentinels' reports, which can lag.
+  // The reported master depends partly on the Sentinels, which can be this far behind.
   reportingDelay: { ms: 3_000, of: 'sentinel' },
   writes: {
     role: 'master',
     ledger: async () => (await import('./drills/ledger.ts')).openRedisLedgerStore,
     targetMs: 30_000,
-    // Replication is asynchronous.
+    // Replication is asynchronous, so a failover can lose acknowledged writes.
     loss: 'as-configured',
     heartbeat: async () => (await import('./heartbeat.ts')).openRedisHeartbeatConnection,
     testWrite: async () => (await import('./heartbeat.ts')).openRedisWriteTest,

@@ -28,7 +28,7 @@ export function buildRedisRow(
   };
 }
 
-/** Replication lag in bytes. Uses the offset that the master reports for the replica if it lists that replica. */
+/** Returns a replica's lag in bytes. Prefers the offset that the master reports for it over the replica's own offset. */
 export function redisLagBytes(node: RedisNode, master: RedisNode | null, nodes: readonly RedisNode[]): number | null {
   const own = node.reading.value;
   const lead = master?.reading.value ?? null;

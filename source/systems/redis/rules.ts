@@ -15,7 +15,7 @@ import { assessRedisCluster } from './shards.ts';
 /** Replication lag above this many bytes is reported. */
 const maxLagBytes = 16 * 2 ** 20;
 
-/** Builds the Redis report and the reasons for its verdict; null without Redis. `sentinels` is null without Sentinels. */
+/** Builds the Redis report and the reasons for its verdict. Returns null if the stack has no Redis. */
 export function assessRedis(
   snapshot: Snapshot,
   sentinels: SentinelConsensus | null,
@@ -83,7 +83,6 @@ export function assessRedis(
 const isActiveActive = (masters: readonly RedisNode[]): boolean =>
   masters.length > 0 && masters.every(({ status }) => status?.active === true);
 
-/** Reports a master that does not acknowledge our heartbeat writes. */
 function unacknowledgedWriteReasons(master: RedisNode, { heartbeat, at }: Snapshot): readonly Reason[] {
   const found = describeUnacknowledgedWrites(heartbeat?.redis, at);
   if (found === null) return [];
@@ -128,7 +127,7 @@ function masterReasons(
       .map(({ name, status }) => {
         const address = status?.masterAddress ?? null;
         const other = findMemberByAddress(nodes, address)?.name ?? address ?? 'the other masters';
-        const text = `${name} has lost its link to ${other} and is missing the writes made there`;
+        const text = `${name} has lost its link to ${other} and no longer receives writes from it`;
         return createReason('redis.link-down', 'degraded', name, text);
       });
   }
@@ -148,7 +147,7 @@ function masterReasons(
   const answering = nodes.filter((node) => node.presence === 'current');
   const lost = nodes.find((node) => node.name === expected);
   if (master === null) {
-    if (answering.length === 0 || (lost !== undefined && isKnownDown(lost))) return []; // see memberReasons
+    if (answering.length === 0 || (lost !== undefined && isKnownDown(lost))) return []; // reported elsewhere
     const followed = answering.flatMap(({ status }) => (status?.link === 'up' ? (status.masterAddress ?? []) : []));
     const external = followed.find((address) => findMemberByAddress(nodes, address) === null);
     const externalText = `the master ${external} is not a container in this stack`;
@@ -166,11 +165,11 @@ function masterReasons(
 /** After this long, the Sentinels have agreed that a dead master is down and, if able, have begun a failover. */
 const electionMs = 15_000;
 
-/** A master that is down makes Redis "down" until another node has taken over. */
+/** Explains why a failed master has not been replaced yet. Until it is replaced, the verdict for Redis is "down". */
 function masterDownReason(node: RedisNode, sentinels: SentinelConsensus | null, nodes: readonly RedisNode[]) {
   const down = (detail: string) => ({ code: 'redis.leader-down', level: 'down', ending: `; ${detail}` }) as const;
   if (!isKnownDown(node)) return sentinels?.odown ? down('the Sentinels agree that it is down') : null;
-  if (sentinels === null) return down('there are no Sentinels to fail over');
+  if (sentinels === null) return down('there are no Sentinels to perform a failover');
   if (!sentinels.canElect) return down('too few Sentinels are available to fail over');
   const replicas = nodes.filter((other) => other !== node && other.presence === 'current');
   if (replicas.length > 0 && replicas.every(({ status }) => status?.neverMaster === true))

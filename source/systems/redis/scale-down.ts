@@ -25,7 +25,7 @@ function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): 
   if (master === null) return 'Redis has no master, so the remaining nodes may be missing data: wait for a master';
   if (remains(master)) return null;
   if (sentinel === null || !sentinel.members.some(({ reading }) => reading === 'ok')) {
-    return `cannot remove the Redis master ${master}: no Sentinel is responding to fail over; start a Sentinel`;
+    return `cannot remove the Redis master ${master}: a switchover is needed, but no Sentinel is responding; start one`;
   }
   if (sentinel.tilt) return sentinelTiltMessage;
   const [to] = staying.toSorted(
@@ -51,7 +51,7 @@ function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): 
   };
 }
 
-/** Prepares a switchover. Its wait for a Sentinel to prefer the candidate overlaps with other systems' switchovers. */
+/** Prepares a switchover. Its `run` waits for the Sentinels first, so other systems can switch over in the meantime. */
 export async function prepareRedisSwitchover(
   all: readonly MemberAccess[],
   candidate: string,

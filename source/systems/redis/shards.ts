@@ -39,7 +39,7 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
   const unreplicatedShards = shards.filter(
     ({ master, replicas }) => master !== null && replicas.length > 0 && !replicas.some(isLinkedReplica),
   );
-  const unknownText = 'no Redis Cluster node is responding, so its state is unknown';
+  const unknownText = 'no Redis Cluster node is responding, so the cluster state is unknown';
   const reasons = [
     ...(lost || nodes.every(isKnownDown)
       ? [createReason('redis.cluster-down', 'down', null, clusterDownText(shards, view, nodes))]
@@ -94,8 +94,8 @@ const isLinkedReplica = ({ presence, status }: RedisNode): boolean =>
   presence === 'current' && status?.role === 'slave' && status.link === 'up';
 
 /**
- * How many nodes can fail at once: every shard needs that many linked replicas, and a majority of the masters must
- * remain to hold the election (redis.io, cluster specification: replica election and promotion).
+ * Returns how many nodes can fail at once. Every shard needs that many connected replicas, and a majority of the masters
+ * must remain to hold the election (redis.io, cluster specification: replica election and promotion).
  */
 function toleranceOf(shards: readonly Shard[]): number {
   const alive = shards.filter(({ master }) => master !== null && !isKnownDown(master)).length;
@@ -103,7 +103,7 @@ function toleranceOf(shards: readonly Shard[]): number {
   return Math.max(0, Math.min(followed, alive - majorityOf(shards.length)));
 }
 
-/** Lists nodes that are down by member name, because a stopped container loses its address. */
+/** Explains a CLUSTERDOWN state. Stopped nodes are listed by member name, because they no longer have an address. */
 function clusterDownText(shards: readonly Shard[], view: RedisCluster, nodes: readonly RedisNode[]): string {
   const headline = 'the Redis Cluster rejects commands (CLUSTERDOWN)';
   if (shards.length === 0)
@@ -114,7 +114,7 @@ function clusterDownText(shards: readonly Shard[], view: RedisCluster, nodes: re
   const slots = gone.reduce((sum, shard) => sum + shard.slots, 0);
   const failed = view.nodes.filter((node) => node.failed).length;
   const why =
-    slots > 0 ? `${formatSlotShare(slots)} of the keys have no running node` : `${plural(failed, 'node')} failed`;
+    slots > 0 ? `${formatSlotShare(slots)} of the hash slots have no running node` : `${plural(failed, 'node')} failed`;
   const out = nodes.filter(isKnownDown).map(({ name }) => name);
   return `${headline}: ${why}${out.length === 0 ? '' : `; ${formatList(out)} ${out.length > 1 ? 'are' : 'is'} down`}`;
 }

@@ -11,8 +11,8 @@ const transferTimeoutMs = 7_000;
 type Transfer = { readonly access: readonly MemberAccess[]; readonly to: string | null };
 
 /**
- * Transfers leadership to `to` or, if null, to the first other responding voter, and returns a message. The request
- * must go to the leader (etcd server/etcdserver/server.go, moveLeader). @throws StackError
+ * Transfers leadership to the member `to`, or to the first responding follower if `to` is null, and returns a summary.
+ * The request must go to the leader (etcd server/etcdserver/server.go, moveLeader). @throws StackError
  */
 export async function moveEtcdLeader({ access, to }: Transfer): Promise<string> {
   const members = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
@@ -29,7 +29,8 @@ export async function moveEtcdLeader({ access, to }: Transfer): Promise<string> 
     if (leader === undefined) throw new StackError('rejected.no-leader', 'no responding etcd member is the leader');
     const target = answering.find(({ name, status }) => name === (to ?? name) && canLead(status, leader.status));
     if (target === undefined) {
-      const why = to === null ? 'no other voter answered' : `${to} did not answer, is the leader or is a learner`;
+      const why =
+        to === null ? 'no other voter answered' : `${to} did not answer, is a learner or is already the leader`;
       throw new StackError('rejected.no-candidate', `cannot move the etcd leader: ${why}`);
     }
     const targetID = BigInt(`0x${target.status.memberId}`).toString();

@@ -66,7 +66,7 @@ const wipeDataArgs = ({ service, data }: JoinConfig): readonly string[] => [
   ...['-rf', data],
 ];
 
-/** Deletes the member's data. A missing `rm` (image without a shell) is tolerated: a lost volume leaves nothing to delete. */
+/** Deletes the member's data. If the image has no `rm`, it continues anyway, because the volume may already be empty. */
 async function wipeData(config: JoinConfig, { dependencies, log }: ActionRunContext): Promise<void> {
   const { runComposeCommand } = await importCompose();
   try {
@@ -81,7 +81,7 @@ async function wipeData(config: JoinConfig, { dependencies, log }: ActionRunCont
 
 const joinContainerName = ({ container }: JoinConfig): string => `${container}-joins`;
 
-/** Compose arguments for a one-off join container. Existing flags are rewritten, as etcd rejects a setting given twice. */
+/** Builds the Compose arguments of the temporary container. It replaces existing flags, because etcd rejects duplicates. */
 function joinArgs(config: JoinConfig, settings: Readonly<Record<string, string>>): readonly string[] {
   let [program = '', ...args] = config.argv;
   const env: string[] = [];
@@ -141,7 +141,7 @@ async function joinOnce(config: JoinConfig, context: ActionRunContext, at: strin
   await pollUntil(joined, { intervalMs: 300, timeoutMs: joinTimeoutMs, what: `${config.service} has joined` });
 }
 
-/** Runs `work` with the member's container stopped, and always restarts it. The undo is journaled in case we are killed. */
+/** Stops the member's container, runs `work` and always restarts it. The restart is journaled in case paws-top is killed. */
 async function withContainerStopped(config: JoinConfig, { dependencies }: ActionRunContext, work: () => Promise<void>) {
   const { service, container } = config;
   const temporary = joinContainerName(config);
@@ -192,7 +192,7 @@ export const etcdRejoinAction: Action = {
     return createActionPreview({
       effects: [
         `${service} loses its data and copies the database from the other members, which keep running.`,
-        'The action waits until the member is healthy. Until then, etcd can lose no more members than it can now.',
+        'The action waits until the member is healthy. Until then, the fault tolerance of etcd remains reduced.',
       ],
       commands: [
         `docker stop ${container}`,
@@ -212,7 +212,7 @@ export const etcdRejoinAction: Action = {
     const config = await loadJoinConfig(context);
     const { service } = config;
     const at = respondingMemberNames('etcd', before).find((name) => name !== context.targets[0]?.member) ?? '';
-    signal.throwIfAborted(); // last chance to abort: from here on, recovery dependencies finishing
+    signal.throwIfAborted(); // last chance to abort: once started, the remaining steps must all complete
     await withContainerStopped(config, context, async () => {
       await wipeData(config, context);
       await joinOnce(config, context, at);

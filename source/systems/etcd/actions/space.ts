@@ -19,7 +19,7 @@ const alarmTimeoutMs = 5_000;
 
 const base = { scope: 'cluster', system: 'etcd', acceptsMultiple: false, prompt: null } as const;
 
-/** Sends one request to a member's gRPC gateway. @throws StackError */
+/** Sends one request to a member's JSON gateway. @throws StackError */
 export async function callEtcd(
   dependencies: ActionDependencies,
   name: string,
@@ -131,7 +131,7 @@ export const etcdDisarmAlarmAction: Action = {
     const alarms = alarmsOf(stackState);
     const [at] = membersLeaderLast(stackState);
     if (alarms.length === 0 || at === undefined) return refusedPreview('no alarm is active');
-    const warning = 'NOSPACE returns with the next write unless you compact and defragment first ("Free space").';
+    const warning = 'The next write raises the NOSPACE alarm again unless you use the action "Free space" first.';
     return createActionPreview({
       effects: ['etcd accepts writes again.', ...(alarms.some(isNoSpaceAlarm) ? [warning] : [])],
       commands: alarms.map(disarmCommand),
@@ -146,7 +146,7 @@ export const etcdDisarmAlarmAction: Action = {
 
 const isNoSpaceAlarm = ({ alarm }: { readonly alarm: string }): boolean => alarm === 'NOSPACE';
 
-/** Recovers a full etcd: compact, defragment, disarm, in that order (etcd docs, op-guide/maintenance, space quota). */
+/** Recovers etcd from a full database, in the order that the etcd docs require (op-guide/maintenance, "Space quota"). */
 export const etcdFreeSpaceAction: Action = {
   ...base,
   id: 'etcd.free-space',

@@ -9,14 +9,13 @@ import { type EtcdFacts, readEtcdFacts } from './examine.ts';
 const docs = 'https://etcd.io/docs/v3.5';
 
 /**
- * etcd recommends 10 ms (tuning.md), which laptop disks routinely miss without harm. Above the 100 ms heartbeat,
- * entries arrive late and followers start elections. The histogram buckets are powers of two, and 128 is the first
- * above 100.
+ * etcd recommends an fsync time below 10 ms (tuning.md), but laptop disks often exceed that without harm. Elections start
+ * only above the heartbeat interval of 100 ms, and 128 ms is the first histogram bucket above that.
  */
 const slowFsyncMs = 128;
-/** Fraction of the space quota. */
+/** The doctor warns when the database reaches this fraction of its quota. */
 const nearlyFullRatio = 0.8;
-/** etcd's own alert fires at 4 in 15 minutes (contrib/mixin, etcdHighNumberOfLeaderChanges). Drills cause a few. */
+/** Allows for a few drills. etcd's own alert fires at 4 changes in 15 min (contrib/mixin, etcdHighNumberOfLeaderChanges). */
 const manyChangesPerHour = 10;
 const hourMs = 3_600_000;
 
@@ -25,7 +24,7 @@ export const etcdChecks: readonly DoctorCheck[] = [
     id: 'etcd.slow-disk',
     area: 'etcd',
     what: 'disk writes are fast enough',
-    why: 'Every write waits for the disks of a majority; if they are slower than the heartbeat, members start elections and leases expire.',
+    why: 'A majority of members must write each change to disk. If that takes longer than the heartbeat interval, members start elections and leases expire.',
     fix: 'Move the data to a faster disk or give each member its own disk, and keep image builds and large copies off that disk.',
     source: `${docs}/faq/ (wal_fsync_duration_seconds, p99 below 10 ms); ${docs}/tuning/#disk`,
     find: ({ etcd }) => slowDisks(etcd),
@@ -61,7 +60,7 @@ export const etcdChecks: readonly DoctorCheck[] = [
     id: 'etcd.even-voters',
     area: 'etcd',
     what: 'the number of voters is odd',
-    why: 'An even number of voters tolerates no more failures than one voter fewer, but requires a larger majority.',
+    why: 'An even number of voters adds no fault tolerance: four voters survive one failure, as three do, but need more votes for a majority.',
     fix: 'Add a member or remove one: etcdctl member add NAME --peer-urls=URL, or etcdctl member remove ID.',
     source: `${docs}/faq/ (why an odd number of cluster members)`,
     find: ({ etcd }) => evenVoters(etcd),
@@ -142,7 +141,7 @@ function evenVoters(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   });
   return [...new Set(lists)].map((ids) => {
     const voters = ids.split(',').length;
-    const text = `the cluster has ${voters} voters and can lose ${voters / 2 - 1}, the same as with ${voters - 1}`;
+    const text = `the cluster has ${voters} voters and can lose ${voters / 2 - 1}, no more than a cluster of ${voters - 1}`;
     return { level: 'warning', subject: null, text, how: 'POST /v3/cluster/member/list' };
   });
 }

@@ -120,7 +120,7 @@ export type EtcdFacts = {
   readonly quotaBytes: number | null;
   readonly leaderChanges: number | null;
   readonly uptimeMs: number | null;
-  /** 99 % of WAL fsyncs since start took no longer than this, ms. */
+  /** The 99th percentile of the WAL fsync duration since the member started. */
   readonly fsyncP99Ms: number | null;
   /** The block device of the data directory. Members with the same value share a disk. */
   readonly device: string | null;

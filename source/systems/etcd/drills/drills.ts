@@ -29,12 +29,11 @@ export const etcdDrills: DrillSupport = {
           .map(({ name }) => name),
       missingMessage: 'no etcd follower is responding: start another member',
     },
-    /** The leader comes first. */
+    /** The fewest voters whose loss breaks the quorum, starting with the leader. */
     majority: {
       membersIn({ etcd }) {
         if (etcd?.leader == null) return [];
         const voters = etcd.members.filter((row) => !row.learner && row.name !== etcd.leader).toSorted(compareByName);
-        // Kill just enough members to lose the quorum. In an even-sized cluster, half of them is enough.
         const lost = etcd.quorum.size - etcd.quorum.needed + 1;
         return [etcd.leader, ...voters.map((row) => row.name)].slice(0, lost);
       },
@@ -69,7 +68,7 @@ export const etcdDrills: DrillSupport = {
     {
       id: 'etcd-quorum-loss',
       label: 'lose quorum',
-      does: 'Kills enough etcd members to lose the quorum: writes stop and Patroni becomes read-only until the fault is healed.',
+      does: 'Kills enough etcd members to break the quorum: etcd rejects writes and Patroni is read-only until the fault is healed.',
       breaks: [{ fault: { kind: 'kill' }, target: 'etcd.majority' }],
       expects: {
         etcd: { change: 'either', outage: 'until-healed' },

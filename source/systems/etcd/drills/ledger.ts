@@ -85,7 +85,7 @@ function openLedgerConnection(connection: MemberAccess, prefix: string): LedgerC
   const gateway = openEtcdGateway(connection);
   let dead = false;
   return {
-    /** A local read that opens the connection for later writes. Any member that responds accepts writes. */
+    /** Opens the connection with a status request. Always returns true, because every member accepts writes. */
     async check() {
       await gateway.call('/v3/maintenance/status', {}, ledgerRequestTimeoutMs);
       return true;
@@ -105,9 +105,9 @@ function openLedgerConnection(connection: MemberAccess, prefix: string): LedgerC
 }
 
 /**
- * Connection refused, unauthorized and `too many requests` occur before a write is proposed, so it failed. After any
- * other error it may still be applied: no leader, leader change, timeout, and even `database space exceeded`, which a
- * member also returns when it applies the write (etcd server/etcdserver/apply.go, quotaApplierV3).
+ * A write has definitely failed only if the error occurs before it is proposed: a refused connection, bad credentials or
+ * `too many requests`. After any other error, etcd may still apply it. That is true even of `database space exceeded`
+ * (etcd server/etcdserver/apply.go, quotaApplierV3).
  */
 function classifyWriteError(error: unknown, subject: string): WriteOutcome {
   const { kind, message } = toSocketError(subject, error);

@@ -30,7 +30,7 @@ export function assessEtcdFaultImpact({ faultedMembers, stackState }: Prediction
   return { leaderFault, hasQuorum: lost.length === 0 || remaining >= needed, remaining, needed };
 }
 
-/** Followers wait one to two election timeouts from the last heartbeat (every tenth of one) before they vote (etcd raft). */
+/** Followers vote one to two election timeouts after the last heartbeat. Heartbeats are a tenth of that timeout apart. */
 export function etcdElectionStep(electionMs: number): PredictionStep {
   const [minMs, maxMs] = [0.9 * electionMs, 2 * electionMs];
   const text = `followers wait ${formatSecondsRange(minMs, maxMs)} for a heartbeat, then vote within 0.5 s`;

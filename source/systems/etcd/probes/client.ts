@@ -36,7 +36,7 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
     open: (endpoint) => openClient(endpoint, access),
     async query(connection) {
       const startedAt = performance.now();
-      // The server-side deadline is later than our timeout, which closes the connection and excludes process stalls.
+      // Let our own timeout fire before the gRPC deadline: ours closes the connection and allows for stalls of this process.
       const deadline = Date.now() + 4 * timeoutMs;
       const fail = (error: unknown): never => {
         const cause = connection.handshakeError();
@@ -45,7 +45,7 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
       const client = await connection.ready(deadline).catch(fail);
       const status = await client.maintenance.status({ deadline }).catch(fail);
       if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
-        // Request this after the status, because etcd3 closes the connection if it fails, as it does on a learner.
+        // Request the member list last: a learner rejects the request, and etcd3 then closes the connection.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
         const answer = await nullOnFailureOrTimeout(
           list,

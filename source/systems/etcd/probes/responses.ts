@@ -3,7 +3,7 @@ import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../../../base/probe-r
 import { createProbeError, missingPasswordError } from '../../kit/failures.ts';
 import { arrayOrEmpty, isUnknownRecord, numberOrZero, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 
-/** Refresh interval of the member list, which rarely changes. A learner rejects the request. */
+/** How often the member list is refreshed. It rarely changes, so it is not requested on every poll. */
 export const memberListIntervalMs = 5000;
 
 /** Parses Maintenance.Status from gRPC or from JSON, which omits zero values. 64-bit integers arrive as decimal strings. */
@@ -28,8 +28,8 @@ export function parseEtcdStatus(body: unknown, subject = 'etcd'): EtcdProbeResul
 }
 
 /**
- * Status errors hold every alarm of the cluster as `memberID:N alarm:NOSPACE ` (etcd v3rpc/maintenance.go, Status). That is
- * protobuf's text format, which omits an id of 0 and varies its spaces on purpose (protobuf-go, internal/encoding/text/encode.go).
+ * Parses alarms such as `memberID:N alarm:NOSPACE ` from the errors in a status (etcd v3rpc/maintenance.go, Status). They
+ * use protobuf's text format, which omits an ID of 0 and varies its spacing (protobuf-go, internal/encoding/text/encode.go).
  */
 function alarmsOf(errors: readonly string[]): readonly EtcdAlarm[] {
   return errors.flatMap((text) => {
@@ -38,7 +38,6 @@ function alarmsOf(errors: readonly string[]): readonly EtcdAlarm[] {
   });
 }
 
-/** Parses Cluster.MemberList from gRPC or JSON. */
 export function parseEtcdMemberList(body: unknown): readonly EtcdPeer[] {
   return arrayOrEmpty(recordOrEmpty(body).members)
     .filter(isUnknownRecord)

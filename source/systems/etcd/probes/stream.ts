@@ -11,7 +11,7 @@ export type WatchedRange = EtcdRange & {
   openWatchCount: number;
   /** When the last open watch ended, in monotonic ms; null if one is open or none has been opened yet. */
   lostAt: number | null;
-  /** Revisions up to `until` were written while no watch was open (from `since` on), so their exact time is unknown. */
+  /** The last gap between watches: it began at the time `since` and ended at the revision `until`. */
   unwatched: { readonly until: bigint; readonly since: number } | null;
 };
 
@@ -24,7 +24,7 @@ export type RangeWatchOptions = {
   /** Called when the watch opens. `brokenAt` is when it was interrupted, in monotonic ms; null on the first open. */
   readonly onOpen: (brokenAt: number | null, result: UnknownRecord) => void;
   readonly onEnd: () => void;
-  /** Called when etcd has compacted the revisions after `deliveredRevision`; history is only available from `to` on. */
+  /** Called when events were missed because etcd compacted the revisions from `from` up to but excluding `to`. */
   readonly onCompacted: (from: bigint, to: bigint) => void;
 };
 

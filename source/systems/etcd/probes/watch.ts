@@ -41,8 +41,8 @@ const namesOf = (access: readonly MemberAccess[]): readonly string[] => access.m
 const fastPollDurationMs = 5_000;
 
 /**
- * A cheaper `watchEtcdLeader` for continuous monitoring: it polls fast only for 5 s after `pollFaster` signals a
- * possible change, and once when the members change. The regular one-second poll covers the time in between.
+ * A cheaper `watchEtcdLeader` for continuous monitoring. It polls for 5 s after each call to `pollFaster`, and once
+ * whenever the members change. At other times, leader changes are found by the regular one-second poll.
  */
 export function watchEtcdLeaderOnDemand(emit: (push: PushNotification) => void) {
   let etcd: readonly MemberAccess[] = [];
@@ -89,7 +89,7 @@ function poll(gateway: EtcdGateway, name: string, read: StatusReader) {
       const status = await gateway.call('/v3/maintenance/status', {}, timeoutMs);
       read(name, parseEtcdStatus(status, name), performance.now());
     } catch {
-      read(name, null, performance.now()); // no response is not a vote: the other members decide
+      read(name, null, performance.now()); // discards this member's previous response
     } finally {
       busy = false;
       timeoutMs = pollTimeoutMs;
@@ -106,8 +106,8 @@ function poll(gateway: EtcdGateway, name: string, read: StatusReader) {
 }
 
 /**
- * Turns status responses into signals. `detected`: a responding member has no leader or a different one. `elected`: a
- * majority of all members agree on a leader in a later term. A member that does not respond casts no vote.
+ * Tracks elections from status responses. Emits `detected` when a member reports no leader or a different one, and
+ * `elected` when a majority of all members agree on a leader in a later term. Members that do not respond are ignored.
  */
 export function createEtcdElectionTracker(names: readonly string[], emit: (push: PushNotification) => void) {
   const latest = new Map<string, EtcdLeaderResponse | null>();

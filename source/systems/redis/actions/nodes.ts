@@ -70,8 +70,8 @@ export async function readReplicaPriority({ session }: RedisNodeHandle): Promise
 }
 
 /**
- * Sets `replica-priority` and saves it to the config file, if the node has one: a Sentinel saves the temporary value
- * there when it changes the node's role. @throws StackError
+ * Sets `replica-priority` and rewrites the node's config file, if it has one. The rewrite is needed because a Sentinel
+ * saves a temporary priority to that file when it changes the node's role. @throws StackError
  */
 export async function setReplicaPriority({ session }: RedisNodeHandle, priority: number): Promise<void> {
   await session.send(['config', 'set', 'replica-priority', String(priority)]);
@@ -85,13 +85,12 @@ async function rewriteConfig(session: RedisSession): Promise<void> {
   });
 }
 
-/** Makes the node a replica of `master` and persists that. Paused clients wait until it is unpaused. @throws StackError */
+/** Makes the node a replica of `master` and saves that in its config file. Does not unpause clients. @throws StackError */
 export async function makeReplicaOf({ session }: RedisNodeHandle, master: RedisAddress): Promise<void> {
   await session.send(['replicaof', master.ip, master.port]);
   await rewriteConfig(session);
 }
 
-/** Lists the replicas that this Sentinel knows. @throws StackError */
 export async function readSentinelReplicas({ session }: RedisNodeHandle, masterName: string) {
   const [replies] = await session.send(['sentinel', 'replicas', masterName]);
   return arrayOrEmpty(replies).map((reply) => {
@@ -139,7 +138,7 @@ export async function readMonitoredMasterName(sentinels: readonly RedisNodeHandl
  */
 export async function findMonitoredRedisNodes({ redis, sentinels }: RedisNodeHandles, masterName: string) {
   const addresses = async (node: RedisNodeHandle): Promise<readonly RedisAddress[]> => {
-    // During a failover, the leading Sentinel reports the promoted replica as master; only this reply has the old one.
+    // Use SENTINEL MASTER: during a failover it still returns the old master, unlike GET-MASTER-ADDR-BY-NAME.
     const { ip, port } = await masterFields(node, masterName);
     return [{ ip: stringOrEmpty(ip), port: stringOrEmpty(port) }, ...(await readSentinelReplicas(node, masterName))];
   };

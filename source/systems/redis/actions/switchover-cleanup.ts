@@ -76,7 +76,7 @@ export async function restoreReplicaPriorities(
       await setReplicaPriority(node, priority);
       const now = await readReplicaPriority(node);
       if (now === priority) return `replica-priority of ${member} restored to ${priority}`;
-      const message = `cannot restore replica-priority ${priority} on ${member}: it is ${now}`;
+      const message = `cannot restore replica-priority on ${member} to ${priority}: the value is still ${now}`;
       throw new StackError('rejected.not-restored', message);
     }),
   );
@@ -95,7 +95,7 @@ async function waitForFailoverEnd({ sentinels }: RedisNodeHandles, masterName: s
   await pollUntil(over, { intervalMs: 100, timeoutMs: 5_000, what: 'the failover has finished' }).catch(() => {});
 }
 
-/** Resolves a split brain early, but only if a majority of Sentinels agrees on a node that itself reports being master. */
+/** Demotes all masters except the one that a majority of Sentinels report. Does nothing if they agree on none of them. */
 async function demoteSecondMasters(nodes: RedisNodeHandles, masterName: string): Promise<string[]> {
   const { sentinels } = nodes;
   await waitForFailoverEnd(nodes, masterName);

@@ -22,7 +22,7 @@ const refreshTimeoutMs = 15_000;
 const catchUpTimeoutMs = 1_500;
 const promotionTimeoutMs = 4_000;
 const convergenceTimeoutMs = 20_000;
-/** The write pause expires by itself if paws-top dies. It is longer than the timeouts of the steps that run during it. */
+/** How long writes are paused at most, even if paws-top dies. It exceeds the timeouts of the steps during the pause. */
 const pauseMs = 8_000;
 
 export type RedisSwitchoverOptions = {
@@ -31,7 +31,7 @@ export type RedisSwitchoverOptions = {
   readonly masterName?: string | null;
   /** The replica to promote; null selects the replica with the highest replication offset. */
   readonly candidate: string | null;
-  /** Awaited after a Sentinel prefers the candidate and before writes are paused. A rejection cancels the switchover. */
+  /** Called just before writes are paused. The switchover waits for the promise and is cancelled if it rejects. */
   readonly beforePause?: () => Promise<void>;
   /** Cancels the switchover if it is aborted before writes are paused. */
   readonly signal?: AbortSignal;
@@ -45,7 +45,7 @@ export type RedisSwitchoverResult = { readonly at: number; readonly text: string
 /**
  * Performs a planned switchover. Writes are paused on the old master until the new one has caught up and taken over,
  * and then fail with READONLY, so only one master ever accepts writes. No built-in command does this: SENTINEL FAILOVER
- * leaves the old master writable for about 10 s, and the Sentinels work against Redis' own FAILOVER TO.
+ * leaves the old master writable for about 10 s, and the Sentinels interfere with Redis' FAILOVER TO.
  * On failure, priorities are restored, and writes are unpaused unless the failover has begun; if it has, the caller must
  * run `cleanUpRedisSwitchover`, which determines the current master. @throws StackError
  */
@@ -68,7 +68,7 @@ export async function switchOverRedis(options: RedisSwitchoverOptions): Promise<
       await retryOnce(restorePriorities);
       return { at, text: `${plan.target.member.name} is now master (was ${plan.master.member.name})` };
     } catch (error) {
-      await restorePriorities().catch(() => logStep('cannot restore replica-priority on every node'));
+      await restorePriorities().catch(() => logStep('cannot restore replica-priority on some nodes'));
       throw error;
     }
   } finally {
@@ -116,7 +116,7 @@ async function planFor(nodes: RedisNodeHandles, named: string | null, candidate:
 }
 
 /**
- * Sets replica priorities in favor of the target and resolves with a Sentinel that has noticed. One is enough: the
+ * Gives the target the best replica priority and resolves with a Sentinel that has seen the change. One is enough: the
  * Sentinel that receives SENTINEL FAILOVER selects the replica without consulting the others.
  */
 async function makeSentinelPreferTarget(
@@ -147,7 +147,7 @@ async function makeSentinelPreferTarget(
   await target.session.send(['config', 'set', 'replica-priority', '1']);
   for (const node of others)
     await node.session.send(['config', 'set', 'replica-priority', '100']).catch(() => undefined);
-  logStep(`replica-priority of ${target.member.name} temporarily set to 1; Sentinels check it every 10 s`);
+  logStep(`replica-priority of ${target.member.name} temporarily set to 1; the Sentinels notice within 10 s`);
   const what = `a Sentinel prefers ${target.member.name}`;
   const sentinel = await pollUntil(findPreferringSentinel, { intervalMs: 200, timeoutMs: refreshTimeoutMs, what });
   logStep(`${sentinel.member.name} now prefers ${target.member.name} as the failover candidate`);
@@ -180,10 +180,10 @@ async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogSte
     const hasCaughtUp = async () => ((await readReplicationStatus(target)).offset >= offset ? true : null);
     await pollUntil(hasCaughtUp, { intervalMs: 10, timeoutMs: catchUpTimeoutMs, what: `${name} has caught up` });
     logStep(`${name} has caught up to offset ${offset}`);
-    begun = true; // even if the reply never arrives
+    begun = true; // set first, because the command may run even if its reply never arrives
     await sentinel.session.send(['sentinel', 'failover', masterName]).catch((error: unknown) => {
       begun = !(error instanceof StackError && ['rejected', 'unauthorized'].includes(error.kind));
-      if (!begun) throw error; // otherwise it may have run; the poll below finds out
+      if (!begun) throw error; // after other errors, the poll below shows whether the failover started
     });
     const isPromoted = async () => ((await readReplicationStatus(target)).role === 'master' ? true : null);
     await pollUntil(isPromoted, { intervalMs: 10, timeoutMs: promotionTimeoutMs, what: `${name} is promoted` });
@@ -193,9 +193,9 @@ async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogSte
     await releaseClients(master);
     return at;
   } catch (error) {
-    // Once the failover has begun, writes to the old master could be lost, so `cleanUpRedisSwitchover` unpauses it.
+    // If the failover has begun, keep writes paused, because they could be lost. `cleanUpRedisSwitchover` unpauses them.
     if (!begun) {
-      await master.session.send(['client', 'unpause']).catch(() => undefined); // expires anyway
+      await master.session.send(['client', 'unpause']).catch(() => undefined); // the pause also expires by itself
       logStep(`writes resumed on ${master.member.name}`);
     }
     throw error;

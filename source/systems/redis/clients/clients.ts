@@ -34,7 +34,7 @@ function refusalsIn(info: ReadonlyMap<string, string>): readonly RefusalCounter[
     ['OOM', 'errorstat_OOM', `maxmemory was reached, and no key could be evicted (${memory})`],
     ['MISCONF', 'errorstat_MISCONF', `Redis could not write to disk (${disk})`],
     ['NOREPLICAS', 'errorstat_NOREPLICAS', `fewer replicas than min-replicas-to-write were in sync (${replicas})`],
-    ['READONLY', 'errorstat_READONLY', 'a drill, or a client that missed a failover, wrote to this replica'],
+    ['READONLY', 'errorstat_READONLY', 'a drill, or a client that missed a failover, tried to write to a replica'],
   ] as const;
   return kinds
     .map(([id, name, why]) => ({ id, count: numberOrZero(field(name).replace('count=', '')), added: 0, why }))
@@ -61,7 +61,11 @@ export const redisClientQueries: ClientQueries = {
   },
 
   remedies: [
-    { of: 'stranded', source, text: "Give the Redis client the Sentinels and the master's name, not a node address." },
+    {
+      of: 'stranded',
+      source,
+      text: 'Configure the Redis client with the Sentinel addresses and master name, not a node address.',
+    },
     { of: 'late', source, text: 'Make the Redis client query the Sentinels and check ROLE on every reconnect.' },
     { of: 'hangs', source, text: 'Set a timeout in the Redis client, so that it reconnects through the Sentinels.' },
   ],

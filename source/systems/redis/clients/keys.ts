@@ -9,7 +9,7 @@ import { createRedisCommandProbe, type SendRedisCommands } from '../probes/clien
 /** Keys per SCAN call. Redis blocks other clients during the call, and this many keys take less than a millisecond. */
 const batch = '100';
 const maxKeys = 100;
-/** Each poll scans for this long and the next poll resumes from there, so the scan stops when polling stops. */
+/** How long each poll scans. The next poll continues where it left off, so nothing is scanned between polls. */
 const scanSliceMs = 900;
 
 /** Finds the largest keys in all databases of a master. MEMORY USAGE estimates a collection's size from five elements. */

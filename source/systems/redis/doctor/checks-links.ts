@@ -16,7 +16,7 @@ const linkCauses: readonly RestartCause[] = [
   },
   {
     pattern: /WRONGPASS|invalid password|NOAUTH|NOPERM|Unable to AUTH to MASTER/,
-    cause: 'the master rejects its password (masterauth)',
+    cause: 'the master rejects the password of this replica (masterauth)',
     fix: 'If the container is configured with the correct password, use the action "Restart". Otherwise, run this in redis-cli on the replica (`E` in the UI):\nCONFIG SET masterauth PASSWORD',
     source: `${replication}, syncWithMaster`,
   },
@@ -55,7 +55,7 @@ export const redisReplicationLinkChecks: readonly DoctorCheck[] = [
     id: 'redis.password',
     area: 'redis',
     what: 'every node accepts the password configured for its container',
-    why: 'The node also rejects Sentinels, replicas and the application. If it is the master, it is replaced, and writes from clients that know the new password are lost.',
+    why: 'A node whose password was changed rejects Sentinels, replicas and the application. If it is the master, the Sentinels replace it, and any writes that it still accepts are lost.',
     fix: passwordFix,
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/security/acl/ (requirepass)',
     find: findChangedPasswords,
@@ -64,7 +64,7 @@ export const redisReplicationLinkChecks: readonly DoctorCheck[] = [
     id: 'redis.link',
     area: 'redis',
     what: 'every replica can replicate from its master',
-    why: 'A disconnected replica receives no writes, so new data has fewer copies and is lost if those nodes fail.',
+    why: 'A disconnected replica receives no new data, so that data has fewer copies and is lost if the other nodes fail.',
     fix: 'Read the log of the replica: paws-top logs SERVICE.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/',
     find: findBrokenReplicationLinks,
@@ -76,16 +76,18 @@ function findChangedPasswords({ stackState }: DoctorFacts): readonly CheckProble
   const master = stackState?.report.redis?.master ?? null;
   return (stackState?.snapshot.redis ?? []).flatMap(({ name, container, reading: { problem, value } }) => {
     if (problem?.kind !== 'unauthorized' || !/WRONGPASS|invalid password/.test(problem.message)) return [];
-    // A node that has never answered may also have been the master.
+    // Warn about lost writes unless the node is known to be a replica: it may be a former master.
     const replaced = master !== null && master !== name && value?.role !== 'slave';
-    const warning = replaced ? `; if it was master before ${master}, writes that it still accepts will be lost` : '';
+    const warning = replaced
+      ? `; if it was the master before ${master} took over, any writes that it still accepts will be lost`
+      : '';
     const text = `the node rejects the password that its container was started with${warning}`;
     const fix = `${passwordFix}\ndocker restart ${container}`;
     return [{ level: 'bad', subject: name, text, how: `AUTH: ${problem.message}`, fix }];
   });
 }
 
-/** Marks a recovery, so earlier errors no longer apply. A replica that logged no error since then may just be slow. */
+/** Matches the log lines that show a restored link. Errors logged before such a line no longer apply. */
 const linkRestoredPattern =
   /Successful partial resynchronization|REPLICA sync: (Finished|Master accepted)|MASTER MODE enabled/;
 

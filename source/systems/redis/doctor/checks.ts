@@ -17,9 +17,9 @@ export const redisChecks: readonly DoctorCheck[] = [
   {
     id: 'redis.masterauth',
     area: 'redis',
-    what: 'every node can authenticate to another as a replica',
+    what: 'every node has the password that it needs as a replica',
     why: 'Without the password, a former master cannot replicate from the new one after a failover, so it stays out of date.',
-    fix: 'Set masterauth to the password of the other nodes in the configuration file, because any node can become a replica.',
+    fix: 'In the configuration file of every node, set masterauth to the password of the other nodes; any node can become a replica.',
     source: `${replication} (setting a replica to authenticate to a master)`,
     find: (facts) =>
       redisFactsByReplicationSet(facts).flatMap((nodes) => findMissingMasterauth(nodes, hasAutomaticFailover(facts))),
@@ -28,7 +28,7 @@ export const redisChecks: readonly DoctorCheck[] = [
     id: 'redis.requirepass',
     area: 'redis',
     what: 'either all nodes require a password or none does',
-    why: 'Clients, replicas and Sentinels use one password for all nodes, so after a failover they are rejected or the master is unprotected.',
+    why: 'Clients, replicas and Sentinels use one password for all nodes, so a failover either locks them out or leaves the master unprotected.',
     fix: 'Set the same requirepass on every node.',
     source: `${replication} (setting a replica to authenticate to a master)`,
     find: (facts) => redisFactsByReplicationSet(facts).flatMap(findInconsistentPasswords),
@@ -81,7 +81,6 @@ export const redisChecks: readonly DoctorCheck[] = [
   },
 ];
 
-/** Without Sentinels, roles change only through manual intervention. */
 const hasAutomaticFailover = (facts: DoctorFacts): boolean => memberCountOf(facts, 'sentinel') > 0;
 
 function findMissingMasterauth(redis: readonly RedisFacts[], hasSentinels: boolean): readonly CheckProblem[] {

@@ -5,7 +5,6 @@ import { parseInfoReply } from '../probes/client.ts';
 import { openRedisSession } from '../probes/session.ts';
 import { redisReplyToObject } from '../sentinel/probe.ts';
 
-/** The settings to read. None of them is a secret. */
 const settings = [
   'appendfsync',
   'appendonly',
@@ -19,7 +18,7 @@ const settings = [
 ];
 const secrets = ['masterauth', 'requirepass'];
 
-/** Reads a server's settings with CONFIG GET and INFO. Passwords are redacted to set or not set. @throws StackError */
+/** Reads a server's settings with CONFIG GET and INFO. For passwords, records only whether they are set. @throws StackError */
 export async function readRedisFacts(access: MemberAccess): Promise<RedisFacts> {
   const session = openRedisSession(access, doctorQueryTimeoutMs);
   try {

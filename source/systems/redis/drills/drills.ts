@@ -40,7 +40,7 @@ export const redisDrills: DrillSupport = {
     {
       id: 'redis-master-pause',
       label: 'freeze master',
-      does: 'Freezes the container of the Redis master; it still acts as a master when it resumes.',
+      does: 'Freezes the container of the Redis master; the Sentinels promote a replica, but the old master still acts as master when it resumes.',
       breaks: [{ fault: { kind: 'pause' }, target: 'redis.master' }],
       expects: { redis: expectNewLeader },
       ...holdUntilRecovered,

@@ -116,7 +116,7 @@ export function openRedisLedgerStore(access: readonly MemberAccess[], run: strin
         const first = access[kept.indexOf(true)];
         if (first === undefined) return;
         if (performance.now() >= deadline) {
-          const why = `${first.member.name} is not replicating from its master yet`;
+          const why = `${first.member.name} has not received the deletion from its master yet`;
           throw new StackError('precondition.ledger-not-deleted', `cannot delete the ledger: ${why}`);
         }
         await sleep(deletionPollMs);

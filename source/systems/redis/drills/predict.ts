@@ -11,7 +11,7 @@ import {
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
 import { longestSentinelTimeouts } from '../sentinel/rules.ts';
 
-/** Sentinels query each other every second (sentinel.c, SENTINEL_ASK_PERIOD) and ping as often, or every down-after. */
+/** Sentinels query each other once a second (sentinel.c, SENTINEL_ASK_PERIOD) and ping each node at least as often. */
 const sentinelQueryIntervalMs = 1000;
 const pingMs = 1000;
 /** Interval between a Sentinel's INFO polls (SENTINEL_INFO_PERIOD). */
@@ -26,8 +26,8 @@ export function predictRedisDowntime(input: PredictionInput): DowntimePrediction
   const masterFaults = faulted.filter(({ name }) => name === stackState.report.redis?.master).map(({ fault }) => fault);
   const kinds = masterFaults.map(({ kind }) => kind);
   if (kinds.includes('redis-switchover')) {
-    const wait = `writes continue for up to ${formatSecondsRange(infoMs)}, until a Sentinel prefers the candidate`;
-    const text = `${wait}; then they pause for at most 2 s while it is promoted`;
+    const wait = `writes continue for up to ${formatSecondsRange(infoMs)}, until a Sentinel is ready to fail over`;
+    const text = `${wait}; then writes pause for at most 2 s while a replica is promoted`;
     return sumPredictionSteps([predictionStep(0, 2000, text)]);
   }
   if (kinds.includes('sentinel-failover')) {

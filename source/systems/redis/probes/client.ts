@@ -55,7 +55,7 @@ export function openRedisClient(endpoint: Endpoint, access: MemberAccess, timeou
     const results = await redis.pipeline(commands.map((command) => [...command])).exec();
     return (results ?? []).map(([error, reply]) => error ?? reply);
   };
-  // Sent manually: ioredis sets the client name too early, and logs to the console if the server needs no password.
+  // Send AUTH and SETNAME ourselves: ioredis sets the name too early, and prints a warning if no password is needed.
   const handshake = async () => {
     const { username, password } = credentials;
     const auth: RedisCommand[] =
@@ -101,7 +101,6 @@ const isDenied = ({ message }: Error): boolean => /^-?DENIED/.test(message);
 /** Whether the error is a reply from the server rather than a connection failure. */
 const isReply = (error: Error): boolean => error.name === 'ReplyError';
 
-/** Converts Redis error replies and ioredis errors to a `StackError`. */
 export function translateRedisError(error: unknown, subject: string): StackError | null {
   const text = errorMessageOf(error);
   if (error instanceof Error && isDenied(error)) {

@@ -25,13 +25,13 @@ const reset: Action = {
   id: 'sentinel.reset',
   label: 'Reset Sentinels',
   description:
-    'Makes each Sentinel in turn rediscover the replicas and the other Sentinels, which removes those that no longer exist.',
+    'Resets the Sentinels one at a time, so that they forget the replicas and Sentinels that no longer exist.',
   danger: 'disrupts',
   unavailable(_target, state) {
     if (masterNameOf(state) === null) return noMasterName;
     if (state.report.sentinel?.tilt) return 'a Sentinel is in TILT mode: wait 30 s';
     const hasMaster = state.report.redis?.master != null;
-    return hasMaster ? null : 'Redis has no master, so a reset Sentinel could not find the replicas';
+    return hasMaster ? null : 'Redis has no master, so the Sentinels would not find the replicas after a reset';
   },
   async preview({ stackState }) {
     const name = masterNameOf(stackState);
@@ -79,7 +79,7 @@ const ckquorum: Action = {
       log(`${name}: ${reply}`);
     }
     if (failed.length === 0) return `${formatList(names)} can fail over: enough Sentinels are reachable`;
-    const message = `quorum check failed on ${formatList(failed)}: a failover would not be possible`;
+    const message = `quorum check failed on ${formatList(failed)}: a failover may not be possible`;
     throw new StackError('rejected.no-quorum', message);
   },
 };

@@ -10,7 +10,7 @@ export const sentinelVoteChecks: readonly DoctorCheck[] = [
     id: 'sentinel.few',
     area: 'sentinel',
     what: 'there are at least three Sentinels',
-    why: 'A failover requires a majority of votes: two Sentinels cannot lose either one, and a single Sentinel has no other to confirm a failure.',
+    why: 'A failover requires a majority of the Sentinels, so with fewer than three, losing any one of them prevents all failovers.',
     fix: 'Run three Sentinels, on separate machines if possible.',
     source: `${docs} (fundamental things to know before deploying)`,
     find: ({ sentinel }) => findTooFewSentinels(sentinel),
@@ -19,7 +19,7 @@ export const sentinelVoteChecks: readonly DoctorCheck[] = [
     id: 'sentinel.even-voters',
     area: 'sentinel',
     what: 'the number of voters is odd',
-    why: 'An even number of Sentinels tolerates no more failures than one Sentinel fewer, but requires a larger majority.',
+    why: 'An even number of Sentinels adds no fault tolerance: four survive one failure, as three do, but need more votes for a majority.',
     fix: 'Add or remove a Sentinel. After a removal, run SENTINEL RESET NAME on the others so that they stop counting it.',
     source: `${docs} (Sentinel quorum)`,
     find: ({ sentinel }) => findEvenVoterCount(sentinel),
@@ -28,7 +28,7 @@ export const sentinelVoteChecks: readonly DoctorCheck[] = [
     id: 'sentinel.quorum',
     area: 'sentinel',
     what: 'the quorum is a majority',
-    why: 'With a lower quorum, a minority of Sentinels can trigger a failover; with a higher one, losing a minority prevents all failovers.',
+    why: 'If the quorum is below a majority, a minority of Sentinels can declare the master down; if it is above, losing a minority can prevent failovers.',
     fix: 'Run SENTINEL SET NAME quorum NUMBER on every Sentinel, where NUMBER is a majority of the Sentinels.',
     source: `${docs} (Sentinel quorum)`,
     find: ({ sentinel }) => findBadQuorums(sentinel),
@@ -36,7 +36,7 @@ export const sentinelVoteChecks: readonly DoctorCheck[] = [
   {
     id: 'sentinel.voters-differ',
     area: 'sentinel',
-    what: 'the Sentinels know the same voters',
+    what: 'all Sentinels count the same number of voters',
     why: 'A Sentinel that still counts a removed peer may never get enough votes; one that is missing a peer can fail over without a true majority.',
     fix: 'Run SENTINEL RESET NAME on each Sentinel in turn, 30 s apart, while the master is up.',
     source: `${docs} (adding or removing Sentinels); gitlab.com/gitlab-com/gl-infra/observability/team/-/issues/1385`,
@@ -46,7 +46,7 @@ export const sentinelVoteChecks: readonly DoctorCheck[] = [
     id: 'sentinel.settings-differ',
     area: 'sentinel',
     what: 'all Sentinels have the same settings',
-    why: 'SENTINEL SET changes only one Sentinel, so the others then decide by different rules.',
+    why: 'SENTINEL SET changes only one Sentinel. If their settings differ, the Sentinels disagree about when to fail over.',
     fix: 'Run the same SENTINEL SET command on every Sentinel.',
     source: `${docs} (reconfiguring Sentinel at runtime)`,
     find: ({ sentinel }) => [
@@ -81,7 +81,7 @@ function findEvenVoterCount(sentinel: readonly SentinelFacts[]): readonly CheckP
     const voters = maxVoters(views);
     // Two Sentinels are already reported as too few.
     if (voters % 2 === 1 || voters < 4) return [];
-    const text = `${name} has ${voters} Sentinels and can lose ${voters / 2 - 1}, the same as with ${voters - 1}`;
+    const text = `${name} has ${voters} Sentinels and can lose ${voters / 2 - 1}, no more than with ${voters - 1} Sentinels`;
     return [{ level: 'warning' as const, subject: null, text, how: 'SENTINEL MASTERS: num-other-sentinels' }];
   });
 }

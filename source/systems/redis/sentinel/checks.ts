@@ -10,7 +10,7 @@ import { readSentinelFacts, type SentinelFacts } from './examine.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
-/** A restarting container is back within this time; a member that a profile removed is not. */
+/** A peer that is down for this long has probably been removed, because a restart takes less time. */
 const stalePeerMs = 120_000;
 const shortDownAfterMs = 1_000;
 const longDownAfterMs = 60_000;
@@ -31,8 +31,8 @@ export const sentinelChecks: readonly DoctorCheck[] = [
     id: 'sentinel.config-lost',
     area: 'sentinel',
     what: "a Sentinel's configuration outlives its container",
-    why: 'The file records the current master. Without it, a recreated Sentinel monitors the originally configured master again.',
-    fix: 'Mount a volume on the directory of the file, and copy the initial configuration there only if the file does not exist.',
+    why: 'The configuration file records the current master. Without it, a recreated Sentinel monitors the originally configured master again.',
+    fix: 'Mount a volume on the directory of the configuration file, and copy the initial configuration there only if the file does not exist.',
     source: `${docs} (Sentinel and Docker; configuration file is mandatory); verified by experiment`,
     find: ({ sentinel }) => sentinel.flatMap(findEphemeralConfig),
   },
@@ -92,7 +92,7 @@ export const sentinelChecks: readonly DoctorCheck[] = [
   },
 ];
 
-/** Also warns on resolve-hostnames alone: such a Sentinel resolves names once at startup, then saves only the addresses. */
+/** Finds a Sentinel that uses host names. `resolve-hostnames` alone also counts, because names are resolved at startup. */
 function findHostnameUse(sentinel: SentinelFacts): readonly CheckProblem[] {
   const { member, monitors, announceHostnames, resolveHostnames } = sentinel;
   const named = monitors.filter(({ host }) => isIP(host) === 0);
@@ -157,7 +157,7 @@ function timingProblemsOf({ name, downAfterMs, failoverTimeoutMs }: SentinelFact
   const timeout = `failover-timeout of ${name} is ${formatDuration(failoverTimeoutMs)}, less than ${minFailoverTimeoutFactor} times`;
   const isTimeoutShort = failoverTimeoutMs < minFailoverTimeoutFactor * downAfterMs;
   return [
-    ...(downAfterMs < shortDownAfterMs ? [`${after}: even a stall that short triggers a failover`] : []),
+    ...(downAfterMs < shortDownAfterMs ? [`${after}: even a brief stall triggers a failover`] : []),
     ...(downAfterMs > longDownAfterMs ? [`${after}: a failed master goes undetected for that long`] : []),
     ...(isTimeoutShort ? [`${timeout} the down-after-milliseconds of ${formatDuration(downAfterMs)}`] : []),
   ];

@@ -6,7 +6,7 @@ import { createChangeEvent, eventFactFields } from '../../kit/changes.ts';
 export type SentinelDownFlag = 'sdown' | 'odown';
 
 export const sentinelTiltMessage =
-  'a Sentinel is in TILT mode and cannot fail over: wait 30 s, or until its clock is stable';
+  'a Sentinel is in TILT mode and cannot fail over: wait 30 s after its clock has stabilized';
 
 /** Describes which Sentinels name a different master than the rest. Returns null if they agree or there are no views. */
 export function describeSentinelDisagreement(
@@ -25,7 +25,7 @@ export function describeSentinelDisagreement(
   return `${dissents.join(', ')}, ${rest} ${agreed}`;
 }
 
-/** A promotion implies that the new master is no longer flagged as s_down or o_down. */
+/** Builds the event for a new master. The event also clears the s_down and o_down flags of that node. */
 export const masterChangedEvent = (master: string, previous: string | null): ChangeEvent => ({
   source: 'redis',
   code: 'redis.leader-changed',

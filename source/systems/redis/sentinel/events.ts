@@ -73,7 +73,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
     const { agreed } = group;
     group.views.set(by, to);
     if (to === agreed) return group.disagreement === null ? [] : agreementEvents(group, by);
-    // A switch from a master other than the agreed one is a disagreement, not the next failover.
+    // If this Sentinel's previous master was not the agreed one, report a disagreement rather than a new failover.
     if (agreed !== null && from !== agreed) return agreementEvents(group, by);
     return [becomesMaster(group, by, from, to)];
   }
@@ -135,7 +135,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
       for (const master of masters) {
         const view = recordView(by, master);
         groupOf(master.name).agreed ??= view;
-        if (view !== null) for (const flag of ['sdown', 'odown'] as const) flagEvents(by, flag, view); // baseline
+        if (view !== null) for (const flag of ['sdown', 'odown'] as const) flagEvents(by, flag, view); // records the flags only
       }
     },
     /** Clears a Sentinel's flags when its subscription is lost, because its state is then unknown. */

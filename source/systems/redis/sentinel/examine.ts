@@ -73,7 +73,7 @@ function downPeersOf(kind: DownPeer['kind'], reply: unknown): readonly DownPeer[
   });
 }
 
-/** Checks the config file: Sentinel saves SENTINEL SET changes there immediately, and no command reveals the password. */
+/** Whether the config file sets auth-pass. No command shows the setting, but Sentinel saves changes to the file at once. */
 function hasAuthPass(text: string | null, master: string): boolean | null {
   if (text === null) return null;
   const names = [...text.matchAll(/^\s*sentinel\s+auth-pass\s+"?([^\s"]+)"?\s+\S/gim)].map((match) => match[1]);

@@ -17,7 +17,7 @@ export async function requestSentinelFailover({ access, masterName }: FailoverOp
   for (const sentinel of access.filter(({ member }) => member.system === 'sentinel')) {
     const session = openRedisSession(sentinel, timeoutMs);
     try {
-      const name = masterName ?? (await readSoleMasterName(session)); // also shows that it is reachable
+      const name = masterName ?? (await readSoleMasterName(session));
       await session.send(['sentinel', 'failover', name]);
       return `${sentinel.member.name} started a failover of ${name}`;
     } catch (error) {
@@ -38,7 +38,8 @@ export async function readSoleMasterName(session: RedisSession): Promise<string>
   const [name] = names;
   if (name === undefined || names.length > 1) {
     const found = names.length === 0 ? 'none' : names.join(', ');
-    throw new StackError('rejected.ambiguous-master', `expected one master on ${session.subject}, found ${found}`);
+    const message = `${session.subject} must monitor exactly one master; found ${found}`;
+    throw new StackError('rejected.ambiguous-master', message);
   }
   return name;
 }

@@ -98,7 +98,7 @@ const replicaEventTexts: Readonly<Record<string, DescribeEvent>> = {
 
 const duplicateWindowMs = 10_000;
 
-/** Returns a filter that drops a message already sent by another Sentinel within 10 s. Repeats from one Sentinel pass. */
+/** Returns a filter that drops a message if another Sentinel sent it in the last 10 s. A Sentinel's own repeats are kept. */
 export function createSentinelDeduplicator(): (sentinel: string, message: string, at: number) => boolean {
   const recent = new Map<string, { readonly at: number; readonly by: Set<string> }>();
   return (sentinel, message, at) => {

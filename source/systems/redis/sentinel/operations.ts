@@ -5,7 +5,7 @@ import type { ScaleDownRules } from '../../kit/actions/scale-down.ts';
 import { createRedisConsole } from '../console.ts';
 import { sentinelActions } from './actions.ts';
 
-/** When Redis nodes or Sentinels are removed, the remaining Sentinels must be reset, or they count them as down forever. */
+/** After members are removed, the remaining Sentinels must be reset; otherwise they list those members as down forever. */
 export const sentinelScaleDownRules: ScaleDownRules = {
   /** Clients that find the master through Sentinel must be reconfigured when the Sentinels are removed. */
   effects(_state, { removesMembers, addsMembers, remaining }) {

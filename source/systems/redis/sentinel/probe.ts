@@ -39,7 +39,7 @@ export function openSentinelProbe(access: MemberAccess, timeoutMs: number): Prob
     const read = (replies: readonly (unknown | Error)[], into: Map<string, MasterPeers>) =>
       names.forEach((name, index) => {
         const [replicas, sentinels, quorum] = replies.slice(index * each, (index + 1) * each);
-        if (replicas instanceof Error || sentinels instanceof Error) return; // no longer monitored
+        if (replicas instanceof Error || sentinels instanceof Error) return; // the master is no longer monitored
         into.set(name, { replicas: parseSentinelPeers(replicas), sentinels: parseSentinelPeers(sentinels) });
         if (withQuorumCheck) usable.set(name, parseQuorumCheck(quorum));
       });

@@ -18,9 +18,9 @@ import { redisReplyToObject } from './probe.ts';
 const rediscoveryTimeoutMs = 20_000;
 
 /**
- * Runs SENTINEL RESET on each responding Sentinel in turn, waiting until it has rediscovered the master, the replicas
- * and its peers. Resolves with their names.
- * @throws StackError if the Sentinels name no node that reports being master, or if aborted (lists those not reset)
+ * Runs SENTINEL RESET on each responding Sentinel in turn, and waits until it has rediscovered the master, the replicas
+ * and its peers. Resolves with the names of the Sentinels that were reset.
+ * @throws StackError if no Sentinel reports a working master, or if aborted
  */
 export async function resetSentinels(
   dependencies: Pick<ActionDependencies, 'access'>,

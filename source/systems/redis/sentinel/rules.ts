@@ -23,7 +23,7 @@ type MasterView = ReturnType<typeof viewOf>;
 /** The Sentinels' consensus, on which the Redis verdict is based. */
 export type SentinelConsensus = {
   readonly masterName: string | null;
-  /** Member name or plain address of the master named by most of the responding Sentinels. */
+  /** The master that most responding Sentinels report: its member name, or its address if it is not a member. */
   readonly master: string | null;
   /** Whether enough Sentinels are available to run a failover. */
   readonly canElect: boolean;

@@ -19,7 +19,7 @@ type Subscription = { readonly key: string; readonly closing: AbortController; s
 export function subscribeToSentinels(emit: (push: PushNotification) => void) {
   let access: readonly MemberAccess[] = [];
   const open = new Map<string, Subscription>();
-  /** Sentinels that were subscribed to before, so that their next subscription is a reconnection. */
+  /** The Sentinels that we have subscribed to before. A new subscription to one of them counts as a reconnection. */
   const previouslySubscribed = new Set<string>();
   const lostAt = new Map<string, number>();
   const redis = () => access.filter(({ member }) => member.system === 'redis').map(({ member }) => member);

@@ -14,7 +14,7 @@ const retryMs = 1_000;
 
 /**
  * Subscribes to every Sentinel, because only the one that leads a failover publishes its steps. A failed subscription
- * is retried every second, and notes report the outage and its length. Resolves when every subscription has been
+ * is retried every second, and the gap is reported in a note. Resolves when every subscription has been
  * established or has failed once.
  */
 export async function watchSentinelFailover(
