@@ -1,7 +1,7 @@
 import { isOptionalPane, type NumberedPane, systemPanes, timelinePaneNumber } from './panes.ts';
 import type { KeyBinding } from './types.ts';
 
-/** The key table behind the footer, `?`, the palette and `paws-top keys`. A chord is unique within its scope. */
+/** All key bindings, used by the footer, help, palette and `paws-top keys`. A chord is unique within its scope. */
 // biome-ignore format: keep each binding on two lines
 export const keyBindings: readonly KeyBinding[] = [
   { id: 'list.down', chords: ['down', 'j'], scope: 'list', intent: { ui: 'move', by: 1 },
@@ -30,10 +30,10 @@ export const keyBindings: readonly KeyBinding[] = [
     label: 'show stopped', help: 'Show or hide non-member containers that exited cleanly or never started', hint: { priority: 20, label: 'stopped' } },
 
   { id: 'list.graph-span', chords: ['t'], scope: 'list', intent: { ui: 'graph-span' },
-    label: 'graphs', help: 'Show graphs for the selected row; press again for 10 minutes, 2 hours or 24 hours', hint: { priority: 54 } },
+    label: 'graphs', help: 'Show graphs for the selected row; press again to change the time span (10 min, 2 h, 24 h)', hint: { priority: 54 } },
 
   { id: 'list.logs', chords: ['l', 'm'], scope: 'list', intent: { ui: 'logs' },
-    label: 'logs', help: 'Show the logs of the selected row, or the logs around the selected event', hint: { priority: 75 } },
+    label: 'logs', help: 'Show the logs of the selected row; for an event, start at the time of the event', hint: { priority: 75 } },
   { id: 'list.jump', chords: ['J'], scope: 'list', intent: { ui: 'log-jump' },
     label: 'event ⇄ logs', help: 'Jump from an event to all logs at that time, or from a log line to the nearest event',
     hint: { priority: 52 } },
@@ -45,7 +45,7 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'list.restart', chords: ['r'], scope: 'list', intent: { ui: 'act', actions: ['container.restart'] }, changesStack: true,
     label: 'restart', help: 'Restart the container (asks for confirmation)', hint: { priority: 47 } },
   { id: 'list.stop', chords: ['S'], scope: 'list', intent: { ui: 'act', actions: ['container.stop', 'container.start', 'container.unpause'] }, changesStack: true,
-    label: 'stop or start', help: 'Stop a running container or start a stopped one (asks for confirmation)', hint: { priority: 46, label: 'stop/start' } },
+    label: 'stop or start', help: 'Stop a running container, or start a stopped or paused one (asks for confirmation)', hint: { priority: 46, label: 'stop/start' } },
   { id: 'list.shell', chords: ['e'], scope: 'list', intent: { ui: 'console', of: 'shell' }, changesStack: true,
     label: 'shell', help: 'Open a shell in the container; exit the shell to return to paws-top', hint: { priority: 58 } },
   { id: 'list.console', chords: ['E'], scope: 'list', intent: { ui: 'console', of: 'client' }, changesStack: true,
@@ -58,9 +58,9 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'log.last', chords: ['G', 'end'], scope: 'log', intent: { ui: 'jump', to: 'last' },
     label: 'newest line', help: 'Go to the newest line and follow new lines' },
   { id: 'log.search', chords: ['/'], scope: 'log', intent: { ui: 'filter' },
-    label: 'search', help: 'Search by regular expression; a lower-case pattern ignores case', hint: { priority: 84 } },
+    label: 'search', help: 'Search by regular expression; case is ignored if the pattern is all lower case', hint: { priority: 84 } },
   { id: 'log.next', chords: ['n'], scope: 'log', intent: { ui: 'log-hit', by: 1 },
-    label: 'next match', help: 'Go to the next (newer) match, or to the newest match while following',
+    label: 'next match', help: 'Go to the next (newer) match; in follow mode, go to the newest match',
     hint: { priority: 78, keys: ['n', 'N'], label: 'next/previous' } },
   { id: 'log.previous', chords: ['N'], scope: 'log', intent: { ui: 'log-hit', by: -1 },
     label: 'previous match', help: 'Go to the previous (older) match' },
@@ -155,13 +155,13 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'screen.quit', chords: ['q'], scope: 'global', intent: { ui: 'quit' },
     label: 'quit', help: 'Close the current view, or quit from the overview (asks first if a drill or an action is running)', hint: { priority: 100 } },
   { id: 'screen.quit-now', chords: ['ctrl+c'], scope: 'global', intent: { ui: 'quit-now' },
-    label: 'quit now', help: 'Quit from any view, after healing a running drill or stopping an action safely; press again to quit immediately' },
+    label: 'quit now', help: 'Quit from any view; a running drill is healed and a running action is stopped first, unless you press it again' },
 
   { id: 'past.back', chords: [','], scope: 'past', intent: { ui: 'step', to: 'second', by: -1 },
     label: 'back in time', help: 'Go back one second in history; monitoring continues in the background',
     hint: { priority: 91, keys: [',', '.'], label: 'second' } },
   { id: 'past.forward', chords: ['.'], scope: 'past', intent: { ui: 'step', to: 'second', by: 1 },
-    label: 'forward in time', help: 'Go forward one second, up to the live view' },
+    label: 'forward in time', help: 'Go forward one second; the last step returns to the live view' },
   { id: 'past.event-back', chords: ['<'], scope: 'past', intent: { ui: 'step', to: 'event', by: -1 },
     label: 'previous event', help: 'Go to the previous event', hint: { priority: 76, keys: ['<', '>'], label: 'event' } },
   { id: 'past.event-forward', chords: ['>'], scope: 'past', intent: { ui: 'step', to: 'event', by: 1 },
@@ -175,9 +175,9 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'past.now', chords: ['esc'], scope: 'past', intent: { ui: 'now' },
     label: 'live view', help: 'Return to the live view', hint: { priority: 98, label: 'live' } },
   { id: 'past.play', chords: ['p'], scope: 'past', intent: { ui: 'play' },
-    label: 'pause or play', help: 'Pause or resume a replay, or restart it from the end', hint: { priority: 98, label: 'pause/play' } },
+    label: 'pause or play', help: 'Pause or resume a replay; if it has ended, play it again from the start', hint: { priority: 98, label: 'pause/play' } },
   { id: 'past.report', chords: ['!'], scope: 'past', intent: { ui: 'report' },
-    label: 'drill report', help: 'Show the report of the most recently finished drill in a replay', hint: { priority: 88, label: 'drill' } },
+    label: 'drill report', help: 'In a replay, show the report of the last drill that ended by the displayed time', hint: { priority: 88, label: 'drill' } },
   { id: 'past.slower', chords: ['{'], scope: 'past', intent: { ui: 'speed', by: -1 },
     label: 'slower', help: 'Halve the replay speed', hint: { priority: 74, keys: ['{', '}'], label: 'speed' } },
   { id: 'past.faster', chords: ['}'], scope: 'past', intent: { ui: 'speed', by: 1 },
@@ -191,7 +191,7 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'dialog.up', chords: ['up'], scope: 'dialog', intent: { ui: 'move', by: -1 },
     label: 'up', help: 'Select the previous item' },
   { id: 'dialog.toggle', chords: ['space'], scope: 'dialog', intent: { ui: 'toggle' },
-    label: 'show or hide', help: 'Show or hide the service or level; Enter alone shows only this service, or this level and above',
+    label: 'show or hide', help: 'Show or hide the service or level; press Enter instead to show only this service, or this level and above',
     hint: { priority: 94 } },
   { id: 'dialog.all', chords: ['a'], scope: 'dialog', intent: { ui: 'all' },
     label: 'all', help: 'Show all services or levels', hint: { priority: 80 } },

@@ -6,19 +6,19 @@ export type TerminalInputParser = {
   push(data: string): readonly InputChunk[];
   /** Returns how long to wait for the rest of a sequence, in ms; null if there is nothing to wait for. */
   pendingTimeoutMs(): number | null;
-  /** Flushes the buffer after that timeout: a lone Esc becomes a key, and any other partial sequence is discarded. */
+  /** Call this when `pendingTimeoutMs` has elapsed. Returns a buffered Esc as a key and discards anything else. */
   flush(): readonly InputChunk[];
 };
 
 const esc = '\x1b';
 const pasteStart = '\x1b[200~';
 const pasteEnd = '\x1b[201~';
-/** Esc in the Kitty protocol, which Ink handles immediately. After a bare Esc, Ink waits and treats the next key as Alt. */
+/** The Esc key in the Kitty protocol. Ink handles it at once, but would combine a plain Esc with the next key. */
 const escKey = '\x1b[27u';
 
-/** Too short for users to notice, but long enough for a sequence that was sent at once to arrive. */
+/** How long to wait for more input after a lone Esc, which may be a key press or the start of a sequence. */
 const escTimeoutMs = 30;
-/** A partial sequence longer than Esc cannot be a key press, so allow time for its rest to cross a slow link. */
+/** How long to wait for the rest of an incomplete escape sequence, which a slow connection may delay. */
 const sequenceTimeoutMs = 500;
 
 /**
@@ -32,7 +32,7 @@ const unfinished =
   /\x1b(?:\x1b?(?:\[(?:\[\d*|(?![235678]\$)[<=>?]?[\d:;]*[ -/]*)|O[\d;]*)?|\[M[^\0-\x1f]{0,2}|[P\]_]|(?:\][\dlL]|P[\d!>$+]|_G)[^\x07\x1b]*\x1b?)$/y;
 /** Matches one key sequence. For Alt, some terminals prefix it with Esc. */
 const key = /\x1b(?:\x1b?(?:\[(?:\[\d*[@-~]|[235678]\$|[\d:;]*[ -/]*[@-~])|O[\d;]*[@-~])|[^\x1b])/uy;
-/** Matches Esc, or a report whose Esc was consumed elsewhere; no user types such text in one burst. */
+/** Matches Esc, or a mouse or colour report that has lost its leading Esc. Users do not type such text. */
 const escOrBareReport = /\x1b|\[<\d+;\d+;\d+[Mm]|\]\d+;rgba?:[\da-f/]+(?:\x07|\x1b\\)?/gi;
 
 const matchAt = (pattern: RegExp, text: string, at: number): string | null => {
@@ -44,7 +44,7 @@ const matchAt = (pattern: RegExp, text: string, at: number): string | null => {
 export function createTerminalInputParser(): TerminalInputParser {
   let buffered = '';
   let pasting = false;
-  /** Whether the next sequence may lack its Esc, because it was treated as a key or read by a previous program. */
+  /** Whether the next sequence may lack its leading Esc, which was taken for a key or read by another program. */
   let mayLackEsc = true;
 
   /** Restores the leading Esc if the data is the remainder of a report. */

@@ -3,7 +3,6 @@ import { mouseHelp } from './mouse.ts';
 import { bindingsInScope } from './resolve.ts';
 import { type KeyBinding, type KeyScope, keyScopes } from './types.ts';
 
-/** The heading of each scope in the help screen and the key reference. */
 const scopeTitles: Record<KeyScope, string> = {
   global: 'General',
   list: 'Lists',

@@ -7,7 +7,7 @@ function parseMouseAction(report: string, times = 1): TerminalMouseEvent | null 
   const steps = stepsByButton[button ?? ''];
   return steps === undefined ? null : { row: Number(row) - 1, column: Number(column) - 1, wheelSteps: steps * times };
 }
-/** Wheel steps by button code. With Shift, Alt or Ctrl the codes differ, and those are left to the terminal. */
+/** Maps SGR button codes to wheel steps (0 is a left click). Events with Shift, Alt or Ctrl are ignored. */
 const stepsByButton: Readonly<Record<string, number>> = { 0: 0, 64: -1, 65: 1 };
 
 /** Help entries for the mouse, in the same shape as the key entries that they are shown with. */
@@ -20,7 +20,7 @@ export const mouseHelp = {
   ],
 } as const;
 
-/** Emits mouse events, in order with the key presses. */
+/** Converts the terminal's mouse reports to events, preserving their order relative to key presses. */
 export type MouseEmitter = {
   /** Call this with each report from the terminal and the number of times it was repeated. */
   handleReport(report: string, times: number): void;

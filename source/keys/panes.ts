@@ -5,7 +5,7 @@ import { systems } from '../systems/systems.ts';
 /** A pane with its ID and the digit key that selects it. */
 export type NumberedPane = SystemPane & { readonly id: PaneId; readonly number: number };
 
-/** The digit key of the timeline, the last pane on screen. Systems added later have higher digits. */
+/** The digit key that selects the timeline. The timeline is drawn last, but optional panes have higher digits. */
 export const timelinePaneNumber = 5;
 
 /** The panes of all systems, in the order of `systems`. */
@@ -13,5 +13,5 @@ export const systemPanes: readonly NumberedPane[] = Object.entries<System>(syste
   .flatMap(([id, { pane }]) => (pane === undefined ? [] : { ...pane, id }))
   .map((pane, index) => ({ ...pane, number: index + (index + 2 < timelinePaneNumber ? 2 : 3) }));
 
-/** Whether a pane exists only in stacks that have its system. The keys of the other panes are always available. */
+/** Whether a pane is optional, which means that its key is offered only if the stack has the pane's system. */
 export const isOptionalPane = ({ number }: { readonly number: number }): boolean => number > timelinePaneNumber;

@@ -32,14 +32,17 @@ export type KeyBinding = {
   readonly chords: readonly string[];
   readonly scope: KeyScope;
   readonly intent: KeyIntent;
-  /** One to three words, for footer and palette. */
+  /** A name of one to three words, shown in the footer and the command palette. */
   readonly label: string;
-  /** One line, for `?` and `paws-top keys`. */
+  /** A one-line description, shown on the help screen and by `paws-top keys`. */
   readonly help: string;
   /** The binding changes the stack and is unavailable with --read-only. */
   readonly changesStack?: true;
   /** The binding opens an optional system's pane and is unavailable if the stack lacks that system. */
   readonly isOptionalPane?: true;
-  /** The footer hint. Higher priorities stay visible in narrow terminals. `keys` and `label` can cover a pair of bindings. */
+  /**
+   * The footer hint. In a narrow terminal, hints with a low priority are dropped first. Set `keys` and `label` to
+   * show one hint for two bindings, such as up and down.
+   */
   readonly hint?: { readonly priority: number; readonly keys?: readonly string[]; readonly label?: string };
 };

@@ -45,7 +45,7 @@ function topLine({ columns, focused, title, corner }: FrameOptions, left: string
   const edge = theme.paint[focused ? 'plain' : 'faint'];
   const room = columns - 2;
   const end = corner.length > 0 ? [span(' '), ...corner, span(' ')] : [];
-  // The corner indicates hidden content, so truncate the title instead, and always show one character of the rule.
+  // If space is short, truncate the title rather than the corner text, and keep one border character between them.
   const titleRoom = Math.max(0, Math.min(spansWidth(title) + 1, room - spansWidth(end) - 1));
   const rule = room - titleRoom - spansWidth(end);
   return [

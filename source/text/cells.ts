@@ -4,8 +4,8 @@ import { displayWidth } from '../base/format.ts';
 const narrow = /^[ -~]*$/;
 
 /**
- * Fits sanitized text (see logs/sanitize.ts), from index `from`, into `columns`. Returns the end index and the columns
- * used, which is one fewer if a double-width character does not fit. Takes time proportional to `columns`.
+ * Measures how much sanitized text, starting at index `from`, fits in `columns`. Returns the end index and the width
+ * used. A double-width character is never split, so one column may stay unused. Takes time proportional to `columns`.
  */
 export function fitToColumns(text: string, from: number, columns: number): Readonly<{ to: number; used: number }> {
   const whole = text.slice(from, from + columns + 1);

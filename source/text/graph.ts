@@ -41,7 +41,7 @@ function renderPlot({ points, stepMs, to }: MetricGraph, options: PlotOptions): 
   const highest = values.reduce((max, value) => Math.max(max, value), Number.NEGATIVE_INFINITY);
   const scale = chooseAxisScale(lowest, highest, options);
 
-  // Align cells to round times, so the graph shifts only when the last cell is full. This saves bytes on slow links.
+  // Align cells to fixed time boundaries, so that the graph scrolls, and must be resent, only when a cell is full.
   const inSpan = options.spanMs / stepMs;
   const perCell = options.braille ? 2 : 1;
   const size = Math.ceil(inSpan / (options.columns * perCell));
@@ -86,7 +86,7 @@ function drawBlockGraph(dots: readonly GraphBucket[], lines: number): readonly s
   });
 }
 
-/** Bits of the eight dots of a cell, the lowest row first (Unicode, Braille Patterns). */
+/** The bit for each dot of a Unicode braille character, as [left, right] pairs from the bottom row to the top. */
 const bits = [
   [0x40, 0x80],
   [0x04, 0x20],
@@ -124,7 +124,7 @@ function drawBrailleGraph(dots: readonly GraphBucket[], lines: number): readonly
 export type AxisScale = { readonly bottom: number; readonly top: number };
 
 export type ScaleOptions = {
-  /** The minimum top of the axis or, if `startsNearMin` is set, the minimum range of the axis. */
+  /** The smallest allowed difference between the top and the bottom of the axis. */
   readonly minRange: number;
   /** Whether the axis starts near the lowest value instead of at 0. */
   readonly startsNearMin: boolean;

@@ -11,7 +11,7 @@ export type Cell = { readonly text: string; readonly align: 'left' | 'right'; re
 export const cell = (text: string, colour?: Colour): Cell => ({ text: sanitizeLine(text), align: 'left', colour });
 export const rightCell = (text: string, colour?: Colour): Cell => ({ ...cell(text, colour), align: 'right' });
 
-/** Colours the text if `on` is set. The stream is not checked, because the caller has already decided. */
+/** Colours the text if `on` is true, without checking whether stdout supports colour. */
 export const colourize = (text: string, colour: Colour | undefined, on: boolean): string =>
   on && colour !== undefined && text !== '' ? styleText(colour, text, { validateStream: false }) : text;
 
@@ -36,7 +36,7 @@ export function formatHeading(
 
 /**
  * Formats an aligned table, indented by two spaces. A long first column is truncated. The last column takes the
- * remaining width and is omitted if empty. If the table is too wide, the other columns are dropped from the right.
+ * remaining width and is omitted if empty. If the table is too wide, the middle columns are dropped, last first.
  */
 export function formatTable(
   head: readonly (string | Cell)[],

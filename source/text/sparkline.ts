@@ -2,8 +2,8 @@ const bars = [...'▁▂▃▄▅▆▇█'];
 
 /**
  * Draws the newest `span` points as bars, oldest on the left, with blanks for missing samples. Points are averaged if
- * there are more points than columns. The scale reaches the highest bar shown, but at least `floor`, so that noise near
- * zero is not exaggerated.
+ * there are more points than columns. The top of the scale is the highest value shown or `floor`, whichever is greater,
+ * so that noise near zero is not exaggerated.
  */
 export function sparkline(points: readonly (number | null)[], span: number, columns: number, floor: number): string {
   const key = `${span} ${columns} ${floor}`;

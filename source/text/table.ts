@@ -27,7 +27,6 @@ export const rightAlignedColumn = columnOfKind('figure');
 
 export type SortOrder = { readonly column: string; readonly descending: boolean };
 
-/** A sortable column with its initial sort direction. */
 export type SortableColumn = SortOrder & { readonly title: string };
 
 /** Returns the sort order after a column is chosen: its initial direction, or reversed if it was already the sort column. */
@@ -39,7 +38,6 @@ export const nextSortOrder = ({ column, descending }: SortableColumn, before: So
 /** One table of a pane, ready to draw. Rows are rendered on demand. */
 export type TableSection = {
   readonly keys: readonly string[];
-  /** Whether the table has a header, which takes one line. */
   readonly hasHeader: boolean;
   readonly sortable: readonly SortableColumn[];
   header(columns: number): Spans;
@@ -50,7 +48,7 @@ export type TableSectionOptions<Row> = {
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
   readonly key: (row: Row) => string;
-  /** For a row without current metrics: messages to show after the first two columns, longest first. Otherwise null. */
+  /** Returns a message that replaces a row's metrics, as alternative wordings, longest first; or null. */
   readonly problemMessages?: (row: Row) => readonly TextSpan[] | null;
   /** Whether to dim a row because its metrics may be stale. */
   readonly dim?: (row: Row) => boolean;

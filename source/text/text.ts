@@ -21,7 +21,7 @@ export function truncateEnd(text: string, columns: number): string {
   return text.length <= columns ? text : `${text.slice(0, columns - 1)}…`;
 }
 
-/** Truncates text from the start to at most `columns`, so that the cursor of a text input stays visible. */
+/** Removes the start of the text so that it fits in `columns`. This keeps the cursor of a text input visible. */
 export function truncateStart(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   const letters = [...text];

@@ -17,7 +17,7 @@ import { activeKeyScopes, isIntentEnabled } from './state-keys.ts';
 import { focusMouseTarget, reduceClick, reduceWheel } from './state-mouse.ts';
 
 type AppProps = ScreenProps & {
-  /** null leaves mouse handling to the terminal. */
+  /** The source of mouse events, or null if the terminal handles the mouse itself. */
   readonly mouse: MouseEmitter | null;
   readonly onQuit: () => void;
   readonly onFirstFrame: () => void;

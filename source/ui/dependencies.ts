@@ -9,7 +9,7 @@ import type { ActionController } from '../systems/kit/types.ts';
 /** The optional services that the UI can use besides monitoring. If a service is null, its keys are unavailable. */
 export type UiDependencies = {
   readonly drills: DrillController | null;
-  /** Creates the logs service when the first log is opened. The provider of this function must close it. */
+  /** Creates the log pipeline when the first log is opened. The UI does not close the pipeline; the caller must. */
   readonly logs: (() => Promise<LogPipeline>) | null;
   readonly actions: ActionController | null;
   readonly consoles: Consoles | null;
@@ -18,11 +18,11 @@ export type UiDependencies = {
   readonly sessions: SessionMonitor | null;
   /** Navigates history or a recording. If null, only the monitor's live view is available. */
   readonly timeTravel: TimeTravel | null;
-  /** Why changes are disabled, or null. If set, the keys that change the stack remain and show this message. */
+  /** The message shown when a key that changes the stack is pressed, or null if changes are allowed. */
   readonly readOnlyReason: string | null;
-  /** Returns the report of the last drill that ended by that time. Null unless replaying a recording that has reports. */
+  /** Returns the report of the last drill that ended by `at`. Set only when replaying a recording with reports. */
   readonly reportAt: ((at: number) => DrillReport | null) | null;
-  /** The recorder that `R` starts and stops. If null, the key is unavailable, or in a replay it explains why. */
+  /** The recorder that `R` starts and stops, or null if recording is not possible, as in a replay. */
   readonly recording: RecordingControls | null;
 };
 
@@ -40,7 +40,7 @@ export const noUiDependencies: UiDependencies = {
   recording: null,
 };
 
-/** Returns which groups of keys are available. During a replay they all are, and they explain why they do nothing. */
+/** Returns which features have their keys enabled. A replay enables live-only keys too, so they can show an error. */
 export function featureAvailability(dependencies: UiDependencies) {
   const { drills, logs, actions, connections, doctor, sessions, timeTravel, readOnlyReason, reportAt, recording } =
     dependencies;
@@ -52,7 +52,6 @@ export function featureAvailability(dependencies: UiDependencies) {
     doctor: doctor !== null || replay,
     sessions: sessions !== null || replay,
     connections: connections !== null || replay,
-    /** Whether history can be browsed. `replay` is true if a recording is being played back. */
     timeTravel: timeTravel !== null,
     replay,
     hasDrillReports: reportAt !== null,

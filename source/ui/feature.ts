@@ -10,7 +10,7 @@ import type { FramePacer } from './terminal/frame-pacer.ts';
 /** A self-contained part of the UI, with its own keys and side effects. */
 export type Feature = {
   readonly keys?: { readonly [Ui in KeyIntent['ui']]?: KeyHandler<KeyIntent & { readonly ui: Ui }> };
-  /** The active key scopes in the feature's layers, innermost first. Omit a layer that uses the default list keys. */
+  /** For each kind of layer, returns its key scopes, innermost first. Other layers use the default list keys. */
   readonly scopes?: {
     readonly [Kind in Layer['kind']]?: (layer: Extract<Layer, { kind: Kind }>, state: UiState) => readonly KeyScope[];
   };
@@ -20,7 +20,7 @@ export type Feature = {
 
 /** Handles one intent. All its functions are pure. */
 export type KeyHandler<I> = {
-  /** Whether the key is available at all. With --read-only, keys that change the stack are not. */
+  /** Whether the key is offered at all. For example, --read-only removes the keys that change the stack. */
   isAvailable(state: UiState): boolean;
   /** Whether the key can do anything in this state. If omitted, it is enabled whenever it is available. */
   isEnabled?(state: UiState, intent: I): boolean;
@@ -29,14 +29,14 @@ export type KeyHandler<I> = {
 };
 
 export type FeatureEffects = {
-  /** Lazily loads the code a key needs; that key and later ones wait for it. Returns null if there is nothing to load. */
+  /** Loads the code that an intent needs, or returns null if there is nothing to load. Input waits until it is done. */
   load?(intent: KeyIntent): Promise<void> | null;
   /**
    * Handles a key. Returning true consumes it, so other features and the reducer do not see it. A returned intent is
    * dispatched after the reducer has processed this one.
    */
   perform?(intent: KeyIntent): boolean | KeyIntent;
-  /** Adjusts a new state before it is stored, e.g. to sync a log with its search text or history with its position. */
+  /** Adjusts a new state before it is stored, for example to make it match the current position in history. */
   adjust?(before: UiState, after: UiState): UiState;
   /** Runs the follow-up effects of a key press, such as starting streams or searches, or dismissing a result. */
   afterIntent?(before: UiState, after: UiState): void;
@@ -46,7 +46,6 @@ export type FeatureEffects = {
   useFrame?(drawn: { readonly state: UiState; readonly shown: ScreenLayout }): void;
 };
 
-/** The dependencies that the screen is opened with. */
 export type ScreenEnvironment = {
   readonly dependencies: UiDependencies;
   readonly monitor: Pick<Monitor, 'store' | 'refresh' | 'sampleOnly'>;
@@ -62,7 +61,7 @@ export type FeatureContext = ScreenEnvironment & {
   readonly handOver: (during: Parameters<TerminalHandover['handOver']>[1]) => Promise<void>;
   readonly state: () => UiState;
   readonly setState: (next: UiState) => void;
-  /** The displayed view. `model` and `layout` reflect the latest state, even if it has not been drawn yet. */
+  /** Returns the displayed stack view. Unlike it, `model` and `layout` include changes that are not drawn yet. */
   readonly view: () => StackView | null;
   readonly model: () => ScreenModel;
   readonly layout: () => ScreenLayout;

@@ -28,7 +28,7 @@ const keys: ReadonlyMap<string, KeyHandler<KeyIntent>> = new Map(
   features.flatMap(({ keys: own = {} }) => Object.entries(own) as [string, KeyHandler<KeyIntent>][]),
 );
 
-/** Returns the feature's handler for an intent, or undefined if the screen itself handles it. */
+/** Returns the handler that a feature registered for an intent, or undefined if the main reducer handles it. */
 export const keyHandlerOf = ({ ui }: KeyIntent): KeyHandler<KeyIntent> | undefined => keys.get(ui);
 
 type Scopes = (layer: Layer, state: UiState) => readonly KeyScope[];

@@ -9,7 +9,7 @@ export function createInputQueue() {
       if (loading) waiting.push(handler);
       else handler();
     },
-    /** Call this from an input handler. It pauses the queue until `loaded` settles, then runs `then` or `failed` first. */
+    /** Pauses the queue until `loaded` settles, then runs `then` or `failed` before any queued input. */
     wait(loaded: Promise<void>, then: () => void, failed: (error: unknown) => void): void {
       loading = true;
       const resume = (handler: () => void): void => {

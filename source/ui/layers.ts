@@ -34,7 +34,7 @@ export type DrillLayer =
       readonly typed: string;
       readonly error: DrillConfirmationError | null;
     }
-  /** A drill's progress. `top` is the first visible line; null shows the top plus the newest timeline entries. */
+  /** A drill's progress. `top` is the first visible line, or null to show the summary and the newest events. */
   | { readonly kind: 'drill'; readonly top: number | null }
   | { readonly kind: 'heal'; readonly stage: 'confirming' | 'healing' | 'done'; readonly message: readonly string[] }
   /** Shown when the user quits while a drill or action is running. */
@@ -42,7 +42,7 @@ export type DrillLayer =
 
 /** A dialog above a log. `error` is the validation error for the typed text. */
 export type LogDialogLayer =
-  /** A checkbox menu. `changed` is true once something was toggled, so that Enter keeps that selection. */
+  /** A checkbox menu. `changed` is true once the user has toggled an item; Enter then only closes the menu. */
   | { readonly kind: 'log-levels' | 'log-services'; readonly index: number; readonly changed: boolean }
   | { readonly kind: 'log-time' | 'log-save'; readonly typed: string; readonly error: string | null };
 
@@ -65,7 +65,7 @@ export type UiState = ReturnType<typeof featureAvailability> & {
   readonly selectedIndexes: Readonly<Partial<Record<PaneId, number>>>;
   readonly filters: Readonly<Partial<Record<PaneId, string>>>;
   readonly sorts: Readonly<Partial<Record<PaneId | SessionView, SortOrder>>>;
-  /** Whether printable keys go into the top filter. With `replace`, the first key replaces the existing text. */
+  /** Whether the user is typing a filter. The value `replace` means that the next key replaces the existing text. */
   readonly typing: boolean | 'replace';
   readonly showStopped: boolean;
   readonly isPaused: boolean;
@@ -118,7 +118,7 @@ export type ScreenLayout = {
   readonly panes: readonly PaneId[];
   /** Row keys of the focused pane, in display order. */
   readonly keys: readonly string[];
-  /** Number of lines in the top layer, or of choices if it is a menu. */
+  /** The number of lines in the top layer or, if it is a menu, the number of choices. */
   readonly lines: number;
   /** Number of lines visible at once. */
   readonly page: number;
@@ -140,7 +140,7 @@ export type ScreenLayout = {
   readonly log: LogLayout | null;
   /** The services that a log can show, in menu order. */
   readonly services: readonly string[];
-  /** Returns the lines that the row at this index in `keys` occupies when selected; `to` is exclusive. */
+  /** Returns the range of lines that the row `keys[index]` occupies when it is selected. `to` is exclusive. */
   readonly linesOf?: (index: number) => { readonly from: number; readonly to: number };
   /** Returns the mouse target at a zero-based row and column, or null if there is none. */
   readonly mouseTargetAt: (row: number, column: number) => MouseTarget | null;
@@ -194,7 +194,7 @@ const isIncident = (key: string): boolean => key.startsWith('incident ');
 /** Returns the id of the event that a timeline row key refers to. */
 export const eventIdFromRowKey = (key: string): string => (isIncident(key) ? key.slice('incident '.length) : key);
 
-/** Returns the key of the selected event, which the timeline and the events screen share. */
+/** Returns the key of the selected event. The timeline and the events screen share one selection. */
 export const selectedEventKey = (state: UiState, keys: readonly string[]): string | undefined =>
   selectedRowKey({ ...state, pane: 'timeline' }, keys);
 

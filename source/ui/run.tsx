@@ -20,7 +20,7 @@ export type TerminalUiOptions = {
   readonly mouse?: boolean;
   /** If false, colours are disabled regardless of the environment. */
   readonly color: boolean;
-  /** Called after the first frame is written, which is the time to load clients. By default it starts the monitor. */
+  /** Called once the first frame is written, so that slow startup work can begin. By default it starts the monitor. */
   readonly onFirstFrame?: () => void;
   /** The streams default to those of the process. */
   readonly stdin?: NodeJS.ReadStream;
@@ -32,10 +32,10 @@ export type TerminalUiOptions = {
 };
 
 /**
- * Runs the UI until it exits, restores the terminal and resolves with the exit status: 0 for `q` and Ctrl+C, 128+n for
- * a signal, 129 (hangup) if the terminal is gone, 1 for an error, which is printed to stderr. It first waits up to 15 s
- * for a running drill to heal or an action to reach a safe point; after an error it does not wait, and the watchdog
- * heals. The process is forced to exit 800 ms later if the caller has not ended it.
+ * Runs the UI, restores the terminal and resolves with the exit status: 0 for `q` and Ctrl+C, 128+n for signal n, 129
+ * if the terminal is gone, or 1 after printing an error. Before exiting, it waits up to 15 s for a drill to be healed
+ * or an action to reach a safe point. After an error it does not wait, and leaves healing to the watchdog. If the
+ * process is still running 800 ms after the UI has exited, it is forced to exit.
  */
 export async function runTerminalUi(options: TerminalUiOptions): Promise<number> {
   const { monitor, readOnly, color, notify = null, mouse: usesMouse = true } = options;

@@ -17,11 +17,11 @@ function topLayerScopes(state: UiState): readonly KeyScope[] {
   return own ?? (state.typing ? ['text', 'list', 'global'] : ['list', 'global']);
 }
 
-/** Whether an intent can do anything now. Disabled intents are neither matched nor shown in the footer. */
+/** Whether an intent can do anything now. If it cannot, its key is ignored and is not shown in the footer. */
 export function isIntentEnabled(state: UiState, intent: KeyIntent): boolean {
   const hasLayers = state.layers.length > 0;
   const top = state.layers.at(-1);
-  // Keep refused keys enabled, so that pressing one shows the reason.
+  // In read-only mode, keep the keys that change the stack enabled, so that pressing one shows why it is refused.
   if (state.readOnlyReason !== null && isStackChangingIntent(intent) && !activeKeyScopes(state).includes('dialog'))
     return true;
   switch (intent.ui) {

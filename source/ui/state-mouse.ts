@@ -33,13 +33,13 @@ export function reduceClick(state: UiState, target: MouseTarget, layout: ScreenL
   }
 }
 
-/** Focuses the pane under the mouse. An open layer already has the focus. */
+/** Focuses the pane under the mouse. Does nothing if the mouse is over a layer. */
 export function focusMouseTarget(state: UiState, { pane }: MouseTarget, layout: ScreenLayout): UiState {
   if (pane === null || pane === state.pane) return state;
   return reduceUiState(state, { ui: 'pane', to: pane }, layout);
 }
 
-/** Returns the state after `by` wheel steps, which move the selection in lists and scroll the view in texts. */
+/** Returns the state after `by` wheel steps, which move the selection in a list and scroll any other view. */
 export function reduceWheel(state: UiState, by: number, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   if (!isIntentEnabled(state, { ui: 'move', by })) return state;

@@ -9,7 +9,7 @@ import type { LayerOfKind } from '../layers.ts';
 import type { ActionDialog } from './action-types.ts';
 import { confirmationText, needsTypedConfirmation } from './state-actions.ts';
 
-/** Renders an action's confirmation dialog: targets, effects, requests and choices. The footer stays visible on long text. */
+/** Renders an action's confirmation dialog. A long preview scrolls, while the choices and the prompt stay visible. */
 export function drawActionDialog(layer: ActionDialog, model: ScreenModel, room: number): Panel {
   const columns = model.columns - 4;
   const { action, targets, preview, top, error } = layer;

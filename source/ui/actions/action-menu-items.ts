@@ -7,7 +7,7 @@ import type { ActionMenuItem, RowTarget } from './action-types.ts';
 /** The order of the groups in the action menu. */
 const scopes: readonly ActionScope[] = ['container', 'member', 'cluster', 'stack'];
 
-/** Lists the actions that apply to all subjects, grouped by scope. Unavailable actions come last in each group. */
+/** Lists the actions that apply to every selected row, grouped by scope, with unavailable ones last in each group. */
 export const actionMenuItemsFor = (
   actions: readonly Action[],
   subjects: readonly RowTarget[],
@@ -64,7 +64,7 @@ export function toActionMenuItem(
     : { action, targets: available, unavailableReason: null, skipped };
 }
 
-/** Returns the action's targets for the selected subjects, or an empty list unless it applies to all of them. */
+/** Returns the action's targets for the selected rows. The list is empty if the action does not apply to every row. */
 function targetsFor(
   { scope, system, acceptsMultiple }: Action,
   subjects: readonly RowTarget[],
@@ -91,7 +91,6 @@ function targetsFor(
   }
 }
 
-/** A cluster target is named after its system. */
 const clusterOf = (system: SystemName): ActionTarget => ({ name: system, system, member: null, container: null });
 
 /** Lists every pair of an action and a single target. The command palette offers these in addition to key bindings. */

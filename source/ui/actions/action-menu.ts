@@ -76,7 +76,7 @@ function groupOf({ action, targets }: ActionMenuItem): string {
   return action.scope === 'cluster' && system !== null ? systemTitle(system) : action.scope;
 }
 
-/** Describes a profile's container count, and its memory use if all are running. Null if the entry is not a profile. */
+/** Describes a profile: its number of containers, and their memory use if all are running. Null for other entries. */
 function profileSummary({ action }: ActionMenuItem, { view }: ScreenModel): string | null {
   const { services } = action;
   if (services === undefined || view === null) return null;

@@ -32,7 +32,7 @@ function footerOf(progress: ActionProgress, now: number, columns: number): reado
   const took = endedAt === null ? `${Math.floor(elapsedMs / 1000)} s` : formatDuration(elapsedMs);
   switch (stage) {
     case 'running':
-      return [{ spans: [span(`running for ${took}`, 'strong'), span('; continues if you press Esc', 'faint')] }];
+      return [{ spans: [span(`running for ${took}`, 'strong'), span('; Esc does not stop it', 'faint')] }];
     case 'stopping':
       return [{ spans: [span(`stopping at the next safe point (running for ${took})`, 'strong')] }];
     case 'done':

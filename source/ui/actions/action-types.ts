@@ -16,8 +16,8 @@ export type ActionLayer =
   | ({ readonly kind: 'action-input' } & Pick<ActionDialog, 'action' | 'targets' | 'typed' | 'error'>)
   | ActionDialog
   /**
-   * An action's progress and result. `top` is the first visible step; null follows the newest. `from` is the dialog
-   * that started the action and reopens if the action did not start; null if this layer was opened later.
+   * An action's progress and result. `top` is the first visible line, or null to show the newest steps. `from` is the
+   * confirmation dialog to reopen if the action does not start, or null if the user opened this panel later.
    */
   | { readonly kind: 'action-progress'; readonly top: number | null; readonly from: ActionDialog | null }
   | Readonly<{ kind: 'connections'; index: number; message: string | null; isLoading: boolean }>
@@ -33,7 +33,6 @@ export type ActionDialog = {
   readonly skippedMessages: readonly string[];
   /** The preview shown to the user; null while it is loading. */
   readonly preview: ActionPreview | null;
-  /** Index of the selected choice. */
   readonly index: number;
   /** Scroll position: the first visible line of the preview. */
   readonly top: number;
@@ -59,7 +58,7 @@ export type ActionMenuItem = {
 export type ActionIntent =
   /** Toggles a row's mark, copies a connection string, or opens the actions, profiles, connection strings or doctor. */
   | { readonly ui: 'mark' | 'actions' | 'profiles' | 'connections' | 'copy' | 'doctor' }
-  /** Opens the first available action in `actions` for `on` or the selection. `input` answers its prompt in advance. */
+  /** Opens the first available action in `actions`. `on` overrides the selected targets; `input` skips the prompt. */
   | Readonly<{ ui: 'act'; actions: readonly string[]; on?: readonly ActionTarget[]; input?: string }>
   /** Asks the running action to stop at its next safe point. */
   | { readonly ui: 'action-stop' }

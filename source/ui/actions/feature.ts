@@ -28,7 +28,7 @@ import {
 } from './state-actions.ts';
 import { toggleRowMark } from './state-marks.ts';
 
-/** Additional layers in which the action menu key works and refers to that layer's content. */
+/** Layers that have no selected member or container, but in which the action menu key (`x`) still works. */
 const menuKeyLayers: ReadonlySet<Layer['kind'] | undefined> = new Set(['action-progress', 'sessions']);
 
 /** The UI feature for choosing, confirming and following actions on the stack. */
@@ -85,7 +85,7 @@ function actionEffects(actions: ActionController, context: FeatureContext) {
       actions.dismiss();
     const [from, to] = [before.layers.at(-1), after.layers.at(-1)];
     const menu = to?.kind === 'actions' && to.of === 'profiles';
-    // The profile menu always reloads; the palette loads only once. On failure the other entries remain.
+    // Load the profiles each time their menu opens, but for the palette only if they have not been loaded yet.
     if (from?.kind !== to?.kind && (menu || (to?.kind === 'palette' && !hasProfiles(actions)))) {
       actions.refresh().then(
         () => setState(finishLoadingProfiles(state(), null)),
@@ -98,7 +98,7 @@ function actionEffects(actions: ActionController, context: FeatureContext) {
     const stackState = store.get();
     const pendingPreview =
       stackState === null
-        ? Promise.resolve(refusedPreview('the stack state is unknown'))
+        ? Promise.resolve(refusedPreview('the stack state is not known yet'))
         : actions
             .preview(subject.action, subject.targets, subject.input, stackState)
             .catch((error: unknown) => refusedPreview(toProblem(error).message));
@@ -119,7 +119,7 @@ function actionEffects(actions: ActionController, context: FeatureContext) {
     else openDialog(subject);
   };
 
-  /** Opens the first listed action that is available for the subjects, or else shows why the first one is unavailable. */
+  /** Opens the first action in the intent that is available. If none is, shows why the first one cannot run. */
   const act = (intent: Extract<KeyIntent, { ui: 'act' }>): void => {
     const stackState = store.get();
     if (stackState === null) return;

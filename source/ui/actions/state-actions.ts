@@ -8,7 +8,7 @@ import type { ActionDialog, RowTarget } from './action-types.ts';
 export const actionRunStatus = (progress: ActionProgress | null): ScreenLayout['action'] =>
   progress === null ? null : progress.endedAt === null ? 'running' : 'ended';
 
-/** Returns a message if an action is running, which blocks drills and other actions; otherwise null. */
+/** Returns the error to show if a running action prevents a drill or another action from starting, or null. */
 export function runningActionReason(actions: Pick<ActionController, 'progress'> | null): string | null {
   const progress = actions?.progress.get() ?? null;
   return progress === null || actionRunStatus(progress) !== 'running'
@@ -16,7 +16,7 @@ export function runningActionReason(actions: Pick<ActionController, 'progress'> 
     : `the action "${progress.action.label}" is still running; press x to show it, then S to stop it`;
 }
 
-/** The message to print after exit about an action that was stopped because the user quit; null if there is no action. */
+/** Returns the message to print on exit if quitting stopped an action. Returns null if there is no action. */
 export function actionExitMessage(actions: Pick<ActionController, 'progress'> | null): string | null {
   const progress = actions?.progress.get() ?? null;
   if (progress === null) return null;
@@ -25,10 +25,10 @@ export function actionExitMessage(actions: Pick<ActionController, 'progress'> | 
   return `${action.label}: ${result ?? 'done'}`;
 }
 
-/** The layers in which a row is still selected as the subject of an action. */
+/** The layers in which actions can be run on the selected row. `undefined` stands for the overview. */
 const rowLayers: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events', 'log']);
 
-/** Whether the keys that act on a row currently have a row to act on. */
+/** Whether actions are available and the top layer allows running them on a row. */
 export const canActOnRow = ({ actions, layers }: UiState): boolean => actions && rowLayers.has(layers.at(-1)?.kind);
 
 const actionLayerKinds: readonly Layer['kind'][] = ['actions', 'action-input', 'action', 'action-progress'];
@@ -60,7 +60,7 @@ export function openActionMenu(
   return toggleLayer(closeActionLayers(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
 }
 
-/** The menu stays empty while this is shown: profiles come first, so an early Enter would pick the wrong entry. */
+/** While this text is shown, the profile menu has no entries, so that an early Enter cannot pick the wrong one. */
 export const loadingProfilesText = 'loading the profiles from the Compose file …';
 
 /** Records that loading the profiles has finished, with the error message if it failed. */
@@ -83,7 +83,7 @@ export const openActionDialog = (
   layers: [...state.layers, { kind: 'action', ...subject, preview, index: 0, top: 0, typed: '', error: null }],
 });
 
-/** Updates this specific dialog wherever it is in the layer stack. Does nothing if it has been closed. */
+/** Updates the dialog for these targets and this input, even if another layer covers it. Ignores a closed dialog. */
 export const updateActionDialog = (
   state: UiState,
   { targets, input }: Pick<ActionDialog, 'targets' | 'input'>,

@@ -23,7 +23,7 @@ const withMarks = (state: UiState, keys: readonly string[]): UiState => ({
   marks: { ...state.marks, [state.pane]: keys },
 });
 
-/** Drops the marks of rows that no longer exist (filtered rows still exist). Returns the same state if nothing changed. */
+/** Unmarks rows that no longer exist, but not rows hidden by a filter. Returns the same state if nothing changed. */
 export function pruneRowMarks(state: UiState, view: StackView): UiState {
   const panes = Object.entries(state.marks) as [PaneId, readonly string[]][];
   const kept = panes.map(

@@ -9,7 +9,7 @@ type Layer = Extract<ActionLayer, { kind: 'connections' }>;
 /** The width of the title column, limited so that the start of each connection string is visible next to it. */
 const titleColumns = 30;
 
-/** Renders the connection strings at the bottom of the screen: the list, and the selected one in full, password redacted. */
+/** Renders the list of connection strings and, below it, the selected one in full. Passwords are redacted. */
 export function drawConnectionStringsMenu(layer: Layer, model: ScreenModel, room: number): Menu {
   const { columns, theme } = model;
   const connections = model.connections ?? [];
@@ -35,7 +35,7 @@ export function drawConnectionStringsMenu(layer: Layer, model: ScreenModel, room
     details.length <= maxDetailLines
       ? details
       : [...details.slice(0, maxDetailLines - 1), withEllipsis(details[maxDetailLines - 1] ?? [], inner)];
-  const title = [span('Connection strings', 'strong'), span(' ── Enter copies, with the password', 'faint')];
+  const title = [span('Connection strings', 'strong'), span(' ── Enter copies, password included', 'faint')];
   const empty = layer.isLoading ? 'loading …' : 'this stack has no database to connect to';
   const menu = drawMenu(title, rows, layer.index, model, room - below.length - (below.length > 0 ? 1 : 0), empty);
   const rule = `  ${theme.paint.faint('─'.repeat(inner))}  `;

@@ -54,7 +54,7 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
     const focusAtRequest = focusIdOf(state());
     try {
       const found = await service.find(kind, subject);
-      if (focusIdOf(state()) !== focusAtRequest) return; // the user moved on, so keys typed now are not meant for the console
+      if (focusIdOf(state()) !== focusAtRequest) return; // the user has switched to another view in the meantime
       await handOver(async (terminal) => {
         const message = await runConsoleInTerminal(found, terminal);
         if (message !== null) showNote(message);
@@ -106,7 +106,7 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
   };
 }
 
-/** Identifies where the keyboard focus is. A change means that the user moved on after requesting a console. */
+/** Identifies the keyboard focus. If it changes while a console is being prepared, the console is not opened. */
 const focusIdOf = ({ layers, pane, typing }: UiState): string =>
   [pane, typing, ...layers.map(({ kind }) => kind)].join();
 

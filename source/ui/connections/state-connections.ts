@@ -14,7 +14,7 @@ export function finishLoadingConnections(state: UiState, errorMessage: string | 
     : state;
 }
 
-/** Shows a message on top of the screen until the next key press. */
+/** Shows a message below the header until the next key press. */
 export const withStatusMessage = (state: UiState, text: string, isError = false): UiState => ({
   ...state,
   statusMessage: { text, isError },

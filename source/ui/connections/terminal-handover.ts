@@ -20,11 +20,11 @@ export type TerminalHandover = {
    * Afterwards the terminal is reset and the screen is redrawn. Rethrows errors from `during`.
    */
   handOver(suspend: SuspendTerminal, during: (session: HandoverSession) => Promise<void>): Promise<void>;
-  /** Requests the terminal back. Resolves once it is returned, or after 1.5 s. Returns null if it is not handed over. */
+  /** Asks the other program to release the terminal and waits up to 1.5 s. Returns null if paws-top already has it. */
   reclaim(): Promise<void> | null;
   /** Resets the terminal synchronously, for a process that exits without waiting. */
   resetNow(): void;
-  /** Handles Ctrl+C: ends a wait for Enter. Otherwise the key is meant for the program that has the terminal. */
+  /** Handles Ctrl+C. It resolves a pending `waitForEnter`, and otherwise does nothing. */
   handleInterrupt(): void;
 };
 
@@ -36,7 +36,6 @@ export type TtySettings = { save(): string | null; restore(saved: string): void 
 type Options = {
   readonly stdin: NodeJS.ReadStream;
   readonly stdout: NodeJS.WriteStream;
-  /** Used to wait until the terminal has answered pending queries before it is handed over. */
   readonly pacer?: Pick<FramePacer, 'drain' | 'resume'>;
   /** Escape sequences that set the terminal modes the UI needs. */
   readonly modes: string;
@@ -71,7 +70,7 @@ const resetSequence = [
   ...['\x1b[?5l', '\x1b[4l', '\x0f', '\x1b(B', '\x1b[0m', '\x1b[0 q', '\x1b[?25h'],
 ].join('');
 
-/** Uses stty, which every Unix has. Node does not expose the terminal settings and assumes those it finds are correct. */
+/** Saves and restores the settings with stty, because Node has no API for reading them. */
 const stty: TtySettings = {
   save() {
     const { status, stdout } = spawnSync('stty', ['-g'], { stdio: ['inherit', 'pipe', 'ignore'], timeout: 1_000 });
@@ -107,7 +106,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
     isHandedOver: () => session !== null,
 
     async handOver(suspend, during) {
-      // The previous handover has finished, but Ink may still be redrawing.
+      // Wait for the previous handover to end. Its program has exited, but Ink may still be redrawing.
       while (session !== null) await session.ended;
       const abort = new AbortController();
       const { promise: ended, resolve } = Promise.withResolvers<void>();
@@ -126,7 +125,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
         await pacer?.drain();
         if (abort.signal.aborted) return;
         await suspend(async () => {
-          // Ink stopped listening, but a pending read would consume the next key. Pausing cancels it after a tick.
+          // Ink has stopped listening, but its pending read would consume the next key. Pausing stdin cancels that read.
           await tick();
           stdin.pause();
           await tick();

@@ -36,7 +36,6 @@ function rangeOf(lowest: number, highest: number, unit: MetricUnit): string {
   return low === high ? '' : `  ${low} – ${high}${after}`;
 }
 
-/** The member or container whose metrics are graphed. */
 export type GraphTarget =
   | { readonly system: SystemName; readonly name: string }
   | { readonly system: null; readonly container: { readonly name: string; readonly id: string } };
@@ -53,7 +52,7 @@ const gap = 3;
 /** Width of the y-axis labels, including the axis line. */
 const axisColumns = 8;
 
-/** Draws a graph for each metric with data in the time span, side by side as width allows, all over the same period. */
+/** Draws a graph for each metric that has data in the time span. Up to three graphs are placed side by side. */
 export function drawMetricGraphs(
   view: StackView,
   owners: readonly GraphTarget[],

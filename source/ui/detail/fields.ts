@@ -1,7 +1,7 @@
 import { type MetricRowKind, trackedMetrics } from '../../monitor/tracked-metrics.ts';
 import type { MetricUnit } from '../../systems/kit/metrics.ts';
 
-/** How to format a value. `time` is a duration in ms, `seconds` one in s, `moment` is epoch ms, `lsn` a WAL position. */
+/** A value's unit. `time` (in ms) and `seconds` are durations, `moment` is epoch ms, and `lsn` is a WAL position. */
 export type FieldUnit = MetricUnit | 'time' | 'seconds' | 'moment' | 'lsn' | 'role' | 'flags' | null;
 export type DetailField = { readonly name: string; readonly unit: FieldUnit };
 
@@ -23,7 +23,7 @@ const units: Readonly<Record<string, FieldUnit>> = {
   role: 'role',
   flags: 'flags',
 };
-/** Words that are spelled differently on screen. */
+/** Maps words in field names to the spelling that is shown on screen. */
 const displaySpellings: Readonly<Record<string, string>> = {
   db: 'database',
   dcs: 'DCS',

@@ -16,7 +16,7 @@ export function markedOrSelectedTargets(state: UiState, layout: ScreenLayout, vi
   return subjects.filter((subject) => subject !== null);
 }
 
-/** Returns the selected target of a pane, the timeline or a layer, or the service of a single-service log; or null. */
+/** Returns the selected member or container, or null. In a log that shows a single service, returns that service. */
 export function selectedTarget(state: UiState, layout: ScreenLayout, view: StackView | null): RowTarget | null {
   if (view === null) return null;
   const top = state.layers.at(-1);
@@ -28,7 +28,7 @@ export function selectedTarget(state: UiState, layout: ScreenLayout, view: Stack
   return place === null ? null : targetOfRow(view, place.pane, place.key);
 }
 
-/** Returns the pane and row key of the selection, also from a layer opened from a pane. Null if nothing is selected. */
+/** Returns the pane and key of the selected row, even if the detail or events screen is open. Null if there is none. */
 export function selectedPaneAndKey(
   state: UiState,
   layout: ScreenLayout,
@@ -56,7 +56,7 @@ export function targetOfRow(view: StackView, pane: PaneId, key: string): RowTarg
   return member === undefined ? null : memberTarget(system, member);
 }
 
-/** Returns a target for every container, including the member that runs in it. */
+/** Returns an action target for each container. If a member runs in the container, the target names it too. */
 export const allContainerTargets = (view: StackView): readonly RowTarget[] =>
   view.snapshot.containers.map((row) => containerTarget(view, row));
 

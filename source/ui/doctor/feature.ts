@@ -3,15 +3,15 @@ import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature } from '../feature.ts';
 import { toggleLayer, type UiState } from '../layers.ts';
 
-/** The delays below let transient problems clear first and limit reruns, because the doctor costs more than the UI. */
+/** How long the verdict must be other than ok before the doctor runs automatically, so that brief problems pass. */
 const autoRunDelayMs = 4_000;
 const minAutoRunIntervalMs = 30_000;
 
 const isOpen = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'doctor';
 
 /**
- * Runs the doctor when its screen is opened or refreshed. It also runs once when the verdict stops being ok and stays
- * that way, to provide hints for the verdict's reasons; that automatic run never starts during a drill or action.
+ * Runs the doctor when its screen is opened or refreshed. To suggest fixes, the doctor also runs automatically, once,
+ * when the stack has been unhealthy for a few seconds. It never starts automatically during a drill or an action.
  */
 export const doctorFeature: Feature = {
   keys: {

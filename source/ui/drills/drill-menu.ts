@@ -85,7 +85,7 @@ const columns: readonly Column<DrillPlan>[] = [
 
 const nameColumns = 11;
 
-/** Lists the most important details first. If space is short, prediction reasons are omitted; the dialog shows them. */
+/** Describes a drill, most important details first. If space is short, the reasons for the predictions are omitted. */
 function detailLines(plan: DrillPlan, { columns, lines: room }: AreaSize): readonly Spans[] {
   const { drill, predictions, missing } = plan;
   const measured = measuredSystems().filter((system) => drill.expects[system] !== undefined);

@@ -11,7 +11,7 @@ import { drillVerdictSymbols } from '../frame/activity-header.ts';
 /** Draws the verdict and its reason, with a warning if a fault is still not healed. */
 export function drawDrillVerdict(report: DrillReport, columns: number): readonly Spans[] {
   const { verdict, healed, fault, target, apps = [] } = report;
-  // An application that recovered gets its own row, so remove it from the reason.
+  // Remove the results of applications that recovered from the verdict's reason, because they are listed below it.
   const recoveredApps = apps.filter((app) => !isAppFailing(app));
   const why = recoveredApps.reduce((text, app) => text.replace(` ${describeAppResult(app)}`, ''), report.why);
   const verdictLabel = verdict === 'not-run' ? 'NOT RUN' : verdict.toUpperCase();

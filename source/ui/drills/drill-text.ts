@@ -43,23 +43,22 @@ function faultSentence(fault: Fault, targets: readonly DrillTarget[]): string {
     case 'isolate':
       return `Disconnects ${named} from all networks.`;
     case 'delay':
-      return `Delays outgoing packets of ${named} by ${fault.ms} ms, with ${fault.jitterMs} ms of jitter.`;
+      return `Delays outgoing packets from ${named} by ${fault.ms} ms, with ${fault.jitterMs} ms of jitter.`;
     case 'loss':
-      return `Drops ${fault.percent} % of the packets of ${named}.`;
+      return `Drops ${fault.percent} % of the packets sent by ${named}.`;
     case 'rate':
-      return `Limits outgoing traffic of ${named} to ${fault.kbit} kbit/s.`;
+      return `Limits outgoing traffic from ${named} to ${fault.kbit} kbit/s.`;
     default:
       return findRequestFault(fault.kind)?.request.describe(named) ?? `Applies the fault "${fault.kind}" to ${named}.`;
   }
 }
 
-/** Describes when the drill's faults are healed. */
 export function describeHealing(drill: Drill, predictions: DrillPlan['predictions']): string {
   const { hold } = drill;
   if (hold === 'none') return 'This drill leaves no fault to heal.';
   const when =
     hold === 'recovered'
-      ? `when writes resume (after ${Math.ceil(maxFaultHoldMs({ drill, predictions }) / 1000)} s at most)`
+      ? `when writes resume or after ${Math.ceil(maxFaultHoldMs({ drill, predictions }) / 1000)} s at most`
       : `after ${formatTimeLimit(hold.ms)}`;
   return `Heals automatically ${when}, even if paws-top is killed.`;
 }
@@ -92,7 +91,7 @@ export const describeToleranceDuringDrill = (plan: DrillPlan): readonly string[]
   toleranceLeft(plan).map(({ system, now, taken }) => {
     const before = `${systemTitle(system)} can lose ${plural(now, 'member')}`;
     if (taken === 0) return `${before}; this drill takes none down`;
-    if (taken <= now) return `${systemTitle(system)} can lose ${now} now and ${now - taken} during the drill`;
+    if (taken <= now) return `${before}; this drill takes down ${taken}`;
     return `${before}, but this drill ${plan.drill.beyondTolerance ? 'deliberately ' : ''}takes down ${taken}`;
   });
 

@@ -44,7 +44,7 @@ export const drillsFeature: Feature = {
         effects.afterIntent(before, after, drillRunStatus(drills?.progress.get() ?? null)),
       useFrame() {
         const progress = useProgress(drills, clock, state().layers.at(-1)?.kind === 'drill');
-        // Check for leftover faults when a drill ends. Those of earlier runs were checked before the UI opened.
+        // Look for unhealed faults whenever a drill ends. The first such check is made before the UI opens.
         const isDone = progress?.stage === 'done';
         useEffect(() => {
           if (isDone) effects.refresh();
@@ -67,7 +67,7 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
       .finally(redraw);
   };
 
-  /** Plans from the latest stack state, not the displayed one, because roles may have changed since the dialog opened. */
+  /** Plans a drill again from the latest stack state, because roles may have changed since the dialog opened. */
   const currentPlan = (controller: DrillController, id: string): DrillPlan | undefined => {
     const latest = monitor.store.get();
     return latest === null ? undefined : controller.plans(latest)?.find(({ drill }) => drill.id === id);
@@ -110,7 +110,7 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
       if (drills === null) return false;
       if (top?.kind === 'confirm') start(drills, top.plan.drill.id);
       else if (top?.kind === 'heal' && top.stage === 'confirming') {
-        const blockReason = busyReason(); // a running action reverts its own temporary changes
+        const blockReason = busyReason(); // healing must not undo the temporary changes of a running action
         if (blockReason === null) heal(drills);
         else setState(setHealDialogStage(state(), 'done', [blockReason]));
       } else return false;
@@ -124,7 +124,7 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
       if (plan !== undefined && plan.missing.join() !== top.plan.missing.join())
         setState(replaceTopLayer(state(), { ...top, plan }));
     },
-    /** Reacts to a layer change: refreshes the menu or heal dialog when it opens, and dismisses a closed result. */
+    /** Refreshes the drill menu or heal dialog when it opens, and dismisses a finished drill when its screen closes. */
     afterIntent(before: UiState, after: UiState, drill: ScreenLayout['drill']): void {
       const [from, to] = [before.layers.at(-1)?.kind, after.layers.at(-1)?.kind];
       if (from === to) return;
@@ -134,7 +134,7 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
   };
 }
 
-/** Redraw interval while the drill screen is open. Otherwise only the header's seconds change, once per second. */
+/** The redraw interval while the drill screen is open. Other screens only show the elapsed seconds in the header. */
 const foregroundRedrawMs = 250;
 const backgroundRedrawMs = 1000;
 

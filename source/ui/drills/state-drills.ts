@@ -12,7 +12,7 @@ export const drillRunStatus = (progress: DrillProgress | null): ScreenLayout['dr
 export const isDrillRunning = (drills: Pick<DrillController, 'progress'> | null): boolean =>
   drillRunStatus(drills?.progress.get() ?? null) === 'running';
 
-/** Returns the message that blocks other changes to the stack while a drill is running, or null. */
+/** Returns the error to show if a running drill prevents other changes to the stack, or null. */
 export const drillBusyReason = (drills: Pick<DrillController, 'progress'> | null): string | null =>
   isDrillRunning(drills)
     ? `the drill ${drills?.progress.get()?.plan.drill.id} is still running; wait for it to finish, or press H to heal it now`
@@ -67,13 +67,13 @@ export function moveInDrillLayer(state: UiState, by: number, layout: ScreenLayou
 }
 
 /**
- * Handles Enter in the confirmation dialog, given a fresh plan. Returns the drill to start, or the dialog with an
- * error. Changed targets are checked first, because the typed confirmation then names the wrong member.
+ * Handles Enter in the confirmation dialog. Returns the next state, and the plan to start or null. `plan` must be
+ * current. Its targets are checked before the typed name, because that name is out of date if they have changed.
  */
 export function confirmDrill(state: UiState, plan: DrillPlan | undefined): { state: UiState; start: DrillPlan | null } {
   const top = state.layers.at(-1);
   if (top?.kind !== 'confirm') return { state, start: null };
-  if (plan === undefined) return { state: showDrillRefusal(state, 'the stack state is unknown'), start: null };
+  if (plan === undefined) return { state: showDrillRefusal(state, 'the stack state is not known yet'), start: null };
   if (targetIds(plan) !== targetIds(top.plan)) {
     const error = { kind: 'moved', from: formatDrillTargets(top.plan) } as const;
     return { state: withConfirmError(state, { ...top, plan, typed: '' }, error), start: null };

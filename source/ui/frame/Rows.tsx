@@ -2,9 +2,9 @@ import { Text, Transform, useIsScreenReaderEnabled } from 'ink';
 import { useMemo } from 'react';
 
 /**
- * Renders the whole screen as one Text and substitutes each row at output time. Ink measures, wraps and tokenises the
- * text it lays out, so it gets one dot per row, and the finished rows (already exactly terminal width) are only
- * tokenised. Measured at 1 Hz, 40 rows, 120 columns: 1.2 % of a core, against 1.8 % with a memoised Text per row.
+ * Renders the screen's lines without Ink measuring and wrapping them, since they already have the terminal's width.
+ * Ink lays out a placeholder with one dot per line, and each dot is replaced by the real line on output. This uses
+ * 1.2 % of a core, compared with 1.8 % for a memoised Text per line (measured at 1 Hz with 40 rows and 120 columns).
  */
 export function Rows({ lines }: { readonly lines: readonly string[] }) {
   const hasScreenReader = useIsScreenReaderEnabled();

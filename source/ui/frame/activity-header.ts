@@ -4,7 +4,7 @@ import { sanitizeText } from '../../text/text.ts';
 import { drillRunStatus } from '../drills/state-drills.ts';
 import type { ScreenModel } from './screen.ts';
 
-/** Returns the header status of the drill or the action. If there are both, the drill is shown only while it runs. */
+/** Returns the drill or action status for the header. An action takes precedence unless the drill is still running. */
 export function activityIndicators(drawn: ScreenModel): readonly Spans[] {
   // Drills and actions run in real time, even while the screen shows the past.
   const model = { ...drawn, now: drawn.clock ?? drawn.now };
@@ -59,5 +59,5 @@ export const drillVerdictSymbols: Readonly<Record<DrillVerdict, TextSpan>> = {
 /** Describes what paws-top is waiting for before it quits. */
 export const pendingQuitMessage = ({ drills }: Pick<ScreenModel, 'drills'>): string =>
   drillRunStatus(drills?.progress ?? null) === 'running'
-    ? 'healing (up to 15 s); Ctrl+C quits now and the watchdog heals'
+    ? 'healing (up to 15 s); Ctrl+C quits and lets the watchdog heal'
     : 'stopping the action safely (up to 15 s); Ctrl+C quits now';

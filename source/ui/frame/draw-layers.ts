@@ -22,7 +22,7 @@ export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {
   const top = model.state.layers.at(-1);
   const below = closeTopLayer(model.state);
   const maxLines = body.lines - 2;
-  /** Draws the layer below. Also the fallback for a log whose code is not loaded yet. */
+  /** Draws the screen without the top layer. This is also shown while the code for the log view is loading. */
   const beneath = () => drawLayers({ ...model, state: below }, body);
   /** Draws a dialog or menu over the bottom of the underlying screen, which then ignores the mouse. */
   const over = (

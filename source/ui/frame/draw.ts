@@ -101,13 +101,13 @@ function footerOf(model: ScreenModel): string {
 /** While the display is paused, the key that resumes it has the highest priority in the footer. */
 const resumeHint = { priority: 101, label: 'resume' };
 
-/** Whether a layer offers a choice, and so needs the move hint. Scrollable text shows its own scroll hint. */
+/** Whether a layer has items to choose from, in which case the footer shows the hint for the arrow keys. */
 function hasChoices(top: Layer | undefined): boolean {
   if (top?.kind === 'action') return (top.preview?.choices.length ?? 0) > 1;
   return top?.kind !== 'action-progress';
 }
 
-/** Returns the hit count so far, or the search error. Null if the result belongs to an earlier pattern. */
+/** Returns the number of matches so far, or the search error. Null if there is no result for this pattern yet. */
 function searchNote({ logs }: ScreenModel, typed: string): string | null {
   const search = logs?.logs.finder.state ?? null;
   if (search === null || search.pattern !== typed) return null;

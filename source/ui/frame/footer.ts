@@ -26,7 +26,7 @@ export function drawFooter(
   return ` ${paintLine(joinSpans([before, spansFor()], '  '), columns - 2, theme)} `;
 }
 
-/** Returns the hints of the active scopes, minus keys shadowed by an inner scope. Dialogs and text input show only theirs. */
+/** Returns the bindings to show in the footer. A dialog or text input hides the bindings of all other scopes. */
 function hintsFor(scopes: readonly KeyScope[], toDisplayed: DisplayBinding): readonly KeyBinding[] {
   const live = scopes.includes('dialog') ? (['dialog'] as const) : scopes[0] === 'text' ? (['text'] as const) : scopes;
   const taken = new Set<string>();

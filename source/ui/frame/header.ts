@@ -78,7 +78,7 @@ export function drawHeader(view: StackView | null, options: HeaderOptions, theme
 
 /**
  * Shows how many members each system can still lose, as alternative wordings, longest first: `etcd can lose 1  pg can
- * lose 1`, then `can lose: etcd 1  pg 1`. Zero is a warning only if the system is not ok.
+ * lose 1`, then `can lose: etcd 1  pg 1`. A count of 0 is highlighted only if the system is not ok.
  */
 function toleranceWordings(report: Report, include: 'all' | 'unhealthy'): readonly Spans[] {
   const entries = systemNames.flatMap((system) => {

@@ -11,12 +11,10 @@ import type { AreaSize, RenderedScreen, ScreenModel } from './screen.ts';
 type ListWithDetails = {
   readonly title: Spans;
   readonly table: TableSection;
-  /** Key of the selected row, or undefined if there is none. */
   readonly selectedKey: string | undefined;
   readonly filter: string;
   /** Text shown when there are no rows. */
   readonly empty: string;
-  /** Details of the selected row. */
   readonly details: { readonly title: Spans; readonly lines: (area: AreaSize) => readonly Spans[] } | null;
 };
 

@@ -40,7 +40,7 @@ export function drawMenu(
   };
 }
 
-/** Paints a left and a right part. If both do not fit, the left is truncated; the right is a short key or state. */
+/** Renders a left-aligned and a right-aligned part. If there is not enough room, only the left part is truncated. */
 function paintBoth(left: Spans, right: Spans, columns: number, theme: Theme): string {
   const end = spansWidth(right);
   const gap = end === 0 ? 0 : 1;

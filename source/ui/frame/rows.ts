@@ -18,7 +18,7 @@ type Rows = {
 };
 
 export function layOutTableRows(sections: readonly TableSection[], columns: number, lines: number): Rows {
-  // Tables are separated by a gap if there is room. If even the rows do not fit, later tables lose their headings.
+  // Separate the tables with blank lines if there is room. If they do not fit at all, keep only the first heading.
   const spare = lines - countTableLines(sections);
   let lineCount = 0;
   const parts = sections.map((section, index) => {
@@ -50,7 +50,7 @@ export function layOutTableRows(sections: readonly TableSection[], columns: numb
   };
 }
 
-/** Returns the rows that fit: the first page if it has the selection, else a page around it. The first heading is pinned. */
+/** Returns the page of rows that contains the selection, preferring the first page. The top heading stays visible. */
 export function visibleTableRows(rows: Rows, selected: string | undefined, lines: number, newest: boolean) {
   const range = (from: number, to: number) =>
     Array.from({ length: Math.max(0, to - from) }, (_, index) => rows.at(from + index));

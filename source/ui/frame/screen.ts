@@ -37,7 +37,7 @@ export type ScreenModel = LazyUiParts & {
   readonly theme: Theme;
   /** True while quitting waits for a drill to be healed or for an action to reach a safe point. */
   readonly isExitPending: boolean;
-  /** This and the following fields are null if the feature is unavailable. */
+  /** `drills`, `actions`, `connections`, `doctor` and `sessions` are null if that feature is unavailable. */
   readonly drills: DrillsModel | null;
   readonly actions: ActionsModel | null;
   readonly connections: readonly ConnectionString[] | null;
@@ -48,12 +48,12 @@ export type ScreenModel = LazyUiParts & {
 export type PlaybackState = Pick<PlaybackControls, 'name' | 'speed'> & TimePosition;
 
 export type DrillsModel = {
-  /** Plans every drill against the current view; called only when displayed. Null while prerequisites are being checked. */
+  /** Returns a plan for each drill, or null while the prerequisites are being checked. Called only for the menu. */
   readonly plans: () => readonly DrillPlan[] | null;
   readonly progress: DrillProgress | null;
   /** Returns the applications that are health-checked during a drill. Defaults to none. */
   readonly checkedApps?: () => readonly string[];
-  /** Unhealed faults left by an earlier run. */
+  /** The faults that drills, and the changes that interrupted actions, have left unhealed. */
   readonly journal: readonly JournalEntry[];
 };
 

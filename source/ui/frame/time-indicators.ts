@@ -10,7 +10,7 @@ export type HeaderTimeState = {
   readonly at: number;
   /** The real time (epoch ms). */
   readonly clock: number;
-  /** Whether the displayed moment is in the history of a live stack. */
+  /** Whether the user is viewing an earlier moment of a live stack. False during a replay. */
   readonly past: boolean;
   readonly play: Pick<PlaybackState, 'name' | 'speed' | 'isAdvancing' | 'range'> | null;
   readonly recorded: { readonly since: number; readonly bytes: number } | null;

@@ -40,7 +40,7 @@ export function useScreen(props: ScreenProps): {
   const { columns, rows } = useWindowSize();
   const { suspendTerminal } = useApp();
   const store = timeTravel?.store ?? monitor.store;
-  // The store reports a step in time before the UI state is updated, so apply the position here.
+  // After a step in history, the store triggers a render before the UI state has the new time, so apply it here.
   const state = withDisplayedTime(storedState, displayedHistoryTime(timeTravel));
   const view = useStackView(store, state.isPaused);
   useClockRedraw(clock, store);
@@ -74,7 +74,7 @@ export function useScreen(props: ScreenProps): {
     sessions: sessions?.latest.get() ?? null,
   });
   const drawn = drawScreen(modelOf(state));
-  // The frame that keys act on. In a burst of keys, each sees the result of the previous one, even if not yet drawn.
+  // Key handlers use this frame. It is recomputed on demand, so that each key sees the effect of the previous one.
   const frame = useRef({ state: storedState, shown: drawn.layout, view, modelOf });
   frame.current = { state: storedState, shown: drawn.layout, view, modelOf };
 
@@ -123,7 +123,7 @@ export function useScreen(props: ScreenProps): {
   return { context, effects, drawn };
 }
 
-/** Loads the code that draws layers after the first frame. Keys other than the quit keys wait until it is loaded. */
+/** After the first frame, loads the code for drawing layers. All keys except the quit keys wait for it. */
 function layerLoaderEffects({ loaded }: FeatureContext): FeatureEffects {
   let loading: Promise<void> | null = null;
   const load = async (): Promise<void> => {

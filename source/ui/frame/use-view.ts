@@ -9,7 +9,7 @@ export function useStackView(store: MonitorStore, isPaused: boolean): StackView 
   return frozen.current ?? latest;
 }
 
-/** Freezes a view. Only its history keeps growing; everything else is immutable. */
+/** Returns a view whose metric history no longer grows. The other parts of a view are already immutable. */
 const freezeView = (view: StackView): StackView => ({ ...view, history: view.history.until(view.snapshot.at) });
 
 /** The time source and timers, injectable for tests. */
@@ -24,8 +24,8 @@ export const systemClock: Clock = {
 };
 
 /**
- * Redraws on every full second once the store has been silent for over a second, so that ages and the clock keep
- * running. While the store updates every second this never fires, so there is one frame per second, not two.
+ * Redraws once per second while the store sends no updates, so that ages and the clock keep running. Normally the
+ * store's own updates cause a redraw every second, and this hook adds none.
  */
 export function useClockRedraw(clock: Clock, store: MonitorStore): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);

@@ -29,7 +29,7 @@ export function drawWriteChart(lane: WriteHistogram, { columns, injected, whole 
   const slices = slicesOf(lane);
   const at = injected ? Math.max(0, Math.min(slices.length, Math.round(-lane.fromMs / lane.sliceMs))) : slices.length;
   const size = whole ? slicesPerGlyph(lane, columns) : 1;
-  // Group outwards from the fault in both directions, so that no group spans the injection.
+  // Group the slices before and after the fault separately, so that no group contains slices from both sides.
   const cells = [
     ...grouped(slices.slice(0, at).reverse(), size).reverse().map(glyphOf),
     ...(injected && lane.fromMs <= 0 ? [fault] : []),

@@ -45,7 +45,7 @@ export const historyFeature: Feature = {
     return {
       perform: (intent) => perform(intent, layout()),
       adjust: (_, after) => withDisplayedTime(after, displayedHistoryTime(timeTravel)),
-      // Called when recording starts or stops. It stops by itself only on an error.
+      // The listener is called when recording starts or stops. `reason` is set if an error stopped the recording.
       start: () =>
         recording?.subscribe((reason) => {
           if (reason !== null) showError(reason);
@@ -72,7 +72,7 @@ export function playbackStateOf(travel: TimeTravel | null): PlaybackState | null
   return travel === null || play === null ? null : { name: play.name, speed: play.speed, ...travel.position() };
 }
 
-/** Side effects of the history keys. It also refuses the keys that are unavailable in the past. */
+/** Performs the side effects of the history keys, and refuses keys that work only in the live view. */
 function historyEffects({ dependencies: { timeTravel, recording }, view, state, setState, env }: FeatureContext) {
   const showNote = (text: string): void => setState(withStatusMessage(withoutLogMessage(state()), text));
 
@@ -85,7 +85,7 @@ function historyEffects({ dependencies: { timeTravel, recording }, view, state, 
     setState(hasMoved(before, after) ? next : withStatusMessage(next, message));
   };
 
-  /** Whether an event or incident predates the retained history. It is listed, but cannot be navigated to. */
+  /** Whether any event or incident is older than the retained history, so that it cannot be navigated to. */
   const hasEntryBeforeHistory = (service: TimeTravel, to: 'second' | 'event' | 'incident'): boolean => {
     const first = service.position().range?.from ?? Number.NEGATIVE_INFINITY;
     const { events = [], incidents = [] } = view() ?? {};
@@ -173,7 +173,7 @@ function hasMoved(before: TimePosition, after: TimePosition): boolean {
 function cannotStepMessage(travel: TimeTravel, to: 'second' | 'event' | 'incident', by: 1 | -1): string {
   if (to !== 'second') return `no ${by === 1 ? 'later' : 'earlier'} ${to}`;
   if (by === -1) return historyStartMessage(travel);
-  return travel.play === null ? 'already at the live view' : 'end of the recording';
+  return travel.play === null ? 'already in the live view' : 'end of the recording';
 }
 
 function historyStartMessage(travel: TimeTravel): string {

@@ -7,7 +7,7 @@ import { formatTimeOfDay } from '../overview/timeline.ts';
 const historyLayers: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events']);
 const layersKeptInHistory: ReadonlySet<Layer['kind']> = new Set(['detail', 'events', 'help', 'log']);
 
-/** Whether the top layer follows the displayed time. */
+/** Whether the top layer can show the stack as it was at an earlier time. */
 export const isHistoryLayerOnTop = (layers: UiState['layers']): boolean => historyLayers.has(layers.at(-1)?.kind);
 
 export const canControlPlayback = ({ replay, layers }: UiState): boolean =>
@@ -21,7 +21,7 @@ export function withDisplayedTime(state: UiState, at: number | null): UiState {
   return { ...state, past: at, layers: keptLayers, isPaused: at === null && state.isPaused };
 }
 
-/** Returns why a key is refused at the displayed time, or null if it is allowed. This is the only place that decides it. */
+/** Returns why a key is refused in read-only mode, in a replay or while viewing history. Null if it is allowed. */
 export function blockedIntentReason(state: UiState, intent: KeyIntent): string | null {
   if (isStackChangingIntent(intent) && state.readOnlyReason !== null) return state.readOnlyReason;
   if (state.replay) return replayRefusals[intent.ui] ?? null;

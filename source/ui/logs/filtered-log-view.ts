@@ -9,7 +9,7 @@ export type LogFilter = {
   readonly levels: readonly LogLevel[] | null;
   /** Tests whether a buffered line matches the search. Null if there is no search. */
   readonly matches: ((slot: number) => boolean) | null;
-  /** Number of context lines around each match in matches-only mode. Null shows non-matching lines too. */
+  /** The number of lines to show around each match, or null to show all lines whether or not they match. */
   readonly context: number | null;
 };
 
@@ -18,11 +18,11 @@ export type PositionIterator = () => number;
 
 /** A filtered view of a buffer. It stores no results; each query scans the buffer from the given position. */
 export type FilteredLogView = {
-  /** Whether a line passes the service and level filters, ignoring the search. Notes pass any level, markers any service. */
+  /** Whether a line passes the service and level filters. The search is not applied. */
   readonly passes: (slot: number) => boolean;
   /** Iterates over the shown positions after `from`. Pass -1 to start at the oldest, or `size` to go back from the newest. */
   readonly walk: (from: number, direction: 1 | -1) => PositionIterator;
-  /** Returns a line's position or, if it is filtered out, the next or else previous shown one. -1 if none is shown. */
+  /** Returns a line's position. For a hidden line, uses the next shown line, then the previous one, then -1. */
   readonly nearestPosition: (line: LogLineId) => number;
   readonly layout: Omit<LogLayout, 'ids'>;
 };
@@ -100,7 +100,7 @@ export function createFilteredLogView(buffer: LogBuffer, filter: LogFilter): Fil
     };
   }
 
-  /** Returns how many lines after a position are still context of a match at or before it. */
+  /** Returns how many context lines remain to be shown after `from` because of an earlier match. */
   function remainingContext(from: number, direction: 1 | -1, around: number): number {
     const back = plainWalk(from + direction, -direction as 1 | -1);
     for (let left = around; left > 0; left -= 1) {

@@ -29,9 +29,9 @@ export const clipboardSequence = (text: string, env: Env): string =>
   wrapForMultiplexer(`\x1b]52;c;${Buffer.from(text).toString('base64')}\x07`, env);
 
 /**
- * Wraps a sequence so that it reaches the outer terminal through a multiplexer. In tmux it is sent twice: tmux handles
- * the plain form (OSC 52 needs `set-clipboard on`) and forwards the wrapped form (with `allow-passthrough on`; always
- * before 3.3). GNU screen forwards wrapped chunks shorter than its limit of 768 bytes.
+ * Wraps an escape sequence so that it passes through tmux or GNU screen to the terminal. tmux gets both the plain form
+ * (OSC 52 needs `set-clipboard on`) and the wrapped form (which needs `allow-passthrough on` since tmux 3.3). GNU
+ * screen gets the sequence in chunks, because it limits each wrapped sequence to 768 bytes.
  */
 export function wrapForMultiplexer(plain: string, env: Env): string {
   if (env.TMUX || env.TERM?.startsWith('tmux')) return `${plain}\x1bPtmux;\x1b${plain}\x1b\\`;

@@ -28,13 +28,13 @@ import {
 
 type LogEffectsContext = Pick<FeatureContext, 'view' | 'state' | 'setState' | 'write' | 'env'> & {
   readonly logs: LogPipeline;
-  /** Epoch ms. */
+  /** Returns the current time (epoch ms). */
   readonly now: () => number;
   /** The directory that relative file paths are resolved against. */
   readonly folder?: () => string;
 };
 
-/** Returns the working directory, or the temporary directory if it has been deleted. */
+/** Returns the working directory. If that has been deleted, returns the temporary directory. */
 function currentFolder(): string {
   try {
     return process.cwd();

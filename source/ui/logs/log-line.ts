@@ -16,7 +16,7 @@ export type LogGutter = {
   /** Width of the service column; 0 if it is hidden. */
   readonly service: number;
   readonly nameOf: (source: number) => string;
-  /** Returns a service's colour. A single service gets none, which saves a tenth of the output bytes under heavy logging. */
+  /** Returns a service's colour. If only one service is shown, it is not coloured, which reduces the output by 10 %. */
   readonly colourOf: (name: string) => Style;
 };
 

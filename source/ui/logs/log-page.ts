@@ -21,7 +21,6 @@ export function layOutLogPage(
 ): LogPage {
   const slotsOf = (positions: readonly number[]) => positions.map((position) => buffer.slotAt(position));
 
-  /** Collects lines backwards from a position until `maxRows` rows are filled. */
   const collectBackwards = (from: number, maxRows: number): { readonly positions: number[]; readonly used: number } => {
     const positions: number[] = [];
     const next = view.walk(from, -1);

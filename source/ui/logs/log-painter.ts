@@ -16,11 +16,11 @@ export type LogPainterOptions = {
 /** Renders the text of log lines as styled rows. Unchanged lines are cached between frames. */
 export type LogPainter = {
   height(slot: number): number;
-  /** `base` is the style for text that has no style of its own. */
+  /** Renders a line as rows, applying the style `base` to text that has no style of its own. */
   rows(slot: number, base: Style): readonly string[];
   /** Renders the highlighted rows of the line under the cursor. */
   selectedRows(slot: number): readonly string[];
-  /** Returns where a matching line's match is hidden. Null if it is visible or not known yet. */
+  /** Returns where a line's hidden match is: off screen or in the raw text. Null if it is visible or not found yet. */
   hiddenMatchPosition(slot: number): 'left' | 'right' | 'raw' | null;
 };
 
@@ -30,7 +30,7 @@ type CachedLine = {
   readonly rows: readonly LogTextRow[];
   painted: { readonly base: Style; readonly rows: readonly string[] } | null;
 };
-/** Cache size, a few pages' worth. Lines that scroll past under heavy logging are not needed again. */
+/** The cache holds only a few pages, because lines that have scrolled past are rarely shown again. */
 const maxCachedLines = 400;
 
 type Cache = { readonly theme: Theme; readonly signature: string; readonly lines: Map<number, CachedLine> };

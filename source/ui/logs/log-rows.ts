@@ -9,7 +9,7 @@ export type StyledRun = {
   readonly style: Style | { readonly codes: string };
 };
 
-/** The displayable part of a line, with a measurable width. Runs are in order; text outside them is unstyled. */
+/** The sanitized text of a log line. `runs` lists its styled ranges in order; all other text is unstyled. */
 export type LogDisplayText = {
   readonly text: string;
   readonly runs: readonly StyledRun[];
@@ -29,7 +29,7 @@ export type LogTextRow = {
 
 /** Continuation rows are indented so that they are not mistaken for new lines. */
 const indent = '  ';
-/** The size of the hidden text is shown only from this many bytes up. */
+/** If at least this many bytes of a line are hidden, the hint at the end of the row shows how many. */
 const minBytesForSizeHint = 4096;
 
 /** Formats how much of a line is hidden: `… 960 KB more`. */
@@ -102,7 +102,7 @@ export type LogRowPaintOptions = {
   readonly base: Style;
   /** The `[from, to)` ranges of the search matches, in order. */
   readonly marks: readonly (readonly [number, number])[];
-  /** The cursor row is inverted and has no other styles. Search matches in it are not inverted. */
+  /** Whether the cursor is on this row. The row is then drawn in inverse video, except for search matches. */
   readonly isSelected: boolean;
 };
 

@@ -6,12 +6,12 @@ import { logSourceName } from '../../logs/source-names.ts';
 import type { LineKind, LogBuffer, LogLevel, LogSource, LogTimestamp } from '../../logs/types.ts';
 import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 
-/** The longest that saving may block the event loop, and so delay key presses. */
+/** The maximum time for which saving may block the event loop before it yields. */
 const sliceMs = 4;
 const chunkBytes = 256 * 1024;
 const maxNameAttempts = 100;
 
-/** A copy of lines from the buffer, which under heavy logging could evict them while they are being saved. */
+/** A copy of the lines to save. It is needed because the buffer may evict the lines while they are being written. */
 export type LogLinesSnapshot = { readonly lines: readonly LineCopy[]; readonly text: Buffer };
 type LineCopy = {
   readonly at: LogTimestamp;

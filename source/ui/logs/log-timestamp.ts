@@ -39,7 +39,7 @@ export function createTimestampFormatter(
 const fraction = (ms: number): string => `.${String(ms % 1000).padStart(3, '0')}`;
 const day = (ms: number): string => secondsOf(ms).day;
 
-/** Includes microseconds, because events in two systems are often that close together. */
+/** Formats the date and time with microseconds, because events in two systems can be less than 1 ms apart. */
 function fullStamp(buffer: LogBuffer, slot: number): string {
   const ms = buffer.ms(slot);
   const micros = String(Math.floor(buffer.ns(slot) / 1000)).padStart(3, '0');
@@ -48,7 +48,7 @@ function fullStamp(buffer: LogBuffer, slot: number): string {
 
 type Second = { readonly at: number; readonly time: string; readonly day: string };
 
-/** Cache of formatted seconds. A page usually spans a few seconds, and local time conversion is expensive. */
+/** Caches the formatted date and time per second, because converting to local time is expensive. */
 const secondsCache: Second[] = [];
 
 function secondsOf(ms: number): Second {

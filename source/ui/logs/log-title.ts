@@ -35,7 +35,7 @@ export function logTitleAndPosition(
   const end = range === null ? '' : `${formatCount(range.last)} of ${formatCount(range.of)}`;
   const corners =
     range === null ? [suffix.slice(3)] : [`${formatCount(range.first)}–${end}${suffix}`, end + suffix, end];
-  // Shorten the service list first, then the counts. Drop the counts before truncating the shortest service list.
+  // Use the longest corner text that fits with any title, and the longest title that fits with it.
   for (const corner of [...corners, ''])
     for (const title of titles)
       if (spansWidth(title) + corner.length + 4 <= columns)

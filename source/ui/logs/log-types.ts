@@ -18,7 +18,6 @@ export type LogDisplayOptions = {
   readonly context: number;
 };
 
-/** A checkbox menu above a log. */
 export type LogFilterMenuLayer = Extract<LogDialogLayer, { readonly index: number }>;
 
 export type LogLayer = {
@@ -49,7 +48,7 @@ export type LogLayer = {
 export type LogLayout = {
   /** The visible lines, oldest first. */
   readonly ids: readonly LogLineId[];
-  /** Returns the line `by` lines away from `from` (null means the newest), stopping at either end. Null if there are none. */
+  /** Moves `by` lines from `from` (default: the newest), stopping at either end. Returns null if no line is shown. */
   step(from: LogLineId | null, by: number): LogLineId | null;
   first(): LogLineId | null;
   /** Returns the slots of all lines that pass the filter, oldest first. They are valid until the buffer changes. */

@@ -16,7 +16,6 @@ import { createTimestampFormatter } from './log-timestamp.ts';
 import { emptyLogMessages, logStatusLine, logStreamError, logTitleAndPosition } from './log-title.ts';
 import type { LogLayer, LogsModel } from './log-types.ts';
 
-/** Bundles the logs with the functions that draw them. */
 export const createLogsModel = (logs: LogPipeline): LogsModel => ({
   logs,
   screen: (layer, model, body) => logScreen(layer, logs, model, body),
@@ -33,7 +32,7 @@ function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body:
     drawFrame({ frame, columns: body.columns, lines: body.lines, focused: true, title, corner }, content, theme);
   const { buffer, finder, follower } = logs;
   const view = filterLog(layer, display.context, logs);
-  // A search always has a status line, so the page content cannot make that line appear or disappear.
+  // The hint about a hidden match can be left out here, because a search has a status line with or without it.
   const hasStatus = logStatusLine(layer, display, logs, null).length > 0;
   const rows = Math.max(1, inside.lines - (hasStatus ? 1 : 0));
 

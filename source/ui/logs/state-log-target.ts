@@ -15,7 +15,10 @@ export type LogTarget = {
   readonly at: number | null;
 };
 
-/** Returns the selected row's service (all if it has none), at the selected event's time or else the displayed time. */
+/**
+ * Returns the log to open for the selected row: its service, or all services if it has none. The log opens at the time
+ * of the selected event, or else at the displayed time.
+ */
 export function selectedLogTarget(state: UiState, layout: ScreenLayout, view: StackView | null): LogTarget {
   const selectedRow = selectedPaneAndKey(state, layout);
   if (view === null || selectedRow === null) return { services: null, at: state.past };

@@ -127,7 +127,7 @@ export const resumeFollowing = (state: UiState): UiState => ({
   pendingLogTime: null,
 });
 
-/** Pauses following at the lines currently on screen. */
+/** Leaves follow mode, keeping the current lines on screen. */
 export function pauseLog(state: UiState, layout: LogLayout | null): UiState {
   const log = findLogLayer(state);
   const cursor = layout?.last() ?? null;
@@ -184,12 +184,15 @@ function moveToMatch(state: UiState, log: LogLayer, by: 1 | -1, layout: LogLayou
   if (line === null) {
     const hasOppositeMatch = log.cursor !== null && layout.nextMatch(log.cursor, by === 1 ? -1 : 1) !== null;
     if (!hasOppositeMatch) return withLogMessage(state, 'no match');
-    return withLogMessage(state, by > 0 ? 'no newer match; press N for older' : 'no older match; press n for newer');
+    return withLogMessage(
+      state,
+      by > 0 ? 'no newer match; press N to go back' : 'no older match; press n to go forward',
+    );
   }
   return { ...moveToLogLine(state, line, layout), pendingLogTime: null };
 }
 
-/** Applies a typed search. Follow mode continues; otherwise the cursor moves to a visible match, or else to the next one. */
+/** Moves the cursor to a match of the new search, preferring one that is on screen. Does nothing in follow mode. */
 export function applyLogSearch(state: UiState, { cursor, filter }: LogLayer, layout: LogLayout | null): UiState {
   if (layout === null || cursor === null || filter === '') return state;
   const [older, newer] = [layout.nextMatch(cursor, -1), layout.nextMatch(cursor, 1)];
@@ -208,7 +211,7 @@ function toggleLineMark(state: UiState, log: LogLayer, layout: LogLayout | null)
   return { ...updateLogLayer(state, { marked, cursor: next, top: layout.ids[0] ?? next }), pendingLogTime: null };
 }
 
-/** Returns the menu's initial index: the first enabled item, so that pressing Enter at once does what the user expects. */
+/** Returns the index of the first checked item, which is selected when the menu opens. */
 function initialMenuIndex(menu: LogFilterMenuLayer['kind'], log: LogLayer, layout: ScreenLayout): number {
   const all: readonly string[] = menu === 'log-levels' ? logLevels : layout.services;
   const enabled: readonly string[] = (menu === 'log-levels' ? log.levels : log.services) ?? all;

@@ -72,7 +72,7 @@ const hasProblem = (row: ContainerRow): boolean =>
 const isCleanlyStopped = ({ role, state, exitCode }: ContainerRow): boolean =>
   role === null && (state === 'created' || (state === 'exited' && (exitCode ?? 0) === 0));
 
-/** Names each row by its Compose service if that is unique. Older recordings have no `replica`. */
+/** Names each row by its replica name if it has one, else by its service if that is unique, else by its container. */
 function withNames(rows: readonly ContainerRow[]): readonly Row[] {
   const uses = Map.groupBy(rows, serviceWithHostSuffix);
   return rows.map((row) => {

@@ -40,7 +40,7 @@ export const overviewFeature: Feature = {
   }),
 };
 
-/** Up to this many containers, all are sampled. That is cheap, and it makes the header totals complete. */
+/** In stacks with at most this many containers, all of them are sampled, so that the header's totals are complete. */
 const maxFullySampled = 60;
 
 /**

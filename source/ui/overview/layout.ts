@@ -31,9 +31,8 @@ export type LayoutOptions = {
 };
 
 /**
- * Lays out the panes. Containers get the full width (fast-changing metrics are at the right edge, so that an update
- * rewrites little of a line), systems go side by side below, and the timeline gets the rest. A small terminal shows the
- * focused pane and one line for each of the others.
+ * Lays out the panes: the containers at the top, the systems side by side below them, and the timeline in the remaining
+ * space. A small terminal shows the focused pane and one line for each of the others.
  */
 export function layOutPanes(options: LayoutOptions): PaneLayout {
   const { columns, rows, lines, panes, focused, zoomed } = options;
@@ -121,7 +120,7 @@ function summaryBand(panes: Group, columns: number): LayoutRow {
   };
 }
 
-/** Builds a band of columns. Panes in a column share its height by need, and the last one takes the remainder. */
+/** Builds a band of columns. Each column's height is divided among its panes according to their preferred heights. */
 function bandOf(groups: readonly Group[], columns: number, lines: number, wanted: (pane: PaneId) => number): LayoutRow {
   const weightOf = (group: Group) => (columns >= 100 ? Math.max(...group.map(({ weight = 1 }) => weight)) : 1);
   const widths = widthsOf(groups.map(weightOf), columns);

@@ -148,7 +148,7 @@ function preferredHeightOf(pane: OverviewPane, content: PaneContent | null, mode
   return Math.max(1, countTableLines(sections) + sections.length - 1);
 }
 
-/** Builds a pane title in at most `available` columns: number, status mark unless ok, name, and as many facts as fit. */
+/** Builds a pane's title from its number, a status mark if it is not ok, its name, and as many facts as fit. */
 function paneTitle(pane: OverviewPane, content: PaneContent | null, focused: boolean, available: number): Spans {
   const level = content?.level ?? 'ok';
   const name = [

@@ -5,7 +5,6 @@ import type { Pane, PaneId } from '../../systems/kit/pane.ts';
 import { containersPane } from './containers.ts';
 import { timelinePane } from './timeline.ts';
 
-/** A pane with its id and its number in the overview. */
 export type OverviewPane = Pane & { readonly id: PaneId; readonly number: number };
 
 /** All panes, from the top of the screen to the bottom. */

@@ -55,10 +55,13 @@ export function drawHelpScreen(
 
 const symbolLegend = [
   { mark: '● ▲ ✖ ?', text: 'ok, degraded, down, unknown' },
-  { mark: 'can lose 1', text: 'Any one member of the system can fail, and the system stays or becomes writable' },
+  {
+    mark: 'can lose 1',
+    text: 'If any one member fails, the system keeps accepting writes or recovers by failing over',
+  },
   { mark: '*etcd1', text: 'The row is marked; actions apply to all marked rows' },
   { mark: '★', text: 'The etcd leader, Patroni leader or Redis master' },
-  { mark: 'stale 2 s', text: 'The last response is overdue, so the metrics are hidden' },
+  { mark: 'stale 2 s', text: 'The last response is 2 s old and the next is overdue, so the metrics are hidden' },
   { mark: 'no answer', text: 'The member did not answer a poll, but it may still be running' },
   { mark: 'missing', text: 'The container was removed' },
   { mark: 'PAST', text: 'The screen shows an earlier time; press Esc to return to the live view' },

@@ -18,7 +18,7 @@ export type SessionListLayer = {
   readonly filter: string;
 };
 
-/** The details of one row as of when it was opened, plus the full query and plan fetched since. */
+/** A snapshot of one row, taken when its details were opened. `fetched` holds the query and plan loaded later. */
 export type SessionDetailLayer = {
   readonly kind: 'session';
   readonly view: SessionView;
@@ -42,7 +42,7 @@ function updateListLayer(state: UiState, change: (layer: SessionListLayer) => Pa
   return top?.kind === 'sessions' ? replaceTopLayer(state, { ...top, ...change(top) }) : state;
 }
 
-/** Shows client activity in all databases. It polls only while the list is open, including behind the end-session dialog. */
+/** Shows client activity in all databases. They are polled only while the list is open, even if a dialog covers it. */
 export const sessionsFeature: Feature = {
   keys: {
     sessions: {
@@ -75,7 +75,7 @@ export const sessionsFeature: Feature = {
   createEffects: ({ dependencies: { sessions, actions }, view, layout, state, setState, redraw }) => {
     let watched: { readonly view: SessionView; readonly leave: () => void } | null = null;
 
-    /** Returns the open row, or else the selected one. */
+    /** Returns the open details layer or, in the list, a new one for the selected row. */
     function targetRow(): SessionDetailLayer | null {
       const top = state().layers.at(-1);
       if (top?.kind !== 'sessions') return top?.kind === 'session' ? top : null;

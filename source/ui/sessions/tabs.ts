@@ -49,7 +49,7 @@ const sessions = createSessionTab<BlockingTreeSession>({
   rows: ({ rows }) => rows,
   shown(rows, { onlyMatches, sort }) {
     const kept = rows.filter(subsets[onlyMatches]);
-    // In any other sort order, sessions are no longer below their blockers, so remove the tree indentation.
+    // Sorting by another column separates blocked sessions from their blockers, so remove the tree indentation.
     return sort === undefined || sort.column === 'SESSION' ? kept : kept.map((row) => ({ ...row, depth: 0 }));
   },
   summary({ rows }) {

@@ -17,7 +17,7 @@ export type FramePacer = {
   /** Call this with each report from the terminal, whether it is a reply or unsolicited. */
   handleReport(report: string): void;
   /**
-   * Stops sending queries, except for a last one if unsolicited reports have just arrived, since more may be in flight.
+   * Stops sending queries. If mouse reports have just arrived, one final query is sent so that later ones are read too.
    * Resolves when all replies have arrived or timed out. Returns null if none is outstanding.
    */
   drain(): Promise<void> | null;
@@ -35,23 +35,23 @@ type Options = {
 const statusQuery = '\x1b[5n';
 const statusReply = '\x1b[0n';
 
-/** Minimum frame interval. Lines should appear within 0.2 s, of which the engine and drawing take about 50 ms. */
+/** The minimum frame interval. Log lines should appear within 200 ms, and reading and drawing take about 50 ms. */
 const minIntervalMs = 120;
-/** Upper limit on the size-based interval, for terminals so large that their frames would exceed the byte rate. */
+/** Larger frames are drawn less often to limit the data rate, but their size never delays them longer than this. */
 const maxIntervalMs = 250;
 const bytesPerMs = 38.5;
 /** The frame interval is this multiple of the round-trip time, which leaves some bandwidth for key presses. */
 const roundTripFactor = 1.2;
-/** A key's frame waits while more than this is in flight. A full page exceeds it, but a cursor move does not. */
+/** The frame for a key press is delayed while more bytes than this are unacknowledged, as after a full redraw. */
 const maxBytesInFlight = 6_000;
-/** Timeout for the first replies. A terminal that has replied before is assumed to be slow and gets longer. */
+/** The reply timeout until the terminal has answered once. After that, the longer `replyTimeoutMs` applies. */
 const firstReplyTimeoutMs = 1_000;
 const replyTimeoutMs = 5_000;
 /** Number of unanswered queries after which the terminal is assumed never to reply. */
 const maxMissedReplies = 2;
 /** Maximum time to wait for a reply on exit. */
 const exitTimeoutMs = 700;
-/** More reports are likely for this long after an unsolicited one, because trackpads keep scrolling by inertia. */
+/** How long to expect more mouse reports after receiving one, because trackpads keep scrolling after a swipe. */
 const unsolicitedWindowMs = 300;
 
 /** Creates the frame pacer for one terminal. All times are in ms and come from `clock`. */
@@ -61,10 +61,10 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
   let terminal: 'unknown' | 'responsive' | 'unresponsive' = 'unknown';
   /** Frames that are waiting for their reply, oldest first. */
   let inFlight: { readonly at: number; readonly bytes: number; readonly isPaced: boolean }[] = [];
-  /** Whether frames are waiting for a reply. Cleared when the reply times out. */
+  /** Whether a reply from the terminal is expected. Reset to false when the wait times out. */
   let expecting = false;
   let missed = 0;
-  /** Time of the last reply, or of the query that is still unanswered. */
+  /** When the current wait for a reply began: the time of the last reply, or of the first query sent after it. */
   let lastReplyAt = 0;
   let writtenBytes = 0;
 
@@ -97,7 +97,7 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
   const giveUp = (): void => {
     expecting = false;
     missed += 1;
-    // Stop waiting for a reply that was lost. If the terminal has never replied, all its replies may still arrive.
+    // If the terminal has replied before, assume that the replies were lost. Otherwise they may just be late.
     if (terminal === 'responsive') inFlight = [];
     else if (missed >= maxMissedReplies) terminal = 'unresponsive';
   };
@@ -172,7 +172,7 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
       terminal = 'responsive';
       lastReplyAt = clock.now();
       const frame = inFlight.shift();
-      // Measure the round trip only on paced frames, which had the link to themselves.
+      // Measure the round trip only for frames from `scheduleFrame`, because no other frame was queued ahead of them.
       if (frame?.isPaced) roundTripMs = lastReplyAt - frame.at;
       expecting = inFlight.length > 0;
       if (!expecting) onDrained?.();
@@ -184,7 +184,7 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
       cancel();
       if (clock.now() - unsolicitedAt < unsolicitedWindowMs && terminal !== 'unresponsive') sendQuery(0, false);
       if (!expecting) return null;
-      // Allow a slow link its last round-trip time plus a margin, up to the exit timeout.
+      // Wait 1.5 times the last round-trip time, but at least 300 ms and at most `exitTimeoutMs`.
       const ms = Math.min(exitTimeoutMs, Math.max(300, roundTripMs * 1.5));
       return new Promise((resolve) => {
         onDrained = resolve;

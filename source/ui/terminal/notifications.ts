@@ -17,8 +17,8 @@ const minIntervalMs = 5_000;
 const maxTextLength = 120;
 
 /**
- * Notifies the terminal of verdict changes until the returned function is called. It notifies immediately but at most
- * every five seconds; a delayed notification reports the verdict at that later time.
+ * Notifies the terminal of verdict changes until the returned function is called. Notifications are at least five
+ * seconds apart. One that has to be delayed reports the verdict at the time it is sent.
  */
 export function startVerdictNotifications(
   method: NotificationMethod,

@@ -11,7 +11,7 @@ import {
 import type { FramePacer } from './frame-pacer.ts';
 import { interceptTerminalReports } from './intercept-reports.ts';
 
-/** Why the UI exits. `error` is printed after the terminal is restored, which is skipped if `isTerminalGone`. */
+/** Why the UI exits. The terminal is restored unless `isTerminalGone` is set, and then any `error` is printed. */
 export type ExitReason = { readonly code: number; readonly error?: unknown; readonly isTerminalGone?: true };
 export const hangupExitReason: ExitReason = { code: 128 + constants.signals.SIGHUP, isTerminalGone: true };
 
@@ -23,7 +23,7 @@ type Streams = {
   /** Heals a running drill or stops a running action. Returns null if there is nothing to wait for. */
   readonly healOrStop: () => Promise<unknown> | null;
   readonly after: (ms: number, callback: () => void) => () => void;
-  /** Receives the terminal's reports. Its pending queries are awaited on exit. By default no queries are sent. */
+  /** The frame pacer, which receives the terminal's reports. On exit, the replies to its queries are awaited. */
   readonly pacer?: Pick<FramePacer, 'handleReport' | 'drain' | 'resume'>;
   /** Receives mouse reports. By default the terminal handles the mouse itself. */
   readonly mouse?: Pick<MouseEmitter, 'handleReport'> | null;
@@ -38,7 +38,7 @@ export type ExitPendingStore = { get(): boolean; subscribe(listener: () => void)
 const healTimeoutMs = 15_000;
 
 export type GuardedTerminal = {
-  /** Attaches the running Ink app. Its exit is then watched, and it is unmounted on any other exit. */
+  /** Attaches the running Ink app. The UI ends when the app exits, and the app is unmounted when the UI ends. */
   attach(app: Pick<Instance, 'unmount' | 'waitUntilExit'>): void;
   end(reason: ExitReason): void;
   /** Exits once any running drill is healed. A second call exits immediately. */
@@ -53,8 +53,8 @@ const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
 const terminalGoneCodes = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM_DESTROYED']);
 
 /**
- * Handles every way the full-screen UI can exit: signals, uncaught errors and a closed terminal. The first one restores
- * the terminal, and later ones are ignored.
+ * Handles every way the full-screen UI can exit: signals, uncaught errors and a closed terminal. The terminal is
+ * restored only once, even if several of these occur.
  */
 export function guardTerminal(streams: Streams): GuardedTerminal {
   const { stdin, stdout, stderr, exit, healOrStop, after, pacer, mouse = null } = streams;
@@ -96,7 +96,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     if (drained === null) end(reason);
     else void drained.then(() => end(reason));
   };
-  /** A closed terminal triggers several events. The repeats must not count as the user forcing an immediate exit. */
+  /** Handles a closed terminal. That fires several events, and the later ones must not force an immediate exit. */
   const hangUp = (): void => exitGracefully(hangupExitReason, false);
 
   /** Exits, after first ending any console that has the terminal and resetting the terminal. */
@@ -116,7 +116,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     handover.resetNow();
     // Force the process to exit within a second, whatever is still running.
     setTimeout(() => exit(reason.code), 800).unref();
-    // Deferred because Ink's signal handler runs after ours, and would kill the process at once if ours were removed.
+    // Remove our handlers later. Ink's signal handler runs next, and kills the process if it is the only one left.
     setImmediate(stopWatching);
     stopIntercepting();
     try {
@@ -159,7 +159,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     }
   };
 
-  /** Takes the terminal back from the shell after SIGCONT and redraws everything, which Ink does on a resize. */
+  /** Takes the terminal back from the shell after SIGCONT, and simulates a resize so that Ink redraws everything. */
   const repaint = () => {
     if (hasExited || handover.isHandedOver()) return;
     if (stdin.isTTY) {
