@@ -4,7 +4,7 @@ import { MixedSequencer } from './helpers/mixed-sequencer.ts';
 import { tally } from './helpers/tally.ts';
 
 /**
- * On a busy machine a real member may respond late or a time limit (within.ts) may be missed. Such failures are retried
+ * On a busy machine a real member may respond late or a time limit (time-limits.ts) may be missed. Such failures are retried
  * once and listed in the summary. Real failures, such as a lost write, are never retried.
  */
 const retry = { count: 1, condition: /^not (within|on screen)|timed out|did not answer|no answer/i };

@@ -4,7 +4,7 @@ import type { RunInteractive, RunSubprocess } from '../engine/run.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import { type ConsoleCommand, shellExitHint } from '../systems/kit/actions/console.ts';
 import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
-import type { ConsoleExit, ConsoleKind, Consoles, FoundConsole } from '../systems/kit/console-types.ts';
+import type { ConsoleExit, ConsoleFinder, ConsoleKind, FoundConsole } from '../systems/kit/console-types.ts';
 import { pollUntil } from '../systems/kit/poll.ts';
 import type { ActionTarget } from '../systems/kit/types.ts';
 import { loadSystemOperations } from './operable-systems.ts';
@@ -18,7 +18,7 @@ export type ConsoleDependencies = {
 };
 
 /** Opens consoles in containers through the docker or podman CLI, which takes care of terminal handling. */
-export function createConsoles(open: () => Promise<ConsoleDependencies>): Consoles {
+export function createConsoleFinder(open: () => Promise<ConsoleDependencies>): ConsoleFinder {
   return {
     async find(kind, subject) {
       if (subject.container === null) {

@@ -2,7 +2,6 @@ import type { ComposeProject } from '../engine/compose/compose.ts';
 import { listComposeProfiles } from '../engine/compose/compose-file.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 
-/** Returns the core services: those that belong to every profile. */
 export function servicesInEveryProfile({ file }: Pick<ComposeProject, 'file'>): ReadonlySet<string> {
   const profiles = listComposeProfiles(file);
   const always = file.services.filter(

@@ -10,10 +10,10 @@ import type { MonitorStore } from '../monitor/types.ts';
 import { type Alert, adjustAlertForMonitoringGap, updateAlerts } from './alert.ts';
 import { deliverAlert } from './deliver.ts';
 import { toAlertMessage } from './message.ts';
-import { type OutboxOptions, openOutbox } from './outbox.ts';
+import { type AlertOutboxOptions, openAlertOutbox } from './outbox.ts';
 import type { AlertReceiver } from './receivers.ts';
 
-export type NotifierOptions = Pick<OutboxOptions, 'log'> & {
+export type NotifierOptions = Pick<AlertOutboxOptions, 'log'> & {
   readonly store: MonitorStore;
   readonly env: NodeJS.ProcessEnv;
   /** The project name; null if the project is discovered automatically. */
@@ -38,7 +38,7 @@ export async function runAlertNotifier(receiver: AlertReceiver, options: Notifie
   const { store, env, log, signal } = options;
   const sender = await acquireSenderLock(receiver, options);
   if (sender === null) return;
-  const outbox = await openOutbox({
+  const outbox = await openAlertOutbox({
     path: join(sender.folder, outboxName),
     send: (message, onSent) => deliverAlert(receiver, message, { env, timeoutMs: deliveryTimeoutMs, onSent }),
     log,

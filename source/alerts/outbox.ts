@@ -10,14 +10,14 @@ import type { AlertMessage } from './message.ts';
 /** Alerts and queue share one file, so that a crash cannot leave an alert marked as sent without its queued message. */
 type OutboxFile = { readonly version: 1; readonly alerts: readonly Alert[]; readonly queue: readonly AlertMessage[] };
 
-export type Outbox = {
+export type AlertOutbox = {
   /** The alerts that were open when the previous process exited. */
   readonly restoredAlerts: readonly Alert[];
   update(alerts: readonly Alert[], messages: readonly AlertMessage[]): void;
   close(): Promise<void>;
 };
 
-export type OutboxOptions = {
+export type AlertOutboxOptions = {
   readonly path: string;
   readonly send: (message: AlertMessage, onSent: () => void) => Promise<DeliveryFailure | null>;
   readonly log: (text: string, level: 'info' | 'warning') => void;
@@ -29,7 +29,7 @@ const pauseMs = { first: 1_000, maxBackoff: 30_000, maxRetryAfter: 300_000 };
 const assumeAcceptedMs = 250;
 
 /** Opens the persistent queue for one receiver. Messages are saved to disk first and then sent oldest first. */
-export async function openOutbox({ path, send, log }: OutboxOptions): Promise<Outbox> {
+export async function openAlertOutbox({ path, send, log }: AlertOutboxOptions): Promise<AlertOutbox> {
   let { alerts, queue } = await read(path, log);
   /** The message the receiver is processing. It is left out of the file, so that a crash does not send it twice. */
   let inFlight: AlertMessage | null = null;
@@ -106,7 +106,7 @@ export async function openOutbox({ path, send, log }: OutboxOptions): Promise<Ou
   };
 }
 
-async function read(path: string, log: OutboxOptions['log']): Promise<Omit<OutboxFile, 'version'>> {
+async function read(path: string, log: AlertOutboxOptions['log']): Promise<Omit<OutboxFile, 'version'>> {
   if (existsSync(path)) {
     const contents: Partial<OutboxFile> | null = await readFile(path, 'utf8')
       .then(JSON.parse)

@@ -1,10 +1,10 @@
 import { StackError } from '../base/errors.ts';
-import type { ReceiverKind } from '../commands/flag-table.ts';
+import type { AlertReceiverKind } from '../commands/flag-table.ts';
 
 /** An alert destination. Every field except `kind` may contain a secret. */
 export type AlertReceiver = { readonly kind: 'command'; readonly command: string } | HttpAlertReceiver;
 export type HttpAlertReceiver = {
-  readonly kind: Exclude<ReceiverKind, 'command'>;
+  readonly kind: Exclude<AlertReceiverKind, 'command'>;
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
 };
@@ -14,9 +14,9 @@ export type HttpAlertReceiver = {
  * @throws StackError `usage`; the message never includes the configured value
  */
 export async function loadAlertReceiver(
-  kind: ReceiverKind,
+  kind: AlertReceiverKind,
   env: NodeJS.ProcessEnv,
-  fromFile: (kind: ReceiverKind) => Promise<unknown>,
+  fromFile: (kind: AlertReceiverKind) => Promise<unknown>,
 ): Promise<AlertReceiver> {
   const variable = kind === 'command' ? 'PAWS_NOTIFY_COMMAND' : `PAWS_${kind.toUpperCase()}_URL`;
   const invalid = (problem: string) => new StackError('usage.invalid-receiver', `--notify ${kind}: ${problem}`);

@@ -60,7 +60,7 @@ export type PatroniProbeResult = {
   readonly tags: Readonly<Record<string, unknown>>;
   /** The replication connections of this primary. */
   readonly streams: readonly Readonly<{ name: string; state: string; syncState: string; address: string | null }>[];
-  readonly cluster: PatroniCluster | null;
+  readonly cluster: PatroniClusterView | null;
   readonly history: readonly PatroniHistoryEntry[] | null;
   /** From GET /config (docs/dynamic_configuration.rst), with defaults filled in; null if it could not be fetched. */
   readonly settings: PatroniSettings | null;
@@ -83,7 +83,7 @@ export type PatroniSettings = {
   readonly slots?: readonly string[];
 };
 
-export type PatroniCluster = {
+export type PatroniClusterView = {
   readonly members: readonly {
     readonly name: string;
     /** `leader`, `standby_leader`, `sync_standby`, `quorum_standby`, `replica`. */
@@ -187,7 +187,7 @@ export type RedisProbeResult = {
   readonly keys: number;
   readonly loading: boolean;
   /** For a Redis Cluster node: its view of the cluster. */
-  readonly cluster?: RedisCluster;
+  readonly cluster?: RedisClusterView;
   /** The Sentinels never promote this replica, because it has `replica-priority 0`. */
   readonly neverMaster?: true;
   /**
@@ -197,8 +197,7 @@ export type RedisProbeResult = {
   readonly full?: 'memory' | 'disk' | 'snapshot' | 'replicas' | 'cluster';
 };
 
-/** One node's view of its Redis Cluster. */
-export type RedisCluster = {
+export type RedisClusterView = {
   /** Whether the cluster accepts commands. */
   readonly ok: boolean;
   readonly nodes: readonly {

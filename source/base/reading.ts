@@ -22,18 +22,23 @@ export type Reading<T> = {
 export const emptyReading: Reading<never> = { status: 'absent', value: null, at: null, tookMs: null, problem: null };
 
 /** The probe results kept for a member between polls. The status is derived from them and the current time. */
-export type ProbeHistory<T> = Omit<Reading<T>, 'status'>;
+export type LastProbeResult<T> = Omit<Reading<T>, 'status'>;
 
 /** Ages, in poll intervals, after which a response counts as stale and as failed. */
 const staleAfter = 1.5;
 const failedAfter = 2.5;
 
 /** Derives the status from the last response's age. After any error other than a timeout, it is `failed` at once. */
-export function toReading<T>(history: ProbeHistory<T>, now: number, intervalMs: number, present: boolean): Reading<T> {
+export function toReading<T>(
+  history: LastProbeResult<T>,
+  now: number,
+  intervalMs: number,
+  present: boolean,
+): Reading<T> {
   return { ...history, status: present ? statusOf(history, now, intervalMs) : 'absent' };
 }
 
-function statusOf({ at, problem }: ProbeHistory<unknown>, now: number, intervalMs: number): ReadingStatus {
+function statusOf({ at, problem }: LastProbeResult<unknown>, now: number, intervalMs: number): ReadingStatus {
   if (at === null) return problem === null ? 'stale' : 'failed';
   if (problem !== null && problem.kind !== 'timeout') return 'failed';
   const age = now - at;
@@ -43,7 +48,7 @@ function statusOf({ at, problem }: ProbeHistory<unknown>, now: number, intervalM
 }
 
 /** Returns when the status will next change if no response arrives, epoch ms; null if it will not change. */
-export function nextStatusChangeAt({ at }: ProbeHistory<unknown>, now: number, intervalMs: number): number | null {
+export function nextStatusChangeAt({ at }: LastProbeResult<unknown>, now: number, intervalMs: number): number | null {
   if (at === null) return null;
   const change = [staleAfter, failedAfter].find((limit) => now - at <= limit * intervalMs);
   return change === undefined ? null : at + change * intervalMs + 1;

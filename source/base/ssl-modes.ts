@@ -5,7 +5,7 @@ export const sslModes = ['disable', 'allow', 'prefer', 'require', 'verify-ca', '
 export type SslMode = (typeof sslModes)[number];
 
 /** Environment variables that pass the TLS flags on, so that child processes connect with the same settings. */
-export const sslVariables = { mode: 'PAWS_TOP_SSLMODE', rootCert: 'PAWS_TOP_SSLROOTCERT' } as const;
+export const sslEnvVariableNames = { mode: 'PAWS_TOP_SSLMODE', rootCert: 'PAWS_TOP_SSLROOTCERT' } as const;
 
 export const verifiesCertificate = (mode: SslMode | undefined): boolean =>
   mode === 'verify-ca' || mode === 'verify-full';

@@ -20,10 +20,10 @@ const maxRoundTripMs = (): number => Math.max(0, ...[...roundTrips.values()].map
 
 /** Returns the factor by which timeouts grow because of network latency to a remote engine. */
 export const latencyMultiplier = (): number =>
-  Math.min(2 * maxLoadMultiplier, 1 + loadSources.roundTripMs() / roundTripStepMs);
+  Math.min(2 * maxLoadMultiplier, 1 + loadAndLatencyReaders.roundTripMs() / roundTripStepMs);
 
 /** Sources of CPU load and network latency. Tests of hung members replace them to get fixed timeouts. */
-export const loadSources = { runnableProcesses, roundTripMs: maxRoundTripMs };
+export const loadAndLatencyReaders = { runnableProcesses, roundTripMs: maxRoundTripMs };
 
 let lastSample = { at: Number.NEGATIVE_INFINITY, multiplier: 1 };
 
@@ -31,7 +31,10 @@ let lastSample = { at: Number.NEGATIVE_INFINITY, multiplier: 1 };
 export function timeoutMultiplier(): number {
   const now = performance.now();
   if (now - lastSample.at > loadSampleIntervalMs)
-    lastSample = { at: now, multiplier: loadMultiplierFor(loadSources.runnableProcesses(), availableParallelism()) };
+    lastSample = {
+      at: now,
+      multiplier: loadMultiplierFor(loadAndLatencyReaders.runnableProcesses(), availableParallelism()),
+    };
   return lastSample.multiplier + latencyMultiplier() - 1;
 }
 

@@ -6,7 +6,7 @@ import { commands, findCommand } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
 import { formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
 import { alertReceiverKinds, flagTable, terminalNotificationKinds } from './flag-table.ts';
-import { conflictingFlagsError, type Flags, globalFlags, invalidValueError, screenFlags } from './flags.ts';
+import { conflictingFlagsError, type Flags, globalFlagNames, invalidValueError, screenFlagNames } from './flags.ts';
 import { commandHelp, helpOn, helpText } from './help.ts';
 import { parseLogFlags } from './logs/logs-flags.ts';
 
@@ -125,8 +125,8 @@ function checkDuplicateFlags(argv: readonly string[]): void {
 
 /** Rejects unknown flags and flags of other commands, both of which meow accepts. */
 function checkFlags(command: string | null, argv: readonly string[]): void {
-  const own: readonly (keyof Flags)[] = command === null ? screenFlags : (findCommand(command)?.flags ?? []);
-  const allowed = [...globalFlags, ...own].map((name) => formatFlagName(name, command));
+  const own: readonly (keyof Flags)[] = command === null ? screenFlagNames : (findCommand(command)?.flags ?? []);
+  const allowed = [...globalFlagNames, ...own].map((name) => formatFlagName(name, command));
   for (const arg of argv) {
     if (arg === '--') return;
     if (!arg.startsWith('-') || arg === '-' || /^-\d/.test(arg)) continue;

@@ -3,7 +3,7 @@ import { listTopics } from '../manual/manual.ts';
 import { commands, findCommand } from './command-table.ts';
 import { flagHelpLine, formatFlagName, resolveFlagSpec, toKebabCase } from './flag-line.ts';
 import { type CompletionSource, flagTable, type LookupKind } from './flag-table.ts';
-import { type Flags, globalFlags, screenFlags } from './flags.ts';
+import { type Flags, globalFlagNames, screenFlagNames } from './flags.ts';
 
 type FlagName = keyof typeof flagTable;
 type Candidate = readonly [value: string, description: string];
@@ -63,8 +63,8 @@ function parseTyped(typed: readonly string[]) {
 }
 
 function flagCandidates(command: string | null, typedFlags: TypedFlags): readonly Candidate[] {
-  const own: readonly (keyof Flags)[] = command === null ? screenFlags : (findCommand(command)?.flags ?? []);
-  return [...own, ...globalFlags, 'version' as const, 'help' as const]
+  const own: readonly (keyof Flags)[] = command === null ? screenFlagNames : (findCommand(command)?.flags ?? []);
+  return [...own, ...globalFlagNames, 'version' as const, 'help' as const]
     .filter((name) => typedFlags[name] === undefined)
     .map((name) => [formatFlagName(name, command), flagHelpLine(name, command).description]);
 }

@@ -38,7 +38,7 @@ export const defaultFlags = {
   logBytes: 64 * 2 ** 20,
 } as unknown as Flags;
 
-export const globalFlags = [
+export const globalFlagNames = [
   'project',
   'cluster',
   'config',
@@ -52,7 +52,7 @@ export const globalFlags = [
   'color',
 ] as const;
 /** Flags that `paws-top` accepts without a subcommand, in addition to the global ones. */
-export const screenFlags = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
+export const screenFlagNames = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
 
 export const invalidValueError = (message: string): StackError => new StackError('usage.invalid-value', message);
 export const conflictingFlagsError = (message: string): StackError =>

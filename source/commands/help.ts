@@ -2,7 +2,7 @@ import { StackError } from '../base/errors.ts';
 import { fillLines, formatTopic, listTopics } from '../manual/manual.ts';
 import { type CommandSpec, commands, findCommand } from './command-table.ts';
 import { type FlagHelpLine, flagHelpLine, formatFlagName } from './flag-line.ts';
-import { type Flags, globalFlags, screenFlags } from './flags.ts';
+import { type Flags, globalFlagNames, screenFlagNames } from './flags.ts';
 
 export const usageOf = (name: string, { argsUsage }: CommandSpec): string =>
   ['paws-top', name, argsUsage].filter(Boolean).join(' ');
@@ -22,7 +22,7 @@ export function helpText(): string {
     {
       left: 'paws-top',
       description: 'open the full-screen monitor; without a terminal, print one report',
-      flags: screenFlags,
+      flags: screenFlagNames,
       name: null,
     },
     ...Object.entries(commands).map(([name, command]) => ({ ...command, left: usageOf(name, command), name })),
@@ -38,7 +38,7 @@ export function helpText(): string {
       ...fillLines(typed(flags, name), 76 - width).map((line) => `  ${' '.repeat(width)}  ${line}`),
     ]),
     '',
-    ...table([...globalFlags, 'version' as const, 'help' as const].map((flag) => flagHelpLine(flag, null))),
+    ...table([...globalFlagNames, 'version' as const, 'help' as const].map((flag) => flagHelpLine(flag, null))),
     '',
     `Exits: status ${exitsText(commands.status?.exitCodes ?? {})}`,
     `       drill ${exitsText(commands.drill?.exitCodes ?? {})}`,
@@ -58,7 +58,10 @@ export function commandHelp(name: string | null): string | null {
     '',
     ...table(command.flags.map((flag) => flagHelpLine(flag, name))),
     ...(command.flags.length > 0 ? [''] : []),
-    ...fillLines(`Global flags:${globalFlags.map((flag) => formatFlagName(flag, null)).join(' ')}`.split(' '), columns),
+    ...fillLines(
+      `Global flags: ${globalFlagNames.map((flag) => formatFlagName(flag, null)).join(' ')}`.split(' '),
+      columns,
+    ),
     ...fillLines(`Exits: ${exitsText(command.exitCodes)}, 64 wrong usage`.split(' '), columns),
     '',
     ...command.examples.map((example) => `  ${example}`),

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import {
+  createEngineSearchContext,
   type EngineAddressCandidate,
   engineAddressCandidates,
-  engineSearchContext,
   joinEngineAddresses,
   projectFileNames,
   splitEngineAddresses,
@@ -37,7 +37,7 @@ export async function resolveEngineHosts(
   if (named.length > 1 && !allowsSeveralHosts) {
     throw new StackError('usage.multiple-hosts', `${command} works on one host at a time: pass only one --host`);
   }
-  const candidatesOf = (address: string) => engineAddressCandidates(address, engineSearchContext(env));
+  const candidatesOf = (address: string) => engineAddressCandidates(address, createEngineSearchContext(env));
   const endpoints = host === undefined ? defaultCandidates(env) : named.flatMap(candidatesOf);
   const selected = host === undefined ? await firstUsable(endpoints) : endpoints;
   env[selectedEngineEnvVar] = joinEngineAddresses(selected.map(({ address }) => address));
@@ -75,7 +75,7 @@ async function firstUsable(endpoints: readonly EngineAddressCandidate[]): Promis
 
 function defaultCandidates(env: NodeJS.ProcessEnv): ReturnType<typeof engineAddressCandidates> {
   try {
-    return engineAddressCandidates(null, engineSearchContext(env));
+    return engineAddressCandidates(null, createEngineSearchContext(env));
   } catch (error) {
     ignoreStackError(error);
     return [];

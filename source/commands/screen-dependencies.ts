@@ -164,7 +164,7 @@ async function createScreenConsoles(
   options: ScreenDependenciesOptions,
 ): Promise<Pick<UiDependencies, 'consoles' | 'connections' | 'sessions'>> {
   const { flags, env, monitor } = options;
-  const [{ createConsoles }, { createConnectionStringSource }, { createSessionMonitor }] = await Promise.all([
+  const [{ createConsoleFinder }, { createConnectionStringSource }, { createSessionMonitor }] = await Promise.all([
     import('../actions/consoles.ts'),
     import('../actions/connections.ts'),
     import('../sessions/sessions.ts'),
@@ -175,7 +175,7 @@ async function createScreenConsoles(
     return openConsoleDependencies({ host: flags.host ?? null, env, project: () => projectNameOf(options) || null });
   });
   return {
-    consoles: flags.readOnly ? null : createConsoles(open),
+    consoles: flags.readOnly ? null : createConsoleFinder(open),
     connections: createConnectionStringSource({
       discover: async () => (await open()).discover(),
       report: () => latest()?.report ?? null,

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { StackError } from '../base/errors.ts';
-import { sslVariables } from '../base/ssl-modes.ts';
+import { sslEnvVariableNames } from '../base/ssl-modes.ts';
 import { resolveSslPolicy } from '../systems/find/ssl-policy.ts';
 import type { Flags } from './flags.ts';
 
@@ -9,8 +9,8 @@ export async function applySslFlags({ sslmode, sslrootcert }: Flags, env: NodeJS
   // Reject an empty value, such as from an unset shell variable, because it would silently turn verification off.
   if (sslmode === '' || sslrootcert === '')
     throw new StackError('usage.missing-value', `${sslmode === '' ? '--sslmode' : '--sslrootcert'} requires a value`);
-  if (sslmode !== undefined) env[sslVariables.mode] = sslmode;
+  if (sslmode !== undefined) env[sslEnvVariableNames.mode] = sslmode;
   if (sslrootcert !== undefined)
-    env[sslVariables.rootCert] = sslrootcert === 'system' ? 'system' : resolve(sslrootcert);
+    env[sslEnvVariableNames.rootCert] = sslrootcert === 'system' ? 'system' : resolve(sslrootcert);
   await resolveSslPolicy({ hasTls: true, settings: [], hostNames: [] }, env);
 }

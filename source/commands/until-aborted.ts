@@ -1,5 +1,5 @@
 import { StackError } from '../base/errors.ts';
-import type { Progress, ProgressOutput } from './stack/progress.ts';
+import type { ProgressOutput, ProgressReporter } from './stack/progress.ts';
 
 /** Resolves with the result of `work`, or rejects with the signal's reason on abort. Pending work is abandoned. */
 export async function runUntilAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
@@ -19,7 +19,7 @@ export async function runUntilAborted<T>(signal: AbortSignal | undefined, work: 
 type StackCommandRun = {
   readonly stderr: ProgressOutput;
   readonly signal?: AbortSignal | undefined;
-  readonly progress: Progress;
+  readonly progress: ProgressReporter;
   /** After an interrupt, the command waits for the leadership mover to revert its temporary changes. */
   readonly mover?: { settled(): Promise<void> };
   readonly interruptHint: string;

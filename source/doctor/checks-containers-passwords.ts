@@ -14,7 +14,7 @@ const commonPasswordList = `postgres postgresql password passw0rd pass secret ch
 const commonPasswords = new Set(commonPasswordList.split(/\s+/));
 
 /** Finds default or easily guessed passwords in a container's environment and command. Reports names, never values. */
-export function findDefaultPasswords({ container, env, argv }: ContainerDetails): readonly CheckProblem[] {
+export function findWeakPasswords({ container, env, argv }: ContainerDetails): readonly CheckProblem[] {
   const names = [
     ...Object.entries(env).flatMap(([key, value]) => (isWeakPassword(key, value) ? [key] : [])),
     ...argv.flatMap((arg, index) => {

@@ -3,9 +3,9 @@ import { withoutHostSuffix } from '../base/topology.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
-import { findRestartCause } from '../systems/kit/restart-causes.ts';
+import { findCrashCause } from '../systems/kit/restart-causes.ts';
 import { systemByName } from '../systems/systems.ts';
-import { findDefaultPasswords } from './checks-containers-passwords.ts';
+import { findWeakPasswords } from './checks-containers-passwords.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 const driftAdvice =
@@ -106,7 +106,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'Attackers who scan for open databases try these passwords first.',
     fix: 'Set a random password (`openssl rand -hex 16`). Also change it inside the database, or the old password stays valid.',
     source: 'OWASP WSTG, testing for default credentials',
-    find: ({ containers }) => containers.flatMap(findDefaultPasswords),
+    find: ({ containers }) => containers.flatMap(findWeakPasswords),
   },
   {
     id: 'containers.drift',
@@ -180,7 +180,7 @@ function findStopped(details: ContainerDetails, lastLines: readonly string[]): r
   const isFinishedTask = exitCode === 0 && recogniseContainerRole(details) === null;
   if ((state !== 'exited' && state !== 'dead') || oomKilled || isFinishedTask) return [];
   const summary = exitCodeDescriptions[exitCode ?? 0] ?? `the container exited with code ${exitCode}`;
-  const found = startError === undefined ? findRestartCause(lastLines) : null;
+  const found = startError === undefined ? findCrashCause(lastLines) : null;
   const why = startError ?? found?.cause;
   const text = why === undefined ? summary : `${summary}: ${why}`;
   return [{ level: 'bad', subject: name, text, how: `${how}.ExitCode`, fix: found?.fix ?? fix }];

@@ -2,7 +2,7 @@ import { clip, plural } from '../base/format.ts';
 import { assignReplicaNames } from '../engine/replicas.ts';
 import type { CheckProblem, DoctorCheck } from '../systems/kit/check.ts';
 import { isCrashLooping } from '../systems/kit/facts-logs.ts';
-import { findRestartCause } from '../systems/kit/restart-causes.ts';
+import { findCrashCause } from '../systems/kit/restart-causes.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 /** Detects containers in a crash loop, and infers the cause from their last log lines. */
@@ -24,7 +24,7 @@ function findRestartLoops({ containers, lastLogLines, stackState }: DoctorFacts)
     const { name, service, replica, restarts, startedAt } = container;
     const lines = lastLogLines[name];
     if (lines === undefined || !isCrashLooping(container, stackState?.snapshot.at ?? startedAt ?? 0)) return [];
-    const found = findRestartCause(lines ?? []);
+    const found = findCrashCause(lines ?? []);
     const polled = stackState?.snapshot.containers.find((each) => each.name === name);
     const cause = found?.cause ?? describeExit(polled?.exitCode ?? container.exitCode);
     const line = found?.line ?? lines?.at(-1);

@@ -5,13 +5,13 @@ import { StackError, toProblem } from '../base/errors.ts';
 import { readTextOrNull } from '../engine/address.ts';
 import type { ComposeProject } from '../engine/compose/compose.ts';
 import { createEngineCliRunners } from '../engine/setup/setup.ts';
-import { installInstructions } from '../engine/setup/setup-advice.ts';
+import { formatInstallInstructions } from '../engine/setup/setup-advice.ts';
 import { appendSystemDirsToPath, readMachineInfo } from '../engine/setup/setup-machine.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import { readBrokenReplicaLogs } from '../systems/kit/facts-logs.ts';
 import { numberOrNull } from '../systems/kit/fields.ts';
-import { createReadFailures } from '../systems/kit/read-failures.ts';
+import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
 import { findUnverifiedConnections } from './checks-tls.ts';
 import { readEngineFacts } from './facts-engine.ts';
 import { emptyMemberFacts, readMemberAndLogFacts } from './facts-stack.ts';
@@ -44,7 +44,7 @@ export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Pr
   if (!isEngine(opened)) return factsWithoutEngine(opened);
   try {
     const [stackState, facts] = await Promise.all([pendingState, readAll(opened, dependencies)]);
-    const logFailures = createReadFailures();
+    const logFailures = createReadFailureCollector();
     const replicaLogs = await readBrokenReplicaLogs(opened, { stackState, containers: facts.containers }, logFailures);
     const lastLogLines = { ...facts.lastLogLines, ...replicaLogs };
     const readFailures = [...facts.readFailures, ...logFailures.messages()];
@@ -103,7 +103,7 @@ function describeMissingEngine(error: unknown, env: NodeJS.ProcessEnv): NonNulla
   // Socket permission errors already include their remedy, and a wrong explicit address just needs to be replaced.
   if (error instanceof StackError && error.kind !== 'no-engine') return { message, advice: message };
   const machine = readMachineInfo(appendSystemDirsToPath(env));
-  return { message, advice: installInstructions(machine, { engine: true, compose: false }) };
+  return { message, advice: formatInstallInstructions(machine, { engine: true, compose: false }) };
 }
 
 /** Reads this machine's memory and inotify limits. Tests can point `root` at a fake file system. Never throws. */

@@ -3,9 +3,9 @@ import { StackError, toProblem } from '../base/errors.ts';
 import { readOomKillCount } from '../engine/cgroup.ts';
 import { type ComposeProject, findCompose } from '../engine/compose/compose.ts';
 import { servicesInProfile } from '../engine/compose/compose-file.ts';
-import { canListen, findContainerPublishingPort } from '../engine/compose/preflight.ts';
+import { findContainerPublishingPort, isPortFree } from '../engine/compose/preflight.ts';
 import { findProcessListeningOn } from '../engine/compose/preflight-listener.ts';
-import { type EngineNetwork, parseNetworks, readLocalRoutes } from '../engine/compose/preflight-network.ts';
+import { type EngineNetwork, parseEngineNetworks, readLocalRoutes } from '../engine/compose/preflight-network.ts';
 import { lastOutputLines, type RunSubprocess } from '../engine/run.ts';
 import { readStaleNatRules } from '../engine/stale-nat-rules.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
@@ -122,7 +122,7 @@ async function readNetworks(cli: RunSubprocess): Promise<readonly EngineNetwork[
   const inspected = await cli(['network', 'inspect', ...ids]);
   if (inspected.exitCode !== 0 && inspected.stdout === '')
     throw new StackError('rejected', lastOutputLines(inspected, 1));
-  return parseNetworks(inspected.stdout);
+  return parseEngineNetworks(inspected.stdout);
 }
 
 function nonEngineRoutes(networks: readonly EngineNetwork[]): EngineFacts['routes'] {
@@ -153,7 +153,7 @@ async function findHeldPorts(dependencies: EngineFactsDependencies): Promise<Eng
   const held = wanted.map(async ({ hostPort, hostIp, service }) => {
     const container = findContainerPublishingPort(all, hostPort);
     if (container !== null) return [{ port: hostPort, service, heldBy: `container ${container}` }];
-    if (!engine.local || (await canListen(hostIp, hostPort))) return [];
+    if (!engine.local || (await isPortFree(hostIp, hostPort))) return [];
     return [{ port: hostPort, service, heldBy: findProcessListeningOn(hostPort) }];
   });
   return (await Promise.all(held)).flat();

@@ -2,7 +2,7 @@ import { formatList } from '../base/format.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { readCrashedContainerLogs } from '../systems/kit/facts-logs.ts';
-import { createReadFailures } from '../systems/kit/read-failures.ts';
+import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
 import type { ExaminedMember, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { DoctorFacts, MemberFactsBySystem } from './facts-types.ts';
@@ -24,7 +24,7 @@ export const emptyMemberFacts = Object.fromEntries(
 /** Reads the facts of all running members and the logs of crashed containers. Failures are listed in `readFailures`. */
 export async function readMemberAndLogFacts(dependencies: StackFactsDependencies): Promise<MemberAndLogFacts> {
   const { engine, access, details, now = Date.now } = dependencies;
-  const readFailures = createReadFailures();
+  const readFailures = createReadFailureCollector();
   const listed = access.flatMap(({ member }) => (member.container === '' ? [member.name] : []));
   if (listed.length > 0) {
     const what = `The host, logs and configuration files of ${formatList(listed)}`;

@@ -6,7 +6,7 @@ import { buildExpectation, drillCatalogue } from './catalogue.ts';
 import { hostPartitionDrills, isCrossHostMemberPartition } from './host-partition.ts';
 import { measuredSystemOf, membersOf } from './measured-systems.ts';
 import { findRequestFault } from './request-faults.ts';
-import { resolveRoleSelector, systemOfMemberName } from './targets.ts';
+import { findRoleDefinition, systemOfMemberName } from './targets.ts';
 
 /** Returns the drills that apply to this stack. A drill applies if the stack has every system that it targets or measures. */
 export function applicableDrills(state: StackState): readonly Drill[] {
@@ -14,7 +14,7 @@ export function applicableDrills(state: StackState): readonly Drill[] {
   const builtIn = drillCatalogue.filter((drill) => !isCrossHostMemberPartition(drill, state));
   return [...builtIn, ...hostPartitionDrills(state)].filter((drill) =>
     drill.breaks.every(({ fault, target }) => {
-      const system = typeof target === 'string' ? resolveRoleSelector(target).system : null;
+      const system = typeof target === 'string' ? findRoleDefinition(target).system : null;
       const requestSystem = findRequestFault(fault.kind)?.system ?? null;
       return has(requestSystem) && has(system) && (system === null || has(measuredSystemOf(system)));
     }),

@@ -2,7 +2,7 @@ import { basename, extname } from 'node:path';
 import type { HealthCheckedApp } from '../base/app.ts';
 import { type ErrorCode, StackError } from '../base/errors.ts';
 import { didYouMeanSuffix } from '../base/nearest.ts';
-import { parseUserDocument, quoteForMessage, type YamlPath } from '../engine/files/document.ts';
+import { parseUserYaml, quoteForMessage, type YamlPath } from '../engine/files/document.ts';
 import { validateYamlDocument } from '../engine/files/validate.ts';
 import { readText } from '../engine/text-file.ts';
 import { systemNames } from '../systems/by-system.ts';
@@ -24,7 +24,7 @@ import { type DrillFileFault, type DrillFileStep, drillFileSchema, type WaitCond
 import { measuredSystemOf, measuredSystems, membersOf } from './measured-systems.ts';
 import { adaptDrillToStack } from './plan.ts';
 import { findRequestFault } from './request-faults.ts';
-import { resolveRoleSelector, roleSelectors, systemOfMemberName } from './targets.ts';
+import { findRoleDefinition, roleSelectors, systemOfMemberName } from './targets.ts';
 
 export type { WaitCondition };
 
@@ -60,7 +60,7 @@ const defaultWithinMs = 60_000;
  */
 export function parseDrillFile(text: string, path: string, stack?: DrillFileContext): DrillSequence {
   // Treat no-break spaces (common in text copied from web pages) as spaces. Safe, as drill files hold no passwords.
-  const document = parseUserDocument(text.replaceAll('\u00A0', ' '), path);
+  const document = parseUserYaml(text.replaceAll('\u00A0', ' '), path);
   const [duplicate] = document.duplicates;
   if (duplicate !== undefined) throw new StackError('usage.duplicate-key', duplicate);
   const file = validateYamlDocument(drillFileSchema, document);
@@ -133,7 +133,7 @@ function customDrill(entry: BreakEntry, sequence: string, number: number, contex
       : entry.break.map((fault, index) => toInjection(fault, childContext(context, 'break', index)));
   const limits = entry.expect ?? {};
   const byRole = breaks.flatMap(({ target }) =>
-    typeof target === 'string' ? [measuredSystemOf(resolveRoleSelector(target).system)] : [],
+    typeof target === 'string' ? [measuredSystemOf(findRoleDefinition(target).system)] : [],
   );
   const explicit = measuredSystems().filter((system) => system in limits || byRole.includes(system));
   const state = context.stack?.stackState;

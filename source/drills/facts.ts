@@ -3,7 +3,7 @@ import type { Engine, MemberAccess } from '../engine/types.ts';
 import type { DrillContext, DrillFacts, DrillPlan, JournalEntry } from '../systems/kit/drills/types.ts';
 import { drillSupportBySystem } from './drill-support.ts';
 import { hasNetem } from './faults/fault-network.ts';
-import { isAbandonedEntry, isLedgerOnlyEntry } from './journal/heal.ts';
+import { isAbandonedEntry, isLedgerCleanupEntry } from './journal/heal.ts';
 import { isEntryOnEngine, type Journal } from './journal/journal.ts';
 
 export const emptyDrillFacts: DrillFacts = { netem: null, remote: null, journal: [], running: null };
@@ -19,7 +19,7 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
   const isAbandoned = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, Date.now())));
   // If an earlier drill in this process could not delete its test writes, that must not block a new drill.
   const isOwnLedgerLeftover = (entry: JournalEntry) =>
-    entry.undo.length > 0 && isLedgerOnlyEntry(entry) && entry.owner.pid === process.pid;
+    entry.undo.length > 0 && isLedgerCleanupEntry(entry) && entry.owner.pid === process.pid;
   const activeEntry = entries.find((entry, index) => !isAbandoned[index] && !isOwnLedgerLeftover(entry));
   const systemFacts = [...drillSupportBySystem].map(([system, { facts }]) => {
     const names = new Set(access.flatMap(({ member }) => (member.system === system ? [member.container] : [])));

@@ -9,7 +9,7 @@ const maxBufferedEvents = 1_000;
 /** Clocks are read in whole ms, and a remote clock is only known to within about half a round trip. */
 const slackMs = 2;
 
-export type InjectionWatch = {
+export type InjectionEventWatch = {
   /** Resolves once the engine's event stream is open. @throws StackError */
   readonly ready: Promise<void>;
   /** How far the engine's clock is ahead of ours, in ms; 0 if it is the same clock. Valid after `ready`. */
@@ -23,7 +23,7 @@ export type InjectionWatch = {
 };
 
 /** Buffers the engine's container events, so that a fault is timestamped by its event rather than by our API call. */
-export function watchInjection(engine: Pick<Engine, 'events' | 'skew'>): InjectionWatch {
+export function watchInjectionEvents(engine: Pick<Engine, 'events' | 'skew'>): InjectionEventWatch {
   const closing = new AbortController();
   const waiters = new Set<() => void>();
   const events: EngineEvent[] = [];

@@ -48,7 +48,6 @@ export function systemsInDrillOrder(): readonly string[] {
   return [...new Set([...names, ...all.map(([name]) => name)])];
 }
 
-/** The systems whose writes a drill measures. */
 export const measuredSystems = (): readonly MeasuredSystem[] =>
   systemsInDrillOrder().filter((system) => systemByName(system)?.writes !== undefined);
 

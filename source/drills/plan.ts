@@ -53,7 +53,7 @@ function confirmationName(drill: Drill, breaks: DrillPlan['breaks']): string {
 }
 
 /** Returns the reasons why the confirmed plan no longer matches the current one. Empty if it still does. */
-export function describePlanChanges(planned: DrillPlan, now: DrillPlan): readonly DrillReason[] {
+export function findStalePlanReasons(planned: DrillPlan, now: DrillPlan): readonly DrillReason[] {
   if (now.missing.length > 0)
     return now.missing.map((text, index) => ({ code: now.missingCodes?.[index] ?? 'precondition', text }));
   const targetsOf = ({ breaks }: DrillPlan) => breaks.flatMap(({ targets }) => targets);

@@ -17,7 +17,7 @@ import { isCrossHostMemberPartition } from './host-partition.ts';
 import { reasonIf } from './judge.ts';
 import { membersOf, systemReportOf, systemsNeededForFailover } from './measured-systems.ts';
 import { findRequestFault } from './request-faults.ts';
-import { resolveRoleSelector, systemOfMemberName } from './targets.ts';
+import { findRoleDefinition, systemOfMemberName } from './targets.ts';
 
 /** The number of verdict reasons quoted per system. The rest are shown in the TUI anyway. */
 const maxReasons = 2;
@@ -85,7 +85,7 @@ function verdictBlockers(system: string, { report }: StackState): readonly Drill
 function candidateBlockers(drill: Drill, state: StackState): readonly DrillReason[] {
   return drill.breaks.flatMap(({ fault, target }) => {
     const system =
-      typeof target === 'string' ? resolveRoleSelector(target).system : systemOfMemberName(target.member, state);
+      typeof target === 'string' ? findRoleDefinition(target).system : systemOfMemberName(target.member, state);
     if (system === null || findRequestFault(fault.kind)?.request.movesLeader !== true) return [];
     const text = `${systemTitle(system)} has no failover candidate; start another member`;
     return reasonIf(faultToleranceOf(system, state.report) === 0, 'precondition.no-candidate', text);
@@ -95,7 +95,7 @@ function candidateBlockers(drill: Drill, state: StackState): readonly DrillReaso
 function noTargetBlocker(target: TargetSelector): DrillReason {
   const code = 'precondition.no-target';
   if (typeof target !== 'string') return { code, text: `unknown member "${target.member}"` };
-  return { code, text: resolveRoleSelector(target).role?.missingMessage ?? `unknown role "${target}"` };
+  return { code, text: findRoleDefinition(target).role?.missingMessage ?? `unknown role "${target}"` };
 }
 
 function containerBlockers(target: DrillTarget, { kind }: Fault, { snapshot }: StackState): readonly DrillReason[] {

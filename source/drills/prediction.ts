@@ -36,5 +36,5 @@ export function predictDowntime(
 /** The default time for in-flight writes to finish after the injection, in ms. */
 const defaultStopMs = 1000;
 /** Returns the deadline for writes to stop, in ms since the injection. It applies to drills that block writes until healed. */
-export const predictWriteStopMs = (system: string, state: StackState): number =>
+export const writeStopDeadlineMs = (system: string, state: StackState): number =>
   drillSupportBySystem.get(backendSystemOf(system))?.stopsByMs?.(state) ?? defaultStopMs;

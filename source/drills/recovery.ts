@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import { plural } from '../base/format.ts';
 import type { Report } from '../stack/report.ts';
-import { recoveryWaitMs } from '../systems/kit/drills/durations.ts';
+import { maxRecoveryWaitMs } from '../systems/kit/drills/durations.ts';
 import type {
   DrillMonitor,
   DrillPlan,
@@ -89,7 +89,7 @@ export async function waitWhileFaultIsHeld(context: RecoveryContext): Promise<vo
   }
   const start = performance.now();
   const isDecided = (ledger: Ledger): boolean =>
-    hasResumedWrites(ledger, context) || performance.now() - start >= recoveryWaitMs(plan, ledger.system);
+    hasResumedWrites(ledger, context) || performance.now() - start >= maxRecoveryWaitMs(plan, ledger.system);
   await pollUntil(() => ledgers.every(isDecided), Number.POSITIVE_INFINITY, signal);
 }
 

@@ -30,8 +30,8 @@ import { type DrillSafetyNet, startSafetyNet } from './journal/safety-net.ts';
 import { drillStoppedReason, joinSentences, reasonIf } from './judge.ts';
 import { openLedger, tryOpenProxyLedger } from './ledgers.ts';
 import { backendSystemOf, measuredSystems } from './measured-systems.ts';
-import { describePlanChanges } from './plan.ts';
-import { predictWriteStopMs } from './prediction.ts';
+import { findStalePlanReasons } from './plan.ts';
+import { writeStopDeadlineMs } from './prediction.ts';
 import { createDrillRecorder, type DrillRecorder } from './recorder.ts';
 import {
   readBackWrites,
@@ -42,7 +42,7 @@ import {
   waitWhileFaultIsHeld,
 } from './recovery.ts';
 import { startHostLoadSampling } from './report/host-load.ts';
-import { applyDrillLimits } from './report/limits.ts';
+import { enforceDrillLimits } from './report/limits.ts';
 import { buildAbortedReport, buildDrillReport, buildNotRunReport } from './report/results.ts';
 
 export type DrillRunOptions = {
@@ -58,7 +58,6 @@ export type DrillRunOptions = {
   /** Builds the image that network faults need, unless it already exists. */
   readonly ensureNettools: (onStep: (text: string) => void) => Promise<void>;
   readonly perSecond: number;
-  /** Returns the applications to health-check throughout the drill. */
   readonly apps: () => Promise<readonly HealthCheckedApp[]>;
   readonly onProgress: (progress: DrillProgress) => void;
   /** Aborting this signal heals the faults and ends the drill. */
@@ -94,7 +93,7 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
   }
   // All outputs, live and stored, get this same report; nothing may change the verdict after this point.
   const why = [report.why, ...opened.unmeasured].join(' ');
-  const judged = applyDrillLimits({ ...report, why }, options.plan.drill.limits);
+  const judged = enforceDrillLimits({ ...report, why }, options.plan.drill.limits);
   const final = { ...judged, ...(hostLoad === undefined ? {} : { hostLoad }), timeline: recorder.timeline() };
   recorder.end(final);
   return final;
@@ -159,11 +158,11 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
 
     await monitor.refresh();
     // One late response can look like a state change, so wait briefly for the state to match the plan.
-    const matchesPlan = (state: StackState) => describePlanChanges(plan, replan(state, {})).length === 0;
+    const matchesPlan = (state: StackState) => findStalePlanReasons(plan, replan(state, {})).length === 0;
     const before = (await monitor.until(matchesPlan, slowResponseMs, signal)) ?? monitor.latest();
     if (before === null) return notRun('precondition.not-polled', 'the stack has not been polled yet; try again');
     const finalPlan = replan(before, await readPreInjectionFacts(plan, access));
-    const changes = describePlanChanges(plan, finalPlan);
+    const changes = findStalePlanReasons(plan, finalPlan);
     if (changes.length > 0) return buildNotRunReport(identity, changes);
     const redundancy = trackRedundancy(monitor, systems);
     opened.close.push(redundancy.stop);
@@ -198,7 +197,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
       ledger,
       read: reads[index] ?? null,
       durability: durability[index] ?? '',
-      stopsByMs: predictWriteStopMs(ledger.system, before),
+      stopsByMs: writeStopDeadlineMs(ledger.system, before),
       isLedgerFull: ledger.attempts().length >= maxAttempts,
     }));
     // If the user stopped the drill, do not require all members to have recovered.

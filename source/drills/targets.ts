@@ -11,7 +11,7 @@ export const roleSelectors = (): readonly Extract<TargetSelector, string>[] =>
   );
 
 /** Returns the system that a selector such as `patroni.leader` names, and the definition of its role. */
-export function resolveRoleSelector(selector: Extract<TargetSelector, string>) {
+export function findRoleDefinition(selector: Extract<TargetSelector, string>) {
   const [system = '', name = ''] = selector.split('.');
   return { system, role: drillSupportBySystem.get(system)?.roles[name] };
 }
@@ -19,7 +19,7 @@ export function resolveRoleSelector(selector: Extract<TargetSelector, string>) {
 /** Returns the members that match a selector in the current state; empty if no member matches. */
 export function resolveDrillTargets(selector: TargetSelector, state: StackState): readonly DrillTarget[] {
   if (typeof selector === 'string') {
-    const { system, role } = resolveRoleSelector(selector);
+    const { system, role } = findRoleDefinition(selector);
     return toTargets(system, role?.membersIn(state.report) ?? [], state);
   }
   const system = systemOfMemberName(selector.member, state);

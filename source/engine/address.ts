@@ -133,7 +133,7 @@ function jsonStringAt(json: string | null, path: readonly string[]): string | nu
   }
 }
 
-export function engineSearchContext(env: EngineSearchContext['env']): EngineSearchContext {
+export function createEngineSearchContext(env: EngineSearchContext['env']): EngineSearchContext {
   return { env, home: env.HOME || homedir(), uid: process.getuid?.() ?? null, read: readTextOrNull };
 }
 

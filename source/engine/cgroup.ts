@@ -13,13 +13,13 @@ export type CumulativeUsage = {
 /** A small file that is kept open, so each sample costs one system call instead of five. */
 type OpenFile = { read(): string; close(): void };
 
-export type CgroupFiles = { read(): CumulativeUsage; close(): void };
+export type CgroupUsageReader = { read(): CumulativeUsage; close(): void };
 
 /**
  * Opens a container's usage files: cgroup v1 or v2, and /proc/PID/net/dev. Returns null if a file is missing or /proc/PID
  * is not the container's (the engine is remote or the process has exited). `root` replaces `/` in tests.
  */
-export function openCgroupFiles(id: string, pid: number, root = '/'): CgroupFiles | null {
+export function openCgroupUsageReader(id: string, pid: number, root = '/'): CgroupUsageReader | null {
   const opened: OpenFile[] = [];
   const open = (path: string) => {
     const file = openFile(path);

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
 import { recordRoundTrip } from '../base/timeout-multiplier.ts';
 import {
+  createEngineSearchContext,
   type EngineAddressCandidate,
   engineAddressCandidates,
-  engineSearchContext,
   parseMembersFileAddress,
   splitEngineAddresses,
 } from './address.ts';
@@ -30,7 +30,7 @@ export async function connectEngine({ host, env }: Options): Promise<Engine> {
   if (path !== null) return (await import('./members-file-engine.ts')).openMembersFileEngine(path, env);
   const nodes = new Map<string, Engine>();
   const engine = await connectAll({ host, env }, async (named) => {
-    const single = await connectToFirstEngine(engineAddressCandidates(named, engineSearchContext(env)), env);
+    const single = await connectToFirstEngine(engineAddressCandidates(named, createEngineSearchContext(env)), env);
     if (single.node !== undefined) nodes.set(single.address, single);
     return single;
   });
@@ -43,7 +43,7 @@ async function connectAll({ host, env }: Options, open: (named: string | null) =
   const several = splitEngineAddresses(host ?? '');
   if (several.length === 1) return open(host);
   const addresses = several.flatMap((named) =>
-    engineAddressCandidates(named, engineSearchContext(env)).map(({ address }) => address),
+    engineAddressCandidates(named, createEngineSearchContext(env)).map(({ address }) => address),
   );
   return (await import('./hosts/multi-host-engine.ts')).connectMultiHostEngine(addresses, open);
 }

@@ -2,8 +2,8 @@ import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
 import { readFramedOutput } from './demux.ts';
-import { type ContainerInspectResponse, isPodmanInspect } from './details.ts';
-import { getJson, isNotFound, postForStream, sendMutatingRequest, withEngineTimeout } from './request.ts';
+import { type ContainerInspectResponse, isPodmanResponse } from './details.ts';
+import { getJson, isNotFoundError, postForStream, sendMutatingRequest, withEngineTimeout } from './request.ts';
 import type { ContainerControl, NetworkAttachment } from './types.ts';
 
 const timeoutMs = 10_000;
@@ -114,7 +114,7 @@ const orphanedAfterMs = 1_500;
 function toNetworkSettings(raw: ContainerInspectResponse): readonly NetworkAttachment[] {
   const shortId = (raw.Id ?? '').slice(0, 12);
   // Podman does not report whether an address is static, so the current address is always restored.
-  const podmanAddress = (address: string | undefined) => (isPodmanInspect(raw) && address) || null;
+  const podmanAddress = (address: string | undefined) => (isPodmanResponse(raw) && address) || null;
   return Object.entries(raw.NetworkSettings?.Networks ?? {})
     .filter(([network]) => network !== 'host' && network !== 'none')
     .map(([network, endpoint]) => ({
@@ -160,7 +160,7 @@ async function remove(docker: Docker, path: string): Promise<void> {
   const query = { force: true, v: true };
   const call = { method: 'DELETE', operation: 'remove helper', path, query, timeoutMs } as const;
   await sendMutatingRequest(docker, call).catch((error: unknown) => {
-    if (!isNotFound(error) && !(error instanceof StackError && error.kind === 'not-running')) throw error;
+    if (!isNotFoundError(error) && !(error instanceof StackError && error.kind === 'not-running')) throw error;
   });
 }
 

@@ -117,7 +117,7 @@ function toState(status: string): ContainerState {
 }
 
 /** Detects Podman, whose response mimics Docker's except for the container's file paths (seen with 4.3 and 5.4). */
-export const isPodmanInspect = (raw: ContainerInspectResponse): boolean =>
+export const isPodmanResponse = (raw: ContainerInspectResponse): boolean =>
   raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
 
 const healthOf = (raw: ContainerInspectResponse): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
@@ -128,7 +128,7 @@ const overdueMs = 10_000;
 /** Podman runs health checks through systemd timers. Without systemd none run, and containers stay `starting` forever. */
 function isUnchecked(raw: ContainerInspectResponse): boolean {
   const { Status, Log } = healthOf(raw);
-  if (!isPodmanInspect(raw) || Status !== 'starting') return false;
+  if (!isPodmanResponse(raw) || Status !== 'starting') return false;
   const startedAt = toTime(raw.State?.StartedAt) ?? 0;
   const dueAt = startedAt + (raw.Config?.Healthcheck?.Interval ?? 0) / 1e6;
   // Podman 4.3 keeps the results from before a restart.

@@ -15,8 +15,8 @@ import {
   readProcessTree,
   readTcpSocketTables,
 } from './processes.ts';
-import { getBytes, getJson, getStream, isNotFound, withEngineTimeout } from './request.ts';
-import { firstTarEntry, listArchivedFolder } from './tar.ts';
+import { getBytes, getJson, getStream, isNotFoundError, withEngineTimeout } from './request.ts';
+import { firstTarEntry, listFilesInTarFolder } from './tar.ts';
 import { closeTunnels } from './tunnel.ts';
 import type { ClockSkew, ContainerDetails, Engine, EngineEvent, ExecOptions, LogRange, LogStream } from './types.ts';
 import { createUsageSampler, hasCgroup2, unsupportedUsageSampler } from './usage.ts';
@@ -47,7 +47,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
     try {
       return toContainerDetails((await getJson(docker, call)) as ContainerInspectResponse);
     } catch (error) {
-      if (isNotFound(error)) return null;
+      if (isNotFoundError(error)) return null;
       throw error;
     }
   }
@@ -163,7 +163,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
     const call = { operation: 'list folder', path: `/containers/${id}/archive`, query, timeoutMs };
     const archive = await getBytes(docker, call, fileLimit);
     if (archive.length >= fileLimit) throw tooLargeError(path);
-    return listArchivedFolder(archive);
+    return listFilesInTarFolder(archive);
   }
 
   const control = createContainerControl(docker);

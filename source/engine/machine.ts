@@ -4,7 +4,7 @@ import { homedir, hostname, networkInterfaces } from 'node:os';
 import type Docker from 'dockerode';
 import { sanitizeLine } from '../base/format.ts';
 import { parseEngineHostname, readTextOrNull } from './address.ts';
-import { getJson, isNotFound } from './request.ts';
+import { getJson, isNotFoundError } from './request.ts';
 import type { SshConnection } from './ssh/connection.ts';
 import type { RemoteHostInfo } from './ssh/remote-host.ts';
 import type { Endpoint } from './types.ts';
@@ -102,7 +102,7 @@ async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'net
   if (running.length === 0) return 'processes';
   for (const { Id } of running.slice(-3)) {
     const found = (await query(`/containers/${Id}/json`).catch((error: unknown) => {
-      if (!isNotFound(error)) throw error;
+      if (!isNotFoundError(error)) throw error;
     })) as { State?: { Pid?: number } } | undefined;
     if (readTextOrNull(`/proc/${found?.State?.Pid}/mountinfo`)?.includes(Id)) return 'processes';
   }

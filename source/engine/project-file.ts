@@ -3,7 +3,7 @@ import type { HealthCheckedApp } from '../base/app.ts';
 import type { SslMode } from '../base/ssl-modes.ts';
 import type { SystemName } from '../base/topology.ts';
 import { warnOnce } from '../base/warnings.ts';
-import { isMapping, parseUserDocument, type YamlDocument, type YamlPath } from './files/document.ts';
+import { isMapping, parseUserYaml, type YamlDocument, type YamlPath } from './files/document.ts';
 import { projectSchema, systemSchemas } from './files/project-schema.ts';
 import { findSchemaProblems, formatYamlPath, validateYamlDocument } from './files/validate.ts';
 
@@ -32,28 +32,28 @@ export type SslSettings = {
   readonly sslrootcert?: string;
 };
 /** Connection settings, with environment variables already expanded. */
-export type ConfiguredSettings = SslSettings & {
+export type ConfiguredConnectionSettings = SslSettings & {
   readonly port?: number;
   readonly tls?: boolean;
   readonly user?: string;
   readonly password?: string;
   readonly database?: string;
-  readonly postgres?: ConfiguredSettings;
+  readonly postgres?: ConfiguredConnectionSettings;
 };
 /** A null `port` means the system's default port. */
 type ConfiguredAddress = { readonly host: string; readonly port: number | null; readonly tls: boolean };
 export type ConfiguredSystem = {
   readonly members: readonly (ConfiguredAddress & { readonly name: string })[];
-  readonly settings: ConfiguredSettings;
+  readonly settings: ConfiguredConnectionSettings;
 };
 /** A null `system` means that the system is auto-discovered. */
-export type ConfiguredService = { readonly system: string | null; readonly settings: ConfiguredSettings };
+export type ConfiguredService = { readonly system: string | null; readonly settings: ConfiguredConnectionSettings };
 
 type Env = Readonly<Record<string, string | undefined>>;
 
 /** @throws StackError `usage` with the line and the problem, but never a value that may be a secret */
 export function parseProjectFile(text: string, path: string, env: Env): ProjectFile {
-  const document = parseUserDocument(text, path, ([key]) => key !== 'app');
+  const document = parseUserYaml(text, path, ([key]) => key !== 'app');
   for (const duplicate of document.duplicates) warnOnce(`${duplicate}; the last one is used`);
   const tree = withoutBlanks(document.value ?? {}, []);
   if (!isMapping(tree)) return document.fail([], 'the file must be a mapping with keys such as "services"');
@@ -63,7 +63,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
   for (const problem of findSchemaProblems(projectSchema, document, { notify })) warnOnce(problem);
   const file = validateYamlDocument(projectSchema, document, { ...(expand(rest, [], env, document) as object), stack });
 
-  const resolvePaths = (settings: ConfiguredSettings): ConfiguredSettings => ({
+  const resolvePaths = (settings: ConfiguredConnectionSettings): ConfiguredConnectionSettings => ({
     ...settings,
     ...(settings.sslrootcert && settings.sslrootcert !== 'system'
       ? { sslrootcert: resolve(dirname(path), settings.sslrootcert) }

@@ -34,7 +34,7 @@ export async function withEngineTimeout<T>(
   try {
     return await Promise.race([run(controller.signal), expired]);
   } catch (error) {
-    throw toStackError(what, error, performance.now() - startedAt);
+    throw toEngineError(what, error, performance.now() - startedAt);
   } finally {
     stop();
   }
@@ -124,7 +124,7 @@ async function readAll(stream: Readable, limit: number): Promise<Buffer> {
 }
 
 /** Converts any error from an engine call to a StackError. The engine's original message is kept in `cause`. */
-export function toStackError(what: string, error: unknown, tookMs: number): StackError {
+export function toEngineError(what: string, error: unknown, tookMs: number): StackError {
   if (error instanceof StackError) return error;
   const { code, statusCode } = error as { code?: string; statusCode?: number };
   const options = { cause: error, tookMs };
@@ -140,7 +140,7 @@ export function toStackError(what: string, error: unknown, tookMs: number): Stac
 }
 const unreachable = ['ENOENT', 'ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'ENETUNREACH', 'EAI_AGAIN', 'ENOTDIR'];
 
-export function isNotFound(error: unknown): boolean {
+export function isNotFoundError(error: unknown): boolean {
   const cause = error instanceof StackError ? error.cause : error;
   return (cause as { statusCode?: number } | undefined)?.statusCode === 404;
 }

@@ -14,7 +14,7 @@ export function firstTarEntry(archive: Buffer): TarEntry | null {
 }
 
 /** The files and links directly inside the folder that was archived. */
-export const listArchivedFolder = (archive: Buffer): readonly string[] =>
+export const listFilesInTarFolder = (archive: Buffer): readonly string[] =>
   [...headersOf(archive)].flatMap(({ header, type }) =>
     ['0', '\0', '1', '2'].includes(type) ? (/^[^/]+\/([^/]+)$/.exec(text(header, 0, 100))?.[1] ?? []) : [],
   );

@@ -1,7 +1,7 @@
 import type { Server, Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { PassThrough, pipeline } from 'node:stream';
-import { isNotFound } from './request.ts';
+import { isNotFoundError } from './request.ts';
 import type { Engine } from './types.ts';
 
 /** A private listener on 127.0.0.1 that forwards each connection through an exec to a port inside the container. */
@@ -46,7 +46,7 @@ function close({ server, sockets }: TunnelListener): void {
 
 /** Starts the listener. If the container no longer exists, it calls `forget` and closes. */
 async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<Tunnel> {
-  const { listenPrivately } = await import('./listeners/private-listener.ts');
+  const { openPrivateListener } = await import('./listeners/private-listener.ts');
   const sockets = new Set<Socket>();
   // Give each new exec stream to the oldest waiting socket, not to the one that requested it. Otherwise, on an engine
   // slower than the clients' timeout, no client would ever connect, and their retries would keep the engine slow.
@@ -71,12 +71,12 @@ async function listen(dial: () => Promise<Duplex>, forget: () => void): Promise<
       waiting.delete(socket);
       socket.destroy(); // the caller sees a closed connection
     }
-    if (!isNotFound(error)) return;
+    if (!isNotFoundError(error)) return;
     forget();
     close({ server, sockets });
   }
 
-  const { server, port } = await listenPrivately((socket) => {
+  const { server, port } = await openPrivateListener((socket) => {
     sockets.add(socket);
     // Read from the socket now; otherwise a client disconnect would go unnoticed.
     waiting.set(socket, socket.pipe(new PassThrough()));

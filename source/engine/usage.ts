@@ -2,13 +2,13 @@ import { existsSync } from 'node:fs';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
 import type { ResourceUsageSample } from '../base/probe-results.ts';
-import { type CgroupFiles, type CumulativeUsage, memoryExcludingCache, openCgroupFiles } from './cgroup.ts';
+import { type CgroupUsageReader, type CumulativeUsage, memoryExcludingCache, openCgroupUsageReader } from './cgroup.ts';
 import { getJson } from './request.ts';
 import type { ContainerRef, UsageSampler } from './types.ts';
 
 type Sample = CumulativeUsage & { readonly atMs: number };
 
-type Watched = { readonly pid: number; readonly files: CgroupFiles | null; last: Sample | null };
+type Watched = { readonly pid: number; readonly files: CgroupUsageReader | null; last: Sample | null };
 
 const timeoutMs = 3000;
 /** The sampling interval for remote engines, where sampling every second would raise the cost of polling by half. */
@@ -18,7 +18,7 @@ export const remoteSampleIntervalMs = 5000;
 export function createUsageSampler(
   docker: Docker,
   local: boolean,
-  open: typeof openCgroupFiles = openCgroupFiles,
+  open: typeof openCgroupUsageReader = openCgroupUsageReader,
 ): UsageSampler & { close(): void } {
   const watched = new Map<string, Watched>();
   let closed = false;
@@ -76,7 +76,7 @@ export const unsupportedUsageSampler: UsageSampler = {
   },
 };
 
-function readFiles(files: CgroupFiles): CumulativeUsage {
+function readFiles(files: CgroupUsageReader): CumulativeUsage {
   try {
     return files.read();
   } catch (cause) {

@@ -122,7 +122,6 @@ export function createTerminalInputParser(): TerminalInputParser {
 
 const isEsc = (text: string): boolean => /^\x1b+$/.test(text);
 
-/** Returns the length of a partial paste-end marker at the end of the text. */
 function partialPasteEndLength(text: string): number {
   for (let length = pasteEnd.length - 1; length > 0; length -= 1) {
     if (text.endsWith(pasteEnd.slice(0, length))) return length;

@@ -18,14 +18,14 @@ export type QueuedLogLine = {
   level: LogLevel | null;
 };
 
-export type LogMergeInput = {
+export type LogMergerInput = {
   readonly add: LogSink;
   /** Signals that the source's history is complete and only live lines follow, so other sources stop waiting for it. */
   caughtUp(): void;
   end(): void;
 };
 
-export type LogMergeOptions = {
+export type LogMergerOptions = {
   /** Receives the next line. Return false for backpressure, and call `emitReady` to resume. */
   readonly out: (line: QueuedLogLine) => boolean;
   /**
@@ -39,9 +39,9 @@ export type LogMergeOptions = {
   readonly clock: () => number;
 };
 
-export type LogMerge = {
+export type LogMerger = {
   /** Adds a source. The merge calls `pause(true)` when the source is too far ahead and `pause(false)` to resume it. */
-  open(source: number, pause: (on: boolean) => void): LogMergeInput;
+  open(source: number, pause: (on: boolean) => void): LogMergerInput;
   /** Emits the lines that are ready. Call it after lines arrive and whenever the window may have expired. */
   emitReady(): void;
   /** Emits all queued lines, oldest first, until `out` signals backpressure. */
@@ -70,7 +70,7 @@ const chunkBytes = 64 * 1024;
 const beginning: LogTimestamp = { ms: Number.NEGATIVE_INFINITY, ns: 0 };
 
 /** Merges nearly sorted log streams by entry timestamp, then source, then arrival, using bounded memory. */
-export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: LogMergeOptions): LogMerge {
+export function createLogMerger({ out, windowMs, limit = 32 * 2 ** 20, clock }: LogMergerOptions): LogMerger {
   /** The queues of the sources that have not ended. */
   const queues: Queue[] = [];
   /** The non-empty queues; the one with the next line to emit is on top. */

@@ -13,7 +13,7 @@ export const isLogSourceSelected = ({ service, replica }: LogOrigin, names: read
   names === null || names.includes(service) || (replica !== undefined && names.includes(replica));
 
 /** Returns the sources with `replica` set on those that share a service. */
-export function nameLogSourceReplicas<S extends LogOrigin>(sources: readonly S[]): readonly S[] {
+export function assignLogReplicaNames<S extends LogOrigin>(sources: readonly S[]): readonly S[] {
   const containerOf = ({ container, service }: LogOrigin) => ({ name: container, service: withoutHostSuffix(service) });
   const namer = createReplicaNamer(sources.map(containerOf));
   return sources.map((source) => ({ ...source, ...namer(containerOf(source)) }));

@@ -71,6 +71,5 @@ const volatileFields: ReadonlySet<string> = new Set([
 export const reportFingerprint = (report: Report): string =>
   JSON.stringify(report, (key, value: unknown) => (volatileFields.has(key) ? undefined : value));
 
-/** Whether a pushed event may be the start of an incident. */
-export const isAlarming = ({ mark, level }: EventInput): boolean =>
+export const mayStartIncident = ({ mark, level }: EventInput): boolean =>
   mark !== undefined || level === 'bad' || level === 'warning';

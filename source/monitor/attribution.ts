@@ -22,7 +22,7 @@ type AttributionDependencies = {
 };
 
 /** Creates the functions that add an accurate time and the initiator (a drill or action) to events that lack them. */
-export function createAttribution({ findInitiator, shutdowns, containers, log }: AttributionDependencies) {
+export function createMonitorEventAttributor({ findInitiator, shutdowns, containers, log }: AttributionDependencies) {
   return {
     /** Gives a container event the engine's more accurate timestamp, and its initiator if known. */
     attributeContainerEvent(event: EventInput, events: readonly EngineEvent[]): EventInput {

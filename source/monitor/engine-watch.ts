@@ -4,7 +4,7 @@ import type { EngineConnectionStatus } from '../stack/snapshot.ts';
 import { applyContainerEvent, sigkillToDieEvent } from './engine-times.ts';
 
 /** Keeps the list of the engine's containers up to date by following the engine's event stream. */
-export type EngineWatch = {
+export type EngineWatcher = {
   readonly engine: Engine | null;
   readonly view: EngineConnectionStatus;
   readonly details: readonly ContainerDetails[];
@@ -17,7 +17,7 @@ export type EngineWatch = {
   stop(): void;
 };
 
-export type EngineWatchOptions = {
+export type EngineWatcherOptions = {
   readonly connect: () => Promise<Engine>;
   readonly now: () => number;
   /**
@@ -33,7 +33,7 @@ const settleMs = 5; // a kill produces several events within a millisecond
 const retryMs = [250, 500, 1_000, 2_000];
 const pingIntervalMs = 5_000;
 
-export function watchEngine({ connect, now, onChange, onEvent = () => {} }: EngineWatchOptions): EngineWatch {
+export function watchEngine({ connect, now, onChange, onEvent = () => {} }: EngineWatcherOptions): EngineWatcher {
   const stopping = new AbortController();
   const firstDone = Promise.withResolvers<void>();
   const known = new Map<string, ContainerDetails>();

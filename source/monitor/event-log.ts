@@ -4,7 +4,6 @@ import { type Incident, updateIncidents } from '../stack/incidents.ts';
 /** Returns when paws-top requested the data that it currently has from an event source, in epoch ms. */
 export type RequestTimeLookup = (source: StackEvent['source']) => number;
 
-/** Returns the recorded incidents that belong to the given past events. */
 export type PastIncidentLookup = (events: readonly StackEvent[]) => readonly Incident[];
 
 /** A bounded event log. The arrays are replaced on every change, so they can be compared by identity. */

@@ -60,7 +60,6 @@ export function createHeartbeatController(
       const read = opened?.read() ?? testWrites ?? {};
       return Object.keys(read).length === 0 ? {} : { heartbeat: read };
     },
-    /** Sends one test write to each leader. */
     async sendTestWrites(report: Report | null): Promise<void> {
       const isLeader = ({ system, name }: Member): boolean => {
         const { leader, writes }: System = systems[system];

@@ -6,13 +6,13 @@ import { latencyMultiplier, timeoutMultiplier } from '../base/timeout-multiplier
 import { type Container, compareByName } from '../base/topology.ts';
 import type { ContainerDetails, DiscoveredStack, EngineEvent } from '../engine/types.ts';
 import { assessSnapshot } from '../stack/assess.ts';
-import { engineEventToDifference } from '../stack/container-differences.ts';
+import { engineEventToChangeEvent } from '../stack/container-differences.ts';
 import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
 import type { Snapshot, UnhealedFault } from '../stack/snapshot.ts';
 import { buildRecordBySystem } from '../systems/by-system.ts';
 import type { MembersBySystem } from '../systems/systems.ts';
-import { isAlarming, reportFingerprint } from './adaptive-polling.ts';
-import { createAttribution } from './attribution.ts';
+import { mayStartIncident, reportFingerprint } from './adaptive-polling.ts';
+import { createMonitorEventAttributor } from './attribution.ts';
 import { createDeferredCall } from './deferred-call.ts';
 import { createShutdownTracker } from './engine-times.ts';
 import { watchEngine } from './engine-watch.ts';
@@ -48,7 +48,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     (pushed) => {
       if (watch === null) return;
       log.add(pushed.map(attributePushedEvent), now());
-      if (pushed.some(isAlarming)) startFastPolling(pushed.some(({ mark }) => mark === 'elected'));
+      if (pushed.some(mayStartIncident)) startFastPolling(pushed.some(({ mark }) => mark === 'elected'));
       publish([]);
     },
     now,
@@ -58,7 +58,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   const members = createMemberPollers(openProbe, timeoutMs, now, tunnelProblemOf);
   const usage = createResourceUsageTracker(now);
   const shutdowns = createShutdownTracker();
-  const { attributeContainerEvent, attributePushedEvent } = createAttribution({
+  const { attributeContainerEvent, attributePushedEvent } = createMonitorEventAttributor({
     findInitiator: options.findInitiator ?? (() => null),
     shutdowns,
     containers: () => containers,
@@ -221,7 +221,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     if (container === undefined || !settled) return;
     // Ignore the network disconnect that accompanies a container's exit.
     if (event.action.startsWith('network-') && shutdowns.hasEnded(event)) return;
-    const change = engineEventToDifference(container, event);
+    const change = engineEventToChangeEvent(container, event);
     if (change !== null) log.add([attributeContainerEvent({ ...change, at: event.at }, [event])], now());
   }
 
@@ -237,7 +237,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
 
   function addEvent(event: EventInput): void {
     log.add([event], now());
-    if (watch !== null && isAlarming(event)) startFastPolling();
+    if (watch !== null && mayStartIncident(event)) startFastPolling();
     if (watch !== null) publish([]);
   }
 

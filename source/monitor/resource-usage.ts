@@ -1,12 +1,12 @@
 import { toProblem } from '../base/errors.ts';
 import type { ResourceUsageSample } from '../base/probe-results.ts';
-import { emptyReading, type ProbeHistory, type Reading, toReading } from '../base/reading.ts';
+import { emptyReading, type LastProbeResult, type Reading, toReading } from '../base/reading.ts';
 import type { Container } from '../base/topology.ts';
 import type { ContainerDetails, Engine, UsageSampler } from '../engine/types.ts';
 
 /** Keeps the latest resource usage of each container, and samples only the requested ones. */
 export function createResourceUsageTracker(now: () => number) {
-  const histories = new Map<string, ProbeHistory<ResourceUsageSample>>();
+  const histories = new Map<string, LastProbeResult<ResourceUsageSample>>();
   let sampler: { engine: Engine; sampler: UsageSampler } | null = null;
   let sampledAt = Number.NEGATIVE_INFINITY;
   const everyMs = (): number => sampler?.sampler.intervalMs ?? 0;

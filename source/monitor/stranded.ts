@@ -20,7 +20,7 @@ import type {
   LeaderChange,
 } from './clients/stranded-client-finder.ts';
 import { createDeferredCall } from './deferred-call.ts';
-import type { EngineWatch } from './engine-watch.ts';
+import type { EngineWatcher } from './engine-watch.ts';
 
 /** Time allowed for a client to find the new leader: a connect_timeout of 2 s on the old one, plus a margin. */
 const graceMs = 2_100;
@@ -37,7 +37,7 @@ const maxSearchMs = 300_000;
 const maxAbsenceMs = 30_000;
 
 /** Returns the current state and the engine connection, if they are available. */
-type GetMonitorState = () => Partial<Pick<EngineWatch, 'engine' | 'details' | 'view'>> & {
+type GetMonitorState = () => Partial<Pick<EngineWatcher, 'engine' | 'details' | 'view'>> & {
   readonly snapshot: Snapshot | undefined;
   readonly discovered: DiscoveredStack | null;
 };
@@ -118,7 +118,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
   }
 
   async function sample(finder: StrandedClientFinder, context: ClientLookupContext): Promise<void> {
-    const { rapidSamplingMs, rapidSamplingPauseMs, createIntermittentClientDetector, isConnectedToLeader } =
+    const { rapidSamplingDurationMs, rapidSamplingPauseMs, createIntermittentClientDetector, isConnectedToLeader } =
       await import('./clients/sightings.ts');
     const { stranded: all, connectedToLeader } = await finder.locate(changes, context);
     const found = all.filter((entry) => findStranded(entry) || writableLeaders.has(`${entry.system} ${entry.leader}`));
@@ -142,7 +142,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
       return absentMs(entry) >= maxAbsenceMs || hasExited(entry.client) ? [] : [{ ...entry, leader }];
     });
     const isUndecided =
-      absent.some((entry) => absentMs(entry) >= maxAbsenceMs - rapidSamplingMs) ||
+      absent.some((entry) => absentMs(entry) >= maxAbsenceMs - rapidSamplingDurationMs) ||
       sightings.unconfirmed().some((entry) => !findStranded(entry));
     if (isUndecided) rapidMs = rapidSamplingPauseMs();
     // Sort the clients, so that the reason that lists them does not change with every sample.

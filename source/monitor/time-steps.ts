@@ -15,7 +15,7 @@ export function firstSnapshotTimeFrom(at: number, past: Pick<SnapshotHistory, 'a
 }
 
 /** Counts the items at or before `at` in a list that is sorted by time. */
-export function countUntil<T>(items: readonly T[], at: number, timeOf: (item: T) => number): number {
+export function countAtOrBefore<T>(items: readonly T[], at: number, timeOf: (item: T) => number): number {
   let [low, high] = [0, items.length];
   while (low < high) {
     const middle = (low + high) >> 1;
@@ -29,7 +29,7 @@ export function countUntil<T>(items: readonly T[], at: number, timeOf: (item: T)
 const gapIntervals = 3;
 
 /** Whether the snapshot is too old to describe the stack at `time` (epoch ms). */
-export const isSnapshotGap = ({ at, intervalMs }: Snapshot, time: number): boolean =>
+export const isSnapshotTooOldAt = ({ at, intervalMs }: Snapshot, time: number): boolean =>
   time - at > gapIntervals * intervalMs;
 
 /** A snapshot that is at least this much older than a given second does not represent that second. */

@@ -27,7 +27,7 @@ export const trackedMetrics = {
 export const metricRowKinds = Object.keys(trackedMetrics) as readonly MetricRowKind[];
 
 /** Returns the key for a row's metrics: its name, or its ID for a container without a name. */
-export const metricOwnerOf = (row: { readonly name: string; readonly id?: string }): string =>
+export const metricRowKeyOf = (row: { readonly name: string; readonly id?: string }): string =>
   row.name || (row.id ?? '');
 
 /** Calls `visit` for each row of a report, with a function that reads the row's metrics by their index in the list. */
@@ -37,7 +37,7 @@ export function forEachMetricRow(
 ): void {
   const visitRows = <Kind extends MetricRowKind>(kind: Kind, rows: readonly (Rows[Kind] & { name: string })[]) => {
     const list = trackedMetrics[kind];
-    for (const row of rows) visit(kind, metricOwnerOf(row), (metricIndex) => list[metricIndex]?.read(row) ?? null);
+    for (const row of rows) visit(kind, metricRowKeyOf(row), (metricIndex) => list[metricIndex]?.read(row) ?? null);
   };
   visitRows('containers', report.containers);
   for (const kind of metricRowKinds) if (kind !== 'containers') visitRows(kind, membersIn(report, kind));

@@ -3,10 +3,10 @@ import { findMemberByAddress, hostOfAddress } from '../base/members.ts';
 import type { Engine, MemberAccess } from '../engine/types.ts';
 import {
   accessForPeer,
-  containersByAddress,
+  containerNamesByAddress,
   isLocalSession,
   ownAddresses,
-  programsBySession,
+  programNamesBySession,
 } from '../monitor/clients/names.ts';
 import { createLocalProgramFinder } from '../monitor/clients/programs.ts';
 import type { ConnectionStringInput } from '../systems/kit/connection-strings.ts';
@@ -24,7 +24,7 @@ export function createClientNamer(memberAccess: MemberAccess) {
 
   return {
     async nameSessions(sessions: readonly Session[], { containers }: SessionContext) {
-      const byAddress = containersByAddress(containers);
+      const byAddress = containerNamesByAddress(containers);
       const isNew = ({ id, address }: Session): boolean =>
         address !== null && !byAddress.has(address) && !known.has(id);
       if (sessions.some(isNew)) {
@@ -33,7 +33,7 @@ export function createClientNamer(memberAccess: MemberAccess) {
         const here = sessions.filter(({ address }) => own.has(address ?? ''));
         const sockets =
           here.length === 0 ? [] : await programs((peer) => accessForPeer([memberAccess], peer, own) !== undefined);
-        const found = programsBySession(here, sockets, queriedAtUptimeS);
+        const found = programNamesBySession(here, sockets, queriedAtUptimeS);
         known = new Map(sessions.map(({ id }) => [id, found.get(id)]));
       }
       return (session: Session): string =>
@@ -49,7 +49,7 @@ export function createClientNamer(memberAccess: MemberAccess) {
       const { dependsOn = [] }: System = systems[memberAccess.member.system];
       const backends = access.map(({ member }) => member).filter(({ system }) => dependsOn.includes(system));
       const own = ownAddresses();
-      const byAddress = containersByAddress(containers);
+      const byAddress = containerNamesByAddress(containers);
       const peers = await engine.peers({ id: details.container.id, pid: details.pid });
       const others = peers
         .map(hostOfAddress)

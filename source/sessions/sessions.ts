@@ -6,7 +6,13 @@ import type { MemberAccess } from '../engine/types.ts';
 import { createStore } from '../monitor/store.ts';
 import { clustersIn, membersIn } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
-import type { RowMember, SessionMonitor, SessionRow, SessionsState, SessionView } from '../systems/kit/sessions.ts';
+import type {
+  MemberRowFields,
+  SessionMonitor,
+  SessionRow,
+  SessionsState,
+  SessionView,
+} from '../systems/kit/sessions.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { SessionContext } from './naming.ts';
@@ -125,7 +131,7 @@ async function updateSources(opened: OpenSources, view: SessionView, access: rea
   }
 }
 
-function describeMember({ system, name }: Member, report: Report | null): Omit<RowMember, 'key'> {
+function describeMember({ system, name }: Member, report: Report | null): Omit<MemberRowFields, 'key'> {
   const { leader, writes }: System = systems[system];
   const row = report === null ? undefined : membersIn(report, system).find((member) => member.name === name);
   return {

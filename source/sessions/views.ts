@@ -1,10 +1,10 @@
 import { isIP } from 'node:net';
 import type { MemberAccess } from '../engine/types.ts';
-import { containersByAddress } from '../monitor/clients/names.ts';
+import { containerNamesByAddress } from '../monitor/clients/names.ts';
 import {
   type BlockingTreeSession,
   type ClientConnectionGroup,
-  type RowMember,
+  type MemberRowFields,
   type Session,
   type SessionRow,
   type SessionsState,
@@ -18,15 +18,16 @@ import { toBlockingTree } from './order.ts';
 
 const timeoutMs = 1_000;
 
-type Origin = Omit<RowMember, 'key'>;
-/** One member's contribution to a sessions view. */
+type Origin = Omit<MemberRowFields, 'key'>;
 export type MemberSessionData = Omit<SessionsState, 'readFailures' | 'rows'> & {
   readonly rows?: readonly SessionRow[];
 };
 export type SessionSource = { poll(at: Origin, context: SessionContext): Promise<MemberSessionData>; close(): void };
 
-const addOrigin = <T extends { readonly id: string }>(at: Origin, rows: readonly T[]): readonly (T & RowMember)[] =>
-  rows.map((row) => ({ ...row, ...at, key: sessionKeyOf(at, row.id) }));
+const addOrigin = <T extends { readonly id: string }>(
+  at: Origin,
+  rows: readonly T[],
+): readonly (T & MemberRowFields)[] => rows.map((row) => ({ ...row, ...at, key: sessionKeyOf(at, row.id) }));
 
 /** Opens a source that queries a member for only the data of one view. Returns null if the member has no such data. */
 export async function openSessionSource(view: SessionView, access: MemberAccess): Promise<SessionSource | null> {
@@ -65,7 +66,7 @@ export async function openSessionSource(view: SessionView, access: MemberAccess)
       });
     case 'slow':
       return sourceFrom(clients?.slow, (slow, at, { containers }) => {
-        const byAddress = containersByAddress(containers);
+        const byAddress = containerNamesByAddress(containers);
         const nameOf = ({ address, application }: (typeof slow)[number]) =>
           byAddress.get(address) ?? (application || address);
         return { slow: addOrigin(at, slow).map((entry) => ({ ...entry, client: nameOf(entry) })) };

@@ -6,12 +6,12 @@ const maxActionMs = 600_000;
 const reportingDelayMs = 1_000;
 
 /** Whether the event is paws-top's announcement that an action is about to run. */
-export const isAnnouncement = ({ source, mark, by }: StackEvent): boolean =>
+export const isActionAnnouncement = ({ source, mark, by }: StackEvent): boolean =>
   source === 'paws-top' && mark === 'cause' && by?.startsWith('action') === true;
 
 /** Whether an announced action had finished by `at` and can cause no more events. `log` is oldest first. */
 export const isAnnouncedActionOver = (event: StackEvent, log: readonly StackEvent[], at: number): boolean =>
-  isAnnouncement(event) &&
+  isActionAnnouncement(event) &&
   log.some((later) => later.id > event.id && later.ends === event.text && later.at + reportingDelayMs < at);
 
 /** Returns the announced paws-top action that is still running on a member, or null. `log` is oldest first. */
@@ -20,7 +20,7 @@ export function runningActionOn(log: readonly StackEvent[], subject: string | nu
     const event = log[index];
     if (event === undefined || Math.abs(at - event.seenAt) > maxActionMs) return null;
     const concerns = event.subject === subject || event.subject === null;
-    if (concerns && isAnnouncement(event) && !isAnnouncedActionOver(event, log, at)) return event.by;
+    if (concerns && isActionAnnouncement(event) && !isAnnouncedActionOver(event, log, at)) return event.by;
   }
   return null;
 }

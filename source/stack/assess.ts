@@ -7,10 +7,10 @@ import type { Cluster } from '../systems/kit/clusters.ts';
 import type { DependencyAssessments, System, SystemAssessment } from '../systems/system.ts';
 import { type ReportsBySystem, systems } from '../systems/systems.ts';
 import { assessContainers } from './container-rules.ts';
-import { addHostRows, hostReasons } from './hosts.ts';
+import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import type { ClusterReport, Reason, Report } from './report.ts';
 import type { Snapshot, UnhealedFault } from './snapshot.ts';
-import { strandedReasons } from './stranded.ts';
+import { strandedClientReasons } from './stranded.ts';
 import { isSnapshotStale, overallVerdict } from './verdict.ts';
 
 /** Builds a report with the table rows and all verdicts. The function is pure: it uses `snapshot.at` as the time. */
@@ -37,10 +37,10 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     stack: snapshot.stack,
     profile: snapshot.profile,
     verdict: overallVerdict(snapshot, [
-      ...hostReasons(snapshot),
+      ...unreachableHostReasons(snapshot),
       ...reasons,
       ...containers.reasons,
-      ...strandedReasons(snapshot),
+      ...strandedClientReasons(snapshot),
       ...unhealedReasons(snapshot),
     ]),
     engine: { state: engine.state, version: engine.version, ...errorFieldsOf(engine.problem) },

@@ -38,7 +38,7 @@ export function containerDifferences(
  * Converts an engine event to a timeline event, or returns null if it is irrelevant or incomplete. Comparing reports
  * would miss an exit that is followed by an immediate restart. See docs.docker.com, Engine API, system events.
  */
-export function engineEventToDifference(
+export function engineEventToChangeEvent(
   container: ComparedContainer,
   { containerId, action, attributes }: Pick<EngineEvent, 'containerId' | 'action' | 'attributes'>,
 ): ChangeEvent | null {

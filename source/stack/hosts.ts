@@ -44,7 +44,7 @@ export function describeHostTolerance({ hosts }: Report): string | null {
 }
 
 /** Returns an 'unknown' reason for each unreachable host, because the state of its containers cannot be known. */
-export const hostReasons = ({ engine, at }: Snapshot): readonly Reason[] =>
+export const unreachableHostReasons = ({ engine, at }: Snapshot): readonly Reason[] =>
   (engine.hosts ?? []).flatMap(({ name, since, problem }) => {
     if (problem === null) return [];
     const text = sanitizeLine(`host ${name} has not answered for ${formatDuration(at - since)}: ${problem.message}`);

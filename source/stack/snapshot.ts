@@ -6,7 +6,6 @@ import type { ConnectionRoute, Container, DashboardServer, Member, SystemName } 
 import type { HostStatus } from '../engine/types.ts';
 import type { BySystem, MembersBySystem } from '../systems/systems.ts';
 
-/** A member and its latest probe result. */
 export type ProbedMember<T> = Omit<Member, 'system'> & Readonly<{ via: ConnectionRoute | null; reading: Reading<T> }>;
 
 /** A client that is still connected to the former leader and has no connection to the current leader. */

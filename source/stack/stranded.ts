@@ -22,7 +22,7 @@ export const describeStrandedClients = (stranded: readonly StrandedClient[]): re
   );
 
 /** These reasons have the level ok, because the stack is healthy and it is the client that needs fixing. */
-export const strandedReasons = ({ stranded = [] }: Snapshot): readonly Reason[] =>
+export const strandedClientReasons = ({ stranded = [] }: Snapshot): readonly Reason[] =>
   [...Map.groupBy(stranded, ({ system }) => system)].flatMap(([system, group]) =>
     describeStrandedClients(group).map((text) => createReason(`${system as Name}.stranded-client`, 'ok', null, text)),
   );

@@ -16,7 +16,7 @@ import type { DowntimePrediction, DrillExpectation, DrillTarget, StackState, Und
 import type { OpenHeartbeatConnection, OpenWriteTest } from './kit/heartbeat.ts';
 import type { RowMetric } from './kit/metrics.ts';
 import type { ListPeerReports, SystemPane } from './kit/pane.ts';
-import type { ReadFailures } from './kit/read-failures.ts';
+import type { ReadFailureCollector } from './kit/read-failures.ts';
 import type { ClientQueries } from './kit/sessions.ts';
 import type { StatusTableSpec } from './kit/status.ts';
 import type { SystemUndo } from './kit/types.ts';
@@ -204,7 +204,11 @@ export type SystemDoctor<Facts extends object> = {
   /** Reads facts that the snapshot lacks. Returns null on failure, which it records in `readFailures`. */
   read?(
     member: ExaminedMember,
-    context: { readonly members: readonly ExaminedMember[]; readonly now: number; readonly readFailures: ReadFailures },
+    context: {
+      readonly members: readonly ExaminedMember[];
+      readonly now: number;
+      readonly readFailures: ReadFailureCollector;
+    },
   ): Promise<Facts | null>;
 };
 

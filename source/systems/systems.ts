@@ -40,5 +40,4 @@ type UnionToIntersection<Union> = (Union extends unknown ? (part: Union) => void
 ) => void
   ? All
   : never;
-/** The result types of all systems' probes, by probe name. */
 export type ProbeResults = UnionToIntersection<TypesBySystem[Name]['probeResults']>;

@@ -9,7 +9,7 @@ export type Colour = 'green' | 'yellow' | 'red' | 'magenta' | 'bold' | 'dim';
 export type Cell = { readonly text: string; readonly align: 'left' | 'right'; readonly colour: Colour | undefined };
 
 export const cell = (text: string, colour?: Colour): Cell => ({ text: sanitizeLine(text), align: 'left', colour });
-export const rightCell = (text: string, colour?: Colour): Cell => ({ ...cell(text, colour), align: 'right' });
+export const rightAlignedCell = (text: string, colour?: Colour): Cell => ({ ...cell(text, colour), align: 'right' });
 
 /** Colours the text if `on` is true, without checking whether stdout supports colour. */
 export const colourize = (text: string, colour: Colour | undefined, on: boolean): string =>
@@ -88,8 +88,7 @@ export function wrapWords(text: string, columns: number): string[] {
   return lines;
 }
 
-/** Wraps text after a label, with a hanging indent. */
-export const hangingIndent = (label: string, text: string, columns: number): string[] =>
+export const wrapWithHangingIndent = (label: string, text: string, columns: number): string[] =>
   wrapWords(text, columns - label.length).map(
     (line, index) => `${index === 0 ? label : ' '.repeat(label.length)}${line}`,
   );

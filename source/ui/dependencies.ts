@@ -1,7 +1,7 @@
 import type { LogPipeline } from '../logs/types.ts';
 import type { RecordingControls, TimeTravel } from '../monitor/types.ts';
 import type { Doctor } from '../systems/kit/check.ts';
-import type { ConnectionStringSource, Consoles } from '../systems/kit/console-types.ts';
+import type { ConnectionStringSource, ConsoleFinder } from '../systems/kit/console-types.ts';
 import type { DrillController, DrillReport } from '../systems/kit/drills/types.ts';
 import type { SessionMonitor } from '../systems/kit/sessions.ts';
 import type { ActionController } from '../systems/kit/types.ts';
@@ -12,7 +12,7 @@ export type UiDependencies = {
   /** Creates the log pipeline when the first log is opened. The UI does not close the pipeline; the caller must. */
   readonly logs: (() => Promise<LogPipeline>) | null;
   readonly actions: ActionController | null;
-  readonly consoles: Consoles | null;
+  readonly consoles: ConsoleFinder | null;
   readonly connections: ConnectionStringSource | null;
   readonly doctor: Doctor | null;
   readonly sessions: SessionMonitor | null;

@@ -191,7 +191,6 @@ export function pinRowSelection(state: UiState, keys: readonly string[]): UiStat
 /** Returns an incident's row key: the id of its first event, prefixed to distinguish it from that event's key. */
 export const incidentRowKey = (id: number): string => `incident ${id}`;
 const isIncident = (key: string): boolean => key.startsWith('incident ');
-/** Returns the id of the event that a timeline row key refers to. */
 export const eventIdFromRowKey = (key: string): string => (isIncident(key) ? key.slice('incident '.length) : key);
 
 /** Returns the key of the selected event. The timeline and the events screen share one selection. */

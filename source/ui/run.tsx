@@ -1,13 +1,13 @@
 import { createMouseEmitter } from '../keys/mouse.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { createTheme } from '../text/theme.ts';
-import { actionExitMessage, runningActionReason } from './actions/state-actions.ts';
+import { actionBusyReason, actionExitMessage } from './actions/state-actions.ts';
 import { noUiDependencies, type UiDependencies } from './dependencies.ts';
 import { isDrillRunning } from './drills/state-drills.ts';
 import { type Clock, systemClock } from './frame/use-view.ts';
 import { createFramePacer } from './terminal/frame-pacer.ts';
 import type { NotificationMethod } from './terminal/notifications.ts';
-import { guardTerminal, hangupExitReason } from './terminal/terminal.ts';
+import { hangupExitReason, installExitHandlers } from './terminal/terminal.ts';
 
 export type TerminalUiOptions = {
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
@@ -57,14 +57,14 @@ export async function runTerminalUi(options: TerminalUiOptions): Promise<number>
   const pacer = createFramePacer({ clock, write, bytes });
   const mouse = usesMouse ? createMouseEmitter() : null;
   let stopped = false;
-  const terminal = guardTerminal({
+  const terminal = installExitHandlers({
     stdin,
     stdout,
     stderr,
     exit,
     healOrStop: () => {
       if (isDrillRunning(drills)) return drills?.stop() ?? null;
-      stopped = runningActionReason(actions) !== null;
+      stopped = actionBusyReason(actions) !== null;
       return (stopped ? actions?.stop() : null) ?? null;
     },
     after: clock.after,

@@ -19,7 +19,13 @@ import {
   toggleLayer,
   type UiState,
 } from './layers.ts';
-import { acceptLogFilterMenu, applyLogSearch, moveInLog, pauseLog, withoutLogMessage } from './logs/state-logs.ts';
+import {
+  acceptLogFilterMenu,
+  applyLogSearch,
+  moveInLog,
+  pauseFollowing,
+  withoutLogMessage,
+} from './logs/state-logs.ts';
 
 /** Returns the state after an intent. Pure: the app performs side effects such as refreshing or exiting. */
 export function reduceUiState(before: UiState, intent: KeyIntent, layout: ScreenLayout): UiState {
@@ -58,7 +64,7 @@ export function reduceUiState(before: UiState, intent: KeyIntent, layout: Screen
     case 'graph-span':
       return top === undefined ? openSelection(state, layout) : { ...state, graphSpan: nextSpan[state.graphSpan] };
     case 'hold':
-      return { ...(state.isPaused ? state : pauseLog(state, layout.log)), isPaused: !state.isPaused };
+      return { ...(state.isPaused ? state : pauseFollowing(state, layout.log)), isPaused: !state.isPaused };
     case 'events':
     case 'help':
       return toggleLayer(state, { kind: intent.ui, top: intent.ui === 'events' ? Infinity : 0, filter: '' });

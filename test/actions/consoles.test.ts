@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type ConsoleDependencies, createConsoles } from '../../source/actions/consoles.ts';
+import { type ConsoleDependencies, createConsoleFinder } from '../../source/actions/consoles.ts';
 import type { ErrorCode } from '../../source/base/errors.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { ContainerDetails, MemberAccess } from '../../source/engine/types.ts';
@@ -63,7 +63,7 @@ function setUp({
       },
     }),
   };
-  const consoles = createConsoles(async () => dependencies);
+  const consoles = createConsoleFinder(async () => dependencies);
   const opened = async (kind: ConsoleKind, subject: ActionTarget = redis) => {
     const found = await consoles.find(kind, subject);
     return { found, end: await found.run(new AbortController().signal) };

@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { deliverAlert } from '../../source/alerts/deliver.ts';
 import type { AlertMessage } from '../../source/alerts/message.ts';
-import { openOutbox } from '../../source/alerts/outbox.ts';
+import { openAlertOutbox } from '../../source/alerts/outbox.ts';
 import { type AlertReceiver, loadAlertReceiver } from '../../source/alerts/receivers.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
 import { stopped } from '../helpers/snapshots.ts';
@@ -25,7 +25,7 @@ function newPath(): string {
 
 async function outboxFor(receiver: AlertReceiver, { path = newPath(), timeoutMs = attempt.timeoutMs } = {}) {
   const logged: string[] = [];
-  const outbox = await openOutbox({
+  const outbox = await openAlertOutbox({
     path,
     send: (message, onSent) => deliverAlert(receiver, message, { ...attempt, timeoutMs: timeoutMs, onSent }),
     log: (text) => logged.push(text),

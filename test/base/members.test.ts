@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findMemberByAddress, mostFrequent } from '../../source/base/members.ts';
-import { parseSyncStandbyNames, patroniTolerance } from '../../source/base/tolerance.ts';
+import { parseSyncStandbyNames, patroniFailureTolerance } from '../../source/base/tolerance.ts';
 
 const members = [
   { name: 'redis1', aliases: ['172.28.3.1', 'paws-redis1-1', 'fd00::1'] },
@@ -56,9 +56,9 @@ test.each([
   'mode %s with %i candidates, %i sync standbys and quorum %i of %i tolerates %i failures',
   (mode, candidates, syncCandidates, needed, of, tolerance) => {
     const voters = { mode, candidates, syncCandidates, quorum: { needed, of } };
-    expect(patroniTolerance({ ...voters, strict: false })).toBe(tolerance);
+    expect(patroniFailureTolerance({ ...voters, strict: false })).toBe(tolerance);
     // In strict mode, one more standby must remain to confirm the new leader's commits.
     const strict = mode === 'off' || mode === null ? tolerance : Math.max(0, Math.min(tolerance, candidates - 1));
-    expect(patroniTolerance({ ...voters, strict: true })).toBe(strict);
+    expect(patroniFailureTolerance({ ...voters, strict: true })).toBe(strict);
   },
 );

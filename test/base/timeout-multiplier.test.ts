@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loadMultiplierFor, loadSources, timeoutMultiplier } from '../../source/base/timeout-multiplier.ts';
+import { loadAndLatencyReaders, loadMultiplierFor, timeoutMultiplier } from '../../source/base/timeout-multiplier.ts';
 
 test('the timeout multiplier grows with the load per core, up to a limit', () => {
   expect(loadMultiplierFor(2, 2)).toBe(1);
@@ -10,6 +10,6 @@ test('the timeout multiplier grows with the load per core, up to a limit', () =>
 });
 
 test('tests use a fixed load, so their timeouts are not extended', () => {
-  expect(loadSources.runnableProcesses()).toBe(1);
+  expect(loadAndLatencyReaders.runnableProcesses()).toBe(1);
   expect(timeoutMultiplier()).toBe(1);
 });

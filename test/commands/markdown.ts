@@ -1,6 +1,6 @@
 import { type CommandSpec, commands } from '../../source/commands/command-table.ts';
 import { type FlagHelpLine, flagHelpLine } from '../../source/commands/flag-line.ts';
-import { globalFlags, screenFlags } from '../../source/commands/flags.ts';
+import { globalFlagNames, screenFlagNames } from '../../source/commands/flags.ts';
 import { aboutText, exitsText, usageOf } from '../../source/commands/help.ts';
 
 const cell = (text: string): string => text.replaceAll('|', '\\|');
@@ -40,9 +40,9 @@ export const commandsMarkdown = (): string =>
     ),
     '',
     '### The screen',
-    ...flagRows(screenFlags.map((flag) => flagHelpLine(flag, null))),
+    ...flagRows(screenFlagNames.map((flag) => flagHelpLine(flag, null))),
     '',
     '### Everywhere',
-    ...flagRows([...globalFlags, 'version' as const, 'help' as const].map((flag) => flagHelpLine(flag, null))),
+    ...flagRows([...globalFlagNames, 'version' as const, 'help' as const].map((flag) => flagHelpLine(flag, null))),
     ...Object.entries(commands).flatMap(([name, command]) => section(name, command)),
   ].join('\n');

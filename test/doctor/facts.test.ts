@@ -6,7 +6,7 @@ import { toContainerDetails } from '../../source/engine/details.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { parseEtcdMetrics } from '../../source/systems/etcd/doctor/examine.ts';
 import { readCrashedContainerLogs } from '../../source/systems/kit/facts-logs.ts';
-import { createReadFailures } from '../../source/systems/kit/read-failures.ts';
+import { createReadFailureCollector } from '../../source/systems/kit/read-failures.ts';
 import { noControl } from '../helpers/fake-control.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 
@@ -54,7 +54,7 @@ async function linesOf(logText: string, ...details: readonly ContainerDetails[])
     framed: true,
     timestampsEachPart: false,
   });
-  const unread = createReadFailures();
+  const unread = createReadFailureCollector();
   const engine = await fakeEngine(details, noControl, logs).connect();
   return readCrashedContainerLogs(engine, details, now, unread);
 }
@@ -110,7 +110,7 @@ test('an engine that stops responding is treated as missing, and the machine fac
 });
 
 test('each unreadable fact is reported once, with the reason', async () => {
-  const unread = createReadFailures(50);
+  const unread = createReadFailureCollector(50);
   const refused = () => Promise.reject(new StackError('refused', 'connection refused'));
   expect(await unread.attempt('The status of etcd1', refused)).toBeNull();
   expect(await unread.attempt('The status of etcd1', refused)).toBeNull();

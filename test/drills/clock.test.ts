@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { epochToMonotonicMs, watchInjection } from '../../source/drills/injection-time.ts';
+import { epochToMonotonicMs, watchInjectionEvents } from '../../source/drills/injection-time.ts';
 import type { EngineEvent } from '../../source/engine/types.ts';
 
 /** A fake engine whose clock is `clockSkewMs` ahead of ours, and whose events the test emits. */
@@ -29,7 +29,7 @@ function engine({ clockSkewMs = 0 } = {}) {
 }
 
 function watch(given: ReturnType<typeof engine>) {
-  const watching = watchInjection(given.watched);
+  const watching = watchInjectionEvents(given.watched);
   onTestFinished(watching.close);
   return watching;
 }
@@ -99,7 +99,7 @@ test('ready rejects if the engine refuses the event stream', async () => {
   const refuse = async function* (): AsyncGenerator<EngineEvent> {
     yield await Promise.reject(new Error('permission denied'));
   };
-  const watching = watchInjection({ ...watched, events: refuse });
+  const watching = watchInjectionEvents({ ...watched, events: refuse });
   onTestFinished(watching.close);
   await expect(watching.ready).rejects.toThrow('permission denied');
 });

@@ -46,7 +46,7 @@ await openJournal({ env, project }).write({
   project,
   host: null,
   engine: engine.address,
-  drill: 'doomed',
+  drill: 'crashing',
   what: `${fault.kind} of ${target.name}`,
   createdAt: now,
   deadlineAt: now + scenario.timeoutMs,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
-import { describePlanChanges, planDrill } from '../../source/drills/plan.ts';
+import { findStalePlanReasons, planDrill } from '../../source/drills/plan.ts';
 import { resolveDrillTargets } from '../../source/drills/targets.ts';
 import {
   maxFaultHoldMs,
@@ -285,9 +285,11 @@ test('a confirmed plan is out of date if its target or the target’s container 
     })),
   });
   const code = 'precondition.stack-changed';
-  expect(describePlanChanges(plan, plan)).toEqual([]);
-  expect(describePlanChanges(plan, withTarget({ name: 'patroni3' }))).toEqual([blocker(code, /patroni2.*patroni3/)]);
-  expect(describePlanChanges(plan, withTarget({ containerId: 'new' }))).toEqual([blocker(code, /container.*patroni2/)]);
+  expect(findStalePlanReasons(plan, plan)).toEqual([]);
+  expect(findStalePlanReasons(plan, withTarget({ name: 'patroni3' }))).toEqual([blocker(code, /patroni2.*patroni3/)]);
+  expect(findStalePlanReasons(plan, withTarget({ containerId: 'new' }))).toEqual([
+    blocker(code, /container.*patroni2/),
+  ]);
 });
 
 describe('hold time and watchdog deadline', () => {

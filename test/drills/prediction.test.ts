@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { planDrill } from '../../source/drills/plan.ts';
-import { predictWriteStopMs } from '../../source/drills/prediction.ts';
+import { writeStopDeadlineMs } from '../../source/drills/prediction.ts';
 import type {
   DowntimePrediction,
   DrillFacts,
@@ -166,12 +166,12 @@ describe('Patroni', () => {
 });
 
 test('the time by which a quorum loss stops writes is shorter than the hold', () => {
-  expect(predictWriteStopMs('etcd', stackStateWith())).toBe(1000);
-  expect(predictWriteStopMs('patroni', stackStateWith())).toBeCloseTo(2000 + 1667 + 4000 + 5000 + 2000, -1);
+  expect(writeStopDeadlineMs('etcd', stackStateWith())).toBe(1000);
+  expect(writeStopDeadlineMs('patroni', stackStateWith())).toBeCloseTo(2000 + 1667 + 4000 + 5000 + 2000, -1);
   const hold = drillById('etcd-quorum-loss').hold;
   const defaults = stackStateWith(...withPatroniSettings({ loopWaitMs: 10_000, retryTimeoutMs: 10_000 }));
   expect(hold).toEqual({ ms: 30_000 });
-  expect(predictWriteStopMs('patroni', defaults)).toBeLessThan(30_000);
+  expect(writeStopDeadlineMs('patroni', defaults)).toBeLessThan(30_000);
 });
 
 test('no prediction exceeds 1.5 times its theoretical bound, in any configuration', () => {

@@ -2,12 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openFailoverWatches } from '../../source/drills/failover-watches.ts';
-import { epochToMonotonicMs, watchInjection } from '../../source/drills/injection-time.ts';
+import { epochToMonotonicMs, watchInjectionEvents } from '../../source/drills/injection-time.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
 import { openEtcdGateway } from '../../source/systems/etcd/probes/gateway.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
-import { fetchPatroniScope, readLeaderKey, readLeaderLeaseMs } from '../../source/systems/patroni/probes/leader-key.ts';
+import {
+  fetchPatroniScope,
+  readLeaderKey,
+  readLeaderLeaseLeftMs,
+} from '../../source/systems/patroni/probes/leader-key.ts';
 import { containerOf, docker, ensureStack, status } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
 import { collectSignals } from './signals.ts';
@@ -48,7 +52,7 @@ test("Patroni's leader key names the leader that the members report, and its lea
   const { report } = await status();
   expect(key).toMatchObject({ prefix: '/service/paws/', leader: report.patroni?.leader });
   const startedAt = performance.now();
-  const left = await readLeaderLeaseMs(memberAccess);
+  const left = await readLeaderLeaseLeftMs(memberAccess);
   expectWithinMs(performance.now() - startedAt, 600);
   // The 20 s ttl is renewed every loop_wait (2 s); the value is truncated to whole seconds.
   expect(left).toBeGreaterThanOrEqual(15_000);
@@ -57,7 +61,7 @@ test("Patroni's leader key names the leader that the members report, and its lea
 
 test('the time of an engine event is converted to the local monotonic clock', async () => {
   const engine = await connectEngine({ host: null, env: process.env });
-  const watching = watchInjection(engine);
+  const watching = watchInjectionEvents(engine);
   onTestFinished(() => {
     watching.close();
     engine.close();

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectEngine, connectToFirstEngine } from '../../source/engine/connect.ts';
-import { toStackError } from '../../source/engine/request.ts';
+import { toEngineError } from '../../source/engine/request.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
 import { errorWith } from './error-with.ts';
 import { closesMidResponse, hangs, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
@@ -141,5 +141,5 @@ test.each([
   [{ statusCode: 404 }, 'rejected.not-found'],
   [{ statusCode: 409 }, 'not-running'],
 ])('%j is %s', (error, code) => {
-  expect(toStackError('test', error, 1).code).toBe(code);
+  expect(toEngineError('test', error, 1).code).toBe(code);
 });

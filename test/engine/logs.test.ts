@@ -4,7 +4,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
-import { isNotFound } from '../../source/engine/request.ts';
+import { isNotFoundError } from '../../source/engine/request.ts';
 import type { Engine } from '../../source/engine/types.ts';
 import { errorWith } from './error-with.ts';
 import { closesMidResponse, type Routes, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
@@ -69,7 +69,7 @@ test.each([true, false])(
     });
     await expect(engine.logs('none', { follow }, never)).rejects.toThrow(errorWith('rejected.logs-unreadable'));
     await expect(engine.logs('a', { follow }, never)).rejects.toThrow(errorWith('rejected', 'read logs'));
-    expect(isNotFound(await engine.logs('gone', { follow }, never).catch((error: unknown) => error))).toBe(true);
+    expect(isNotFoundError(await engine.logs('gone', { follow }, never).catch((error: unknown) => error))).toBe(true);
   },
 );
 

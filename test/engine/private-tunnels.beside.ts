@@ -5,7 +5,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
-import { isSameUser } from '../../source/engine/listeners/same-user.ts';
+import { isSameUserConnection } from '../../source/engine/listeners/same-user.ts';
 import { getSshConnection } from '../../source/engine/ssh/connection.ts';
 import { ensureExecTunnel } from '../../source/engine/tunnel.ts';
 import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
@@ -136,7 +136,7 @@ test("forwarded graphs are open to the user's browser, but not to another user",
 
 test('without /proc, lsof identifies the user', async () => {
   await ensureDebianPackages('lsof');
-  const port = await listen(async (socket) => socket.resume().end(`${await isSameUser(socket, 'darwin')}\n`));
+  const port = await listen(async (socket) => socket.resume().end(`${await isSameUserConnection(socket, 'darwin')}\n`));
   expect([await sendAs(ownUser, port, ''), await sendAs(otherUser, port, '')]).toEqual([
     'connected true',
     'connected false',

@@ -4,9 +4,9 @@ import { dirname, join } from 'node:path';
 import Docker from 'dockerode';
 import { expect, onTestFinished, test } from 'vitest';
 import {
-  type CgroupFiles,
+  type CgroupUsageReader,
   memoryExcludingCache,
-  openCgroupFiles,
+  openCgroupUsageReader,
   parseCgroupMounts,
   parseNetworkBytes,
   parseStatField,
@@ -34,8 +34,8 @@ function machine(files: Record<string, string>): string {
   return root;
 }
 
-const opened = (root: string, pid = 7): CgroupFiles | null => {
-  const files = openCgroupFiles(id, pid, root);
+const opened = (root: string, pid = 7): CgroupUsageReader | null => {
+  const files = openCgroupUsageReader(id, pid, root);
   onTestFinished(() => files?.close());
   return files;
 };
@@ -201,7 +201,7 @@ test('a stats response from Docker 20.10 is parsed', () => {
 
 test('files are opened once per process, and closed when it exits, is no longer sampled, or the sampler closes', async () => {
   const log: string[] = [];
-  const open = (name: string, pid: number): CgroupFiles => {
+  const open = (name: string, pid: number): CgroupUsageReader => {
     log.push(`open ${name} ${pid}`);
     const read = () => {
       if (pid === 13) throw new Error('ENODEV');

@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs';
 import process from 'node:process';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
-import { watchDrillReports } from '../../source/commands/recording/recording-drills.ts';
+import { createDrillReportWatcher } from '../../source/commands/recording/recording-drills.ts';
 import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 
 /**
@@ -21,7 +21,7 @@ store.subscribe(() => {
 });
 startRecorder({
   ...{ path: file, store, now: Date.now, version: '0.0.0' },
-  drillReports: watchDrillReports(env, () => project),
+  drillReports: createDrillReportWatcher(env, () => project),
   onEnd: (error) => {
     throw error;
   },

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createLogMerge, type QueuedLogLine } from '../../source/logs/merge.ts';
+import { createLogMerger, type QueuedLogLine } from '../../source/logs/merge.ts';
 import type { LogLine, LogTimestamp } from '../../source/logs/types.ts';
 
 type Given = { source: number; ms: number; ns: number; text: string };
@@ -38,7 +38,7 @@ test('every line is emitted once and sorted, for any interleaving of streams and
       fc.integer({ min: 1, max: 80_000 }),
       (given, dice, limit) => {
         const emitted: Given[] = [];
-        const merge = createLogMerge({
+        const merge = createLogMerger({
           out: (line) => {
             emitted.push(toGiven(line));
             return true;
@@ -76,7 +76,7 @@ test('every line is emitted once and sorted, for any interleaving of streams and
 test('a source that is ahead is paused, and resumed when the others catch up', () => {
   const pauseCalls: string[] = [];
   let out = 0;
-  const merge = createLogMerge({ out: () => ++out > 0, windowMs: 250, limit: 1, clock: () => 0 });
+  const merge = createLogMerger({ out: () => ++out > 0, windowMs: 250, limit: 1, clock: () => 0 });
   const ahead = merge.open(0, (on) => pauseCalls.push(on ? 'pause' : 'on'));
   const behind = merge.open(1, () => {});
   for (let n = 0; pauseCalls.length === 0; n++) {
@@ -98,7 +98,7 @@ test('backpressure stops the output without losing lines', () => {
     emitted.push(toGiven(line).text);
     return wanted;
   };
-  const merge = createLogMerge({ out, windowMs: 250, clock: () => 0 });
+  const merge = createLogMerger({ out, windowMs: 250, clock: () => 0 });
   const input = merge.open(0, () => {});
   for (const text of ['a', 'b', 'c']) input.add(lineOf({ source: 0, ms: 1, ns: 0, text }));
   input.end();
@@ -111,7 +111,7 @@ test('backpressure stops the output without losing lines', () => {
 
 test('slightly out-of-order lines from stdout and stderr of one container are sorted', () => {
   const emitted: string[] = [];
-  const merge = createLogMerge({ out: (line) => emitted.push(toGiven(line).text) > 0, windowMs: 250, clock: () => 0 });
+  const merge = createLogMerger({ out: (line) => emitted.push(toGiven(line).text) > 0, windowMs: 250, clock: () => 0 });
   const input = merge.open(0, () => {});
   input.add(lineOf({ source: 0, ms: 11, ns: 0, text: 'second' }));
   merge.emitReady();
@@ -127,7 +127,7 @@ test('live lines are emitted sorted after the window, even if one arrives late',
   const emitted: string[] = [];
   let now = 0;
   const out = (line: QueuedLogLine) => emitted.push(toGiven(line).text) > 0;
-  const merge = createLogMerge({ out, windowMs: 250, clock: () => now });
+  const merge = createLogMerger({ out, windowMs: 250, clock: () => now });
   const [one, two] = [merge.open(0, () => {}), merge.open(1, () => {})];
   one.caughtUp();
   two.caughtUp();
@@ -152,7 +152,7 @@ test('live lines wait for a source that is still reading history, and their sour
   const emitted: string[] = [];
   const pauseCalls: boolean[] = [];
   const out = (line: QueuedLogLine) => emitted.push(toGiven(line).text) > 0;
-  const merge = createLogMerge({ out, windowMs: 250, limit: 1, clock: () => 1_000 });
+  const merge = createLogMerger({ out, windowMs: 250, limit: 1, clock: () => 1_000 });
   const [live, behind] = [merge.open(0, (on) => pauseCalls.push(on)), merge.open(1, () => {})];
   live.add(lineOf({ source: 0, ms: 4_000, ns: 0, text: 'old' }));
   live.caughtUp();

@@ -1,8 +1,8 @@
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
-import { type EngineWatch, watchEngine } from '../../source/monitor/engine-watch.ts';
+import { type EngineWatcher, watchEngine } from '../../source/monitor/engine-watch.ts';
 import { details, type FakeEngine, fakeEngine } from '../helpers/fake-engine.ts';
 
-let watch: EngineWatch;
+let watch: EngineWatcher;
 afterEach(() => watch.stop());
 
 function open(engine: FakeEngine): { changes: string[][] } {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createReplicaNamer, displayName } from '../../source/base/replicas.ts';
-import { isLogSourceSelected, logSourceName, nameLogSourceReplicas } from '../../source/logs/source-names.ts';
+import { assignLogReplicaNames, isLogSourceSelected, logSourceName } from '../../source/logs/source-names.ts';
 import { createLogGutter } from '../../source/ui/logs/log-line.ts';
 
 function namesOf(containers: Readonly<Record<string, string | null>>): readonly string[] {
@@ -22,7 +22,7 @@ test.each<[string, Record<string, string | null>, string[]]>([
   expect(namesOf(containers)).toEqual(names);
 });
 
-const sources = nameLogSourceReplicas([
+const sources = assignLogReplicaNames([
   { index: 0, container: 'p-background-worker-1', service: 'background-worker' },
   { index: 1, container: 'p-background-worker-2', service: 'background-worker' },
   { index: 2, container: 'p-db-1', service: 'db' },

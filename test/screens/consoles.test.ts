@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import type { ConsoleExit, ConsoleKind, Consoles } from '../../source/systems/kit/console-types.ts';
+import type { ConsoleExit, ConsoleFinder, ConsoleKind } from '../../source/systems/kit/console-types.ts';
 import { fakeActions } from './fake-actions.ts';
 import { openScreen } from './screen.ts';
 
@@ -9,7 +9,7 @@ function fakeConsoles(refused: string | null = null) {
   const requests: string[] = [];
   let end = Promise.withResolvers<ConsoleExit>();
   let begun = Promise.withResolvers<void>();
-  const consoles: Consoles = {
+  const consoles: ConsoleFinder = {
     async find(kind: ConsoleKind, { name }) {
       requests.push(`${kind} of ${name}`);
       if (refused !== null) throw new StackError('not-running', refused);
@@ -85,7 +85,7 @@ test('if no console can be opened, the UI stays and shows the reason', async () 
 test('a console does not open if the user has moved on before it was ready', async () => {
   const { consoles, requests } = fakeConsoles();
   const finding = Promise.withResolvers<void>();
-  const slow: Consoles = { find: (...args) => finding.promise.then(() => consoles.find(...args)) };
+  const slow: ConsoleFinder = { find: (...args) => finding.promise.then(() => consoles.find(...args)) };
   const screen = await openScreen({ actions: fakeActions(), consoles: slow });
   screen.type('e');
   screen.type('?');

@@ -8,7 +8,7 @@ import type { MonitorStore, RecordingControls, StackView, TimeTravel } from '../
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { Doctor } from '../../source/systems/kit/check.ts';
-import type { ConnectionStringSource, Consoles } from '../../source/systems/kit/console-types.ts';
+import type { ConnectionStringSource, ConsoleFinder } from '../../source/systems/kit/console-types.ts';
 import type { DrillController, DrillReport } from '../../source/systems/kit/drills/types.ts';
 import type { SessionMonitor } from '../../source/systems/kit/sessions.ts';
 import type { ActionController } from '../../source/systems/kit/types.ts';
@@ -34,7 +34,7 @@ export type ScreenTestOptions = {
   readonly actions?: ActionController;
   readonly doctor?: Doctor;
   readonly sessions?: SessionMonitor;
-  readonly consoles?: Consoles;
+  readonly consoles?: ConsoleFinder;
   readonly connections?: ConnectionStringSource;
   /** Builds the history navigation on top of the store through which the test publishes views. */
   readonly timeTravel?: (store: MonitorStore) => TimeTravel;

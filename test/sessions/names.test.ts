@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { programsBySession } from '../../source/monitor/clients/names.ts';
+import { programNamesBySession } from '../../source/monitor/clients/names.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { healthySnapshot, postgres } from '../helpers/snapshots.ts';
 import { session } from './session.ts';
@@ -25,7 +25,7 @@ test('a process is matched to a session by port, else by age, and an ambiguous m
     session('1', { port: 1 }),
     ...[500, 100, 90].map((ageS) => session(`${ageS}`, { ageMs: ageS * 1_000 })),
   ];
-  expect(Object.fromEntries(programsBySession(sessions, sockets, 1_000))).toEqual({
+  expect(Object.fromEntries(programNamesBySession(sessions, sockets, 1_000))).toEqual({
     1: 'direct',
     500: 'old',
     100: 'a or b',

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import { containerDifferences, engineEventToDifference } from '../../source/stack/container-differences.ts';
+import { containerDifferences, engineEventToChangeEvent } from '../../source/stack/container-differences.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
 const rows = assessSnapshot(healthySnapshot()).containers;
@@ -13,7 +13,7 @@ const row = (service: string) => {
 test("a member's container going down is marked as a cause in its system, and coming back is not", () => {
   const patroni1 = row('patroni1');
   const eventFor = (action: string, attributes = {}) =>
-    engineEventToDifference(patroni1, { containerId: patroni1.id, action, attributes });
+    engineEventToChangeEvent(patroni1, { containerId: patroni1.id, action, attributes });
   const cause = { system: 'patroni', mark: 'cause' };
   expect(eventFor('die', { exitCode: '137' })).toMatchObject({
     ...cause,

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { createEventLog } from '../../source/monitor/event-log.ts';
-import { containerDifferences, engineEventToDifference } from '../../source/stack/container-differences.ts';
+import { containerDifferences, engineEventToChangeEvent } from '../../source/stack/container-differences.ts';
 import { container } from '../helpers/snapshots.ts';
 
 const redis1 = container('redis1', 'redis');
 const eventFor = (action: string, attributes: Record<string, string> = {}, containerId = redis1.id) =>
-  engineEventToDifference(redis1, { containerId, action, attributes });
+  engineEventToChangeEvent(redis1, { containerId, action, attributes });
 
 describe("the engine's events", () => {
   test.each([
@@ -31,7 +31,7 @@ describe("the engine's events", () => {
     ['network-disconnect', 'debug', 'info', 'container.network-detached'],
   ])('%s of %s is logged as %s: %s', (action, name, level, code) => {
     const made = { ...redis1, network: 'shared' };
-    const result = engineEventToDifference(made, { containerId: redis1.id, action, attributes: { name } });
+    const result = engineEventToChangeEvent(made, { containerId: redis1.id, action, attributes: { name } });
     expect(result).toMatchObject({ level, code, fact: { value: expect.stringContaining(name) } });
   });
 

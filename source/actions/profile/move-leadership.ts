@@ -4,7 +4,7 @@ import type { PlannedSwitchover, PreparedSwitchover } from '../../systems/kit/ac
 import { takeoverTimeoutMs } from '../../systems/kit/actions/switchover.ts';
 import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
 import { loadSystemOperations } from '../operable-systems.ts';
-import { type LeadershipMoves, planLeadershipMoves } from './plan-switchovers.ts';
+import { type LeadershipMovePlan, planLeadershipMoves } from './plan-switchovers.ts';
 
 export type LeadershipMoveContext = {
   readonly dependencies: ActionDependencies;
@@ -45,9 +45,9 @@ export async function moveLeadership({
 }
 
 /** Returns the moves once the leaders are known and the candidates are ready. Waits briefly for blockers to clear. */
-async function movesOnceReady({ dependencies, staying, signal }: LeadershipMoveContext): Promise<LeadershipMoves> {
+async function movesOnceReady({ dependencies, staying, signal }: LeadershipMoveContext): Promise<LeadershipMovePlan> {
   const all = await loadSystemOperations();
-  const planMoves = (now: StackState): LeadershipMoves => planLeadershipMoves(all, now, staying);
+  const planMoves = (now: StackState): LeadershipMovePlan => planLeadershipMoves(all, now, staying);
   const isUnblocked = (now: StackState): boolean => planMoves(now).blockers.length === 0;
   const state = await dependencies
     .waitUntil(isUnblocked, { timeoutMs: blockerTimeoutMs, what: 'the leaders are known', signal })

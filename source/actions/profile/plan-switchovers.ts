@@ -5,7 +5,7 @@ import { type SystemWithOperations, sortDependentsFirst } from '../operable-syst
 import type { LiveSystemSettings } from './plan-input.ts';
 
 /** `blockers` holds messages that explain why members cannot be removed. */
-export type LeadershipMoves = { readonly moves: readonly PlannedSwitchover[]; readonly blockers: readonly string[] };
+export type LeadershipMovePlan = { readonly moves: readonly PlannedSwitchover[]; readonly blockers: readonly string[] };
 
 /** Plans the switchovers needed so that only the `staying` services remain; none for a system that is removed. Pure. */
 export function planLeadershipMoves(
@@ -13,7 +13,7 @@ export function planLeadershipMoves(
   stackState: StackState,
   staying: ReadonlySet<string>,
   settings: LiveSystemSettings = {},
-): LeadershipMoves {
+): LeadershipMovePlan {
   const stays = (system: SystemName, name: string) => staying.has(serviceOf(stackState, system, name));
   const isKept = (system: SystemName) => stackState.report[system]?.members.some(({ name }) => stays(system, name));
   const contextFor = (system: SystemName): ScaleDownContext => ({

@@ -3,9 +3,9 @@ import type { Diagnosis } from '../../systems/kit/check.ts';
 import {
   type Colour,
   colourize,
-  hangingIndent,
   joinBlocks,
   type TextOptions,
+  wrapWithHangingIndent,
   wrapWords,
 } from '../../text/plain-table.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
@@ -48,14 +48,16 @@ export function formatDoctorOutput(diagnosis: Diagnosis, options: TextOptions): 
       '',
     ]),
     ...wrapWords(`${formatDiagnosisSummary(diagnosis)}; ${scope}`, width),
-    ...(unread.length === 0 ? [] : ['Not checked:', ...unread.flatMap((text) => hangingIndent('  - ', text, width))]),
+    ...(unread.length === 0
+      ? []
+      : ['Not checked:', ...unread.flatMap((text) => wrapWithHangingIndent('  - ', text, width))]),
   ];
   return joinBlocks([lines], options);
 }
 
 function findingLines({ label, level, text, isCommand }: FindingLine, width: number, color: boolean): string[] {
   const prefix = label === null ? level.padEnd(9) : `  ${label.padEnd(7)}`;
-  const [first = '', ...rest] = hangingIndent(prefix, text, isCommand ? Infinity : width);
+  const [first = '', ...rest] = wrapWithHangingIndent(prefix, text, isCommand ? Infinity : width);
   if (label !== null) return [first, ...rest];
   return [`${colourize(level, colours[level], color)}${first.slice(level.length)}`, ...rest];
 }

@@ -12,7 +12,7 @@ export type TerminalPrompt = ((question: string) => Promise<string>) | null;
  * must type the host name, unless `--yes-remote` was given.
  * @throws StackError `usage` without a terminal, `precondition` if the user types something else
  */
-export async function promptForDrill(
+export async function promptToConfirmDrill(
   { flags, confirm, signal }: { readonly flags: Flags; readonly confirm: TerminalPrompt; readonly signal: AbortSignal },
   remote: string | null,
   run: DrillPlan | { readonly name: string; readonly plan: DrillPlan },

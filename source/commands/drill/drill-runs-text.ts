@@ -6,8 +6,15 @@ import { drillMetricLabels, type RepeatedDrillResult } from '../../drills/repeat
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
 import { readDrillHistory, readDrillReportsSince } from '../../drills/report/history.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
-import { cell, formatHeading, formatTable, joinBlocks, rightCell, type TextOptions } from '../../text/plain-table.ts';
-import { formatDrillVerdictLine, labelledLines } from './drill-text.ts';
+import {
+  cell,
+  formatHeading,
+  formatTable,
+  joinBlocks,
+  rightAlignedCell,
+  type TextOptions,
+} from '../../text/plain-table.ts';
+import { formatDrillVerdictLine, formatLabelledLines } from './drill-text.ts';
 
 /** Formats the runs of `drill --repeat N`: their verdicts, and the minimum, median and maximum per system. */
 export function formatRepeatedRuns({ drill, runs, summary }: RepeatedDrillResult, options: TextOptions): string {
@@ -22,19 +29,26 @@ export function formatRepeatedRuns({ drill, runs, summary }: RepeatedDrillResult
       opts,
     ),
     ...runs.flatMap(({ verdict, why }, index) =>
-      verdict === 'passed' ? [] : labelledLines(`run ${index + 1}`, why, opts),
+      verdict === 'passed' ? [] : formatLabelledLines(`run ${index + 1}`, why, opts),
     ),
   ];
   const systems = summary.systems.map((system) => [
     formatHeading(system.system, null, [format.plural(summary.runs, 'run')], opts),
     ...formatTable(
-      ['', rightCell('MIN'), rightCell('MEDIAN'), rightCell('MAX'), rightCell('MEASURED IN'), ''],
+      [
+        '',
+        rightAlignedCell('MIN'),
+        rightAlignedCell('MEDIAN'),
+        rightAlignedCell('MAX'),
+        rightAlignedCell('MEASURED IN'),
+        '',
+      ],
       drillMetricLabels.flatMap(([metric, name]) => {
         const spread = system[metric];
         if (spread === null || (metric === 'twoPrimariesMs' && spread.max === 0)) return [];
         const formatValue = metric === 'lost' ? format.formatCount : formatDrillDuration;
-        const values = [spread.min, spread.median, spread.max].map((value) => rightCell(formatValue(value)));
-        return [[cell(name), ...values, rightCell(`${spread.of} of ${summary.runs}`), cell('')]];
+        const values = [spread.min, spread.median, spread.max].map((value) => rightAlignedCell(formatValue(value)));
+        return [[cell(name), ...values, rightAlignedCell(`${spread.of} of ${summary.runs}`), cell('')]];
       }),
       opts,
     ),
@@ -45,7 +59,7 @@ export function formatRepeatedRuns({ drill, runs, summary }: RepeatedDrillResult
     const [min, max, middle] = [Math.min(...outages), Math.max(...outages), median(outages)].map(formatDrillDuration);
     const downtime = outages.length > 0 ? `, downtime ${min} to ${max}, median ${middle}` : '';
     const recovered = `${results.filter((run) => !isAppFailing(run)).length} of ${format.plural(results.length, 'run')}`;
-    return labelledLines('app', `${app}: recovered in ${recovered}${downtime}`, opts);
+    return formatLabelledLines('app', `${app}: recovered in ${recovered}${downtime}`, opts);
   });
   return joinBlocks([head, ...apps, ...systems], opts);
 }
@@ -59,7 +73,7 @@ export function formatDrillHistory(
   options: TextOptions,
 ): string {
   const opts = { ...options, width: Math.max(40, options.width) };
-  const noteLines = notes.flatMap((note) => labelledLines('note', note, opts));
+  const noteLines = notes.flatMap((note) => formatLabelledLines('note', note, opts));
   const newest = reports.at(-1);
   if (newest === undefined) return joinBlocks([[`${drill}  has no saved runs on this machine`, ...noteLines]], opts);
   const earlier = format.plural(reports.length - 1, 'earlier run');
@@ -69,7 +83,7 @@ export function formatDrillHistory(
     ...compareWithEarlierRuns(reports).flatMap(({ system, metric, nowMs, beforeMs, description }) => {
       const name = metric === 'writableMs' ? 'writable after' : 'downtime (RTO)';
       const before = beforeMs === null ? '' : `; median of ${earlier}: ${formatDrillDuration(beforeMs)}`;
-      return labelledLines(system, `${name} ${formatDrillDuration(nowMs)}, ${description}${before}`, opts);
+      return formatLabelledLines(system, `${name} ${formatDrillDuration(nowMs)}, ${description}${before}`, opts);
     }),
     ...noteLines,
   ];
@@ -82,19 +96,19 @@ export function formatDrillHistory(
       ...systems.map((result) => [when, ended, cell(result.system), ...metricCells(result), note]),
       ...apps.map((result) => {
         const metrics = [formatAppRecovery(result), formatDrillDuration(result.outageMs), format.missingValue];
-        return [when, ended, cell('app'), ...metrics.map((text) => rightCell(text)), cell(result.app)];
+        return [when, ended, cell('app'), ...metrics.map((text) => rightAlignedCell(text)), cell(result.app)];
       }),
     ];
   });
-  const metricTitles = ['WRITABLE', 'DOWNTIME', 'LOST'].map((title) => rightCell(title));
+  const metricTitles = ['WRITABLE', 'DOWNTIME', 'LOST'].map((title) => rightAlignedCell(title));
   const table = formatTable(['STARTED (UTC)', 'VERDICT', 'SYSTEM', ...metricTitles, 'REASON'], lines, opts);
   return joinBlocks([head, table], opts);
 }
 
 const metricCells = (result: DrillReport['systems'][number] | null) => [
-  rightCell(formatDrillDuration(result?.phases.writableMs ?? null)),
-  rightCell(formatDrillDuration(result?.outageMs ?? null)),
-  rightCell(format.formatCount(result?.writes.lost ?? null)),
+  rightAlignedCell(formatDrillDuration(result?.phases.writableMs ?? null)),
+  rightAlignedCell(formatDrillDuration(result?.outageMs ?? null)),
+  rightAlignedCell(format.formatCount(result?.writes.lost ?? null)),
 ];
 
 /** `drill [ID] --history`: prints recent runs of one or all drills, and whether the latest run was faster. */

@@ -17,10 +17,10 @@ import {
   colourize,
   formatHeading,
   formatTable,
-  hangingIndent,
   joinBlocks,
-  rightCell,
+  rightAlignedCell,
   type TextOptions,
+  wrapWithHangingIndent,
   wrapWords,
 } from '../../text/plain-table.ts';
 import { formatWriteTimeline, phaseLegend, writeTimelineLegend } from './write-timeline.ts';
@@ -35,7 +35,7 @@ export function formatDrillReport(report: DrillReport, options: TextOptions): st
   const blocks = [
     headLines(report, opts),
     ...(report.apps === undefined ? [] : [appLines(report.apps, opts)]),
-    ...(report.cures ? [formatRemedies(report).flatMap((text) => labelledLines('fix', text, opts))] : []),
+    ...(report.cures ? [formatRemedies(report).flatMap((text) => formatLabelledLines('fix', text, opts))] : []),
     ...report.systems.map((result, index) => systemLines(result, index === 0, opts)),
     ...(report.timeline.length === 0 ? [] : [eventLines(report, opts)]),
   ];
@@ -53,10 +53,10 @@ export function formatDrillVerdictLine(
 }
 
 /** Formats a label in a fixed-width column, with wrapped text next to it. */
-export const labelledLines = (name: string, text: string, { width }: TextOptions): string[] =>
-  hangingIndent(`  ${name.padEnd(12)}`, text, width);
+export const formatLabelledLines = (name: string, text: string, { width }: TextOptions): string[] =>
+  wrapWithHangingIndent(`  ${name.padEnd(12)}`, text, width);
 
-const indented = (text: string, { width }: TextOptions): string[] => hangingIndent('  ', text, width);
+const indented = (text: string, { width }: TextOptions): string[] => wrapWithHangingIndent('  ', text, width);
 
 function headLines(report: DrillReport, opts: TextOptions): string[] {
   const { drill, does, stack, target, fault, injectedAt, startedAt, endedAt, healed, verdict, why } = report;
@@ -66,24 +66,31 @@ function headLines(report: DrillReport, opts: TextOptions): string[] {
     formatDrillVerdictLine(verdict, [drill, stack, lasted], opts),
     ...indented(why, opts),
     ...overloadNotes(report).flatMap((text) =>
-      labelledLines('note', text, opts).map((line) => colourize(line, 'yellow', opts.color)),
+      formatLabelledLines('note', text, opts).map((line) => colourize(line, 'yellow', opts.color)),
     ),
-    ...labelledLines('drill', does, opts),
-    ...labelledLines('fault', `${fault}: ${target}, ${when}`, opts),
-    ...(injectedAt === null && healed ? [] : labelledLines('healed', healed ? 'yes' : 'NO: run paws-top heal', opts)),
+    ...formatLabelledLines('drill', does, opts),
+    ...formatLabelledLines('fault', `${fault}: ${target}, ${when}`, opts),
+    ...(injectedAt === null && healed
+      ? []
+      : formatLabelledLines('healed', healed ? 'yes' : 'NO: run paws-top heal', opts)),
   ];
 }
 
 function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): string[] {
-  const titles = ['REQUESTS', 'FAILED', 'SLOWEST', 'DOWNTIME', 'RECOVERED', 'APP DELAY'].map((text) => rightCell(text));
+  const titles = ['REQUESTS', 'FAILED', 'SLOWEST', 'DOWNTIME', 'RECOVERED', 'APP DELAY'].map((text) =>
+    rightAlignedCell(text),
+  );
   const rows = apps.map((app) => [
     cell(format.clip(app.app, Math.max(19, opts.width - 61))),
-    rightCell(format.formatCount(app.requests)),
-    rightCell(format.formatCount(app.failed)),
-    rightCell(formatDrillDuration(app.slowestMs)),
-    rightCell(formatDrillDuration(app.outageMs)),
-    rightCell(formatAppRecovery(app), isAppFailing(app) ? (app.excused === undefined ? 'red' : 'yellow') : undefined),
-    rightCell(formatDrillDuration(app.ownMs)),
+    rightAlignedCell(format.formatCount(app.requests)),
+    rightAlignedCell(format.formatCount(app.failed)),
+    rightAlignedCell(formatDrillDuration(app.slowestMs)),
+    rightAlignedCell(formatDrillDuration(app.outageMs)),
+    rightAlignedCell(
+      formatAppRecovery(app),
+      isAppFailing(app) ? (app.excused === undefined ? 'red' : 'yellow') : undefined,
+    ),
+    rightAlignedCell(formatDrillDuration(app.ownMs)),
     cell(''),
   ]);
   return formatTable(['APPLICATION', ...titles, ''], rows, opts);
@@ -99,28 +106,29 @@ function systemLines(result: SystemDrillResult, hasLegend: boolean, opts: TextOp
   return [
     formatHeading(system, null, [writable, describeLostWrites(writes.lost), leaders], opts),
     ...failures
-      .flatMap((text) => labelledLines('failed', text, opts))
+      .flatMap((text) => formatLabelledLines('failed', text, opts))
       .map((line) => colourize(line, 'red', opts.color)),
     ...(lane.acked.length === 0 ? [] : formatWriteTimeline(result, opts)),
     ...legend.map((line) => colourize(line, 'dim', opts.color)),
     ...metricLines(result, opts),
     ...writeLines(result, opts),
     ...lostLines(result, opts),
-    ...labelledLines('durability', writes.durability, opts),
-    ...labelledLines('prediction', predicted.why, opts),
+    ...formatLabelledLines('durability', writes.durability, opts),
+    ...formatLabelledLines('prediction', predicted.why, opts),
   ];
 }
 
 function metricLines(result: SystemDrillResult, opts: TextOptions): string[] {
   const { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures, writes } = result;
   const isLate = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
-  const time = (ms: number | null, isBad = false) => rightCell(formatDrillDuration(ms), isBad ? 'red' : undefined);
+  const time = (ms: number | null, isBad = false) =>
+    rightAlignedCell(formatDrillDuration(ms), isBad ? 'red' : undefined);
   // The prediction is shown in the "writable" row, or in the "downtime" row if no downtime is predicted.
   const row = (name: string, measured: ReturnType<typeof time>, isPredicted = false, target = '') => [
     cell(name),
     measured,
-    rightCell(isPredicted ? formatPredictedRange(predicted) : ''),
-    rightCell(target),
+    rightAlignedCell(isPredicted ? formatPredictedRange(predicted) : ''),
+    rightAlignedCell(target),
     cell(isPredicted && asPredicted === false ? 'outside the prediction' : '', 'yellow'),
   ];
   const rows = [
@@ -129,26 +137,30 @@ function metricLines(result: SystemDrillResult, opts: TextOptions): string[] {
     row('writable', time(phases.writableMs, isLate), predicted.maxMs !== 0, formatTimeLimit(targetMs)),
     row('redundant', time(phases.redundantMs)),
     row('downtime (RTO)', time(outageMs), predicted.maxMs === 0),
-    row('data loss (RPO)', rightCell(formatLostWrites(writes.lost))),
+    row('data loss (RPO)', rightAlignedCell(formatLostWrites(writes.lost))),
     ...(twoPrimariesMs > 0 ? [row('split brain', time(twoPrimariesMs, true))] : []),
   ];
-  return formatTable(['METRIC', rightCell('MEASURED'), rightCell('PREDICTED'), rightCell('TARGET'), ''], rows, opts);
+  return formatTable(
+    ['METRIC', rightAlignedCell('MEASURED'), rightAlignedCell('PREDICTED'), rightAlignedCell('TARGET'), ''],
+    rows,
+    opts,
+  );
 }
 
 function writeLines({ writes }: SystemDrillResult, opts: TextOptions): string[] {
   const row = (name: string, { attempted, acked, failed, indeterminate }: WriteCounts) => [
     cell(name),
-    ...[attempted, acked, failed, indeterminate].map((value) => rightCell(format.formatCount(value))),
+    ...[attempted, acked, failed, indeterminate].map((value) => rightAlignedCell(format.formatCount(value))),
     cell(''),
   ];
   const old = writes.viaOldPrimary;
-  const titles = ['ATTEMPTED', 'ACKED', 'FAILED', 'INDETERMINATE'].map((title) => rightCell(title));
+  const titles = ['ATTEMPTED', 'ACKED', 'FAILED', 'INDETERMINATE'].map((title) => rightAlignedCell(title));
   const rows = [row('all', writes), ...(old.attempted > 0 ? [row('old primary', old)] : [])];
   return formatTable(['WRITES', ...titles, ''], rows, opts);
 }
 
 function lostLines({ writes, lostWrites }: SystemDrillResult, opts: TextOptions): string[] {
-  if (writes.lost === null) return labelledLines('read back', 'not completed, so data loss is unknown', opts);
+  if (writes.lost === null) return formatLabelledLines('read back', 'not completed, so data loss is unknown', opts);
   const facts = [
     `${format.formatCount(writes.lost)} lost`,
     `${format.formatCount(writes.unexpected)} unexpected`,
@@ -157,11 +169,11 @@ function lostLines({ writes, lostWrites }: SystemDrillResult, opts: TextOptions)
   const shown = lostWrites.slice(0, maxLostShown);
   const more = writes.lost - shown.length;
   return [
-    ...labelledLines('read back', facts.join(' · '), opts),
+    ...formatLabelledLines('read back', facts.join(' · '), opts),
     ...shown.flatMap(({ id, member, ackedMs }, index) =>
-      labelledLines(index === 0 ? 'lost' : '', `${id}, acked by ${member} at ${formatOffset(ackedMs)} s`, opts),
+      formatLabelledLines(index === 0 ? 'lost' : '', `${id}, acked by ${member} at ${formatOffset(ackedMs)} s`, opts),
     ),
-    ...(shown.length > 0 && more > 0 ? labelledLines('', `and ${format.formatCount(more)} more`, opts) : []),
+    ...(shown.length > 0 && more > 0 ? formatLabelledLines('', `and ${format.formatCount(more)} more`, opts) : []),
   ];
 }
 

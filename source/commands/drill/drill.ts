@@ -20,7 +20,7 @@ import type {
   StackState,
 } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
-import { promptForDrill, type TerminalPrompt } from './drill-confirm.ts';
+import { promptToConfirmDrill, type TerminalPrompt } from './drill-confirm.ts';
 import type { DrillRunResults } from './drill-results.ts';
 import { formatDrillPlan } from './drill-text.ts';
 
@@ -90,7 +90,8 @@ export async function runDrills(options: RunDrillsOptions): Promise<DrillRunResu
       runnable &&= plan.missing.length === 0;
       continue;
     }
-    if (!isConfirmed) await promptForDrill(options, runner.facts().remote, steps.length === 1 ? plan : { name, plan });
+    if (!isConfirmed)
+      await promptToConfirmDrill(options, runner.facts().remote, steps.length === 1 ? plan : { name, plan });
     isConfirmed = true;
     stderr.write(formatDrillPlan(plan));
     const onProgress = createProgressPrinter(stderr);

@@ -3,7 +3,7 @@ import { createReplicaNamer } from '../../base/replicas.ts';
 import { withoutHostSuffix } from '../../base/topology.ts';
 import { isOneOffContainer } from '../../engine/replicas.ts';
 import type { ContainerDetails, EngineEvent } from '../../engine/types.ts';
-import { describeExitCode, engineEventToDifference, exitEventCode } from '../../stack/container-differences.ts';
+import { describeExitCode, engineEventToChangeEvent, exitEventCode } from '../../stack/container-differences.ts';
 import { containerLabelOf } from '../../stack/container-rules.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { EventHistorySources } from './events-history.ts';
@@ -115,7 +115,7 @@ function describeEngineEvent(event: EngineEvent, label: string, known: KnownCont
   const { project = null, network } = known ?? {};
   const name = withoutHostSuffix(event.name);
   const container = { ...runningDefaults, id: event.containerId, name, service: label, project };
-  const live = engineEventToDifference(network === undefined ? container : { ...container, network }, event);
+  const live = engineEventToChangeEvent(network === undefined ? container : { ...container, network }, event);
   return live && { level: live.level, code: live.code, text: live.text.slice(label.length + 1) };
 }
 const runningDefaults = {

@@ -2,7 +2,7 @@ import { type StackEvent, sortEventsByTime } from '../../base/events.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import type { Incident } from '../../stack/incidents.ts';
 import { assertValidProjectFiles, type Snapshot } from '../../stack/snapshot.ts';
-import type { PipeOutput } from '../logs/logs-output.ts';
+import type { PipeWriter } from '../logs/logs-output.ts';
 import { whenAborted } from '../logs/logs-sources.ts';
 import type { PastEventsAndReports } from './events-backlog.ts';
 import { incidentsFromDrills } from './events-incidents.ts';
@@ -14,7 +14,7 @@ export type PrintEventsOptions = {
   /** Loads the past events up to `until` (epoch ms). */
   readonly loadPastEvents: (snapshot: Snapshot, until: number) => Promise<PastEventsAndReports>;
   readonly format: EventFormat;
-  readonly output: PipeOutput;
+  readonly output: PipeWriter;
   readonly signal: AbortSignal;
 };
 

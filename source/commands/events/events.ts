@@ -5,7 +5,7 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { parseSince } from '../logs/logs-flags.ts';
-import { openPipeOutput } from '../logs/logs-output.ts';
+import { openPipeWriter } from '../logs/logs-output.ts';
 import { whenAborted } from '../logs/logs-sources.ts';
 import { defaultLookbackMs, loadPastEvents } from './events-backlog.ts';
 import { followEvents, printPastEvents } from './events-print.ts';
@@ -22,7 +22,7 @@ export async function eventsCommand(dependencies: CommandDependencies): Promise<
     throw conflictingFlagsError('cannot use --follow with --from: a recording gets no new events');
   const now = Date.now();
   const ended = dependencies.createInterruptSignal();
-  const output = openPipeOutput(stdout.stream);
+  const output = openPipeWriter(stdout.stream);
   const format = flags.json
     ? jsonEventFormat
     : createTextEventFormat({ color: stdout.color, ascii: stdout.ascii ?? false }, now);

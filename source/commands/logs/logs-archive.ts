@@ -99,7 +99,6 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
 
 const epochStart: LogTimestamp = { ms: 0, ns: 0 };
 
-/** The end of a container's archived log. */
 type ArchiveEnd = {
   readonly from: LogTimestamp;
   /** Whether a line is already archived. Must be called once per line, in log order. */

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 
-export type PipeOutput = {
+export type PipeWriter = {
   /** Resolves as soon as the stream can accept more data. Never resolves after the reader has closed the stream. */
   write(bytes: Uint8Array): Promise<void>;
   /** Resolves when all output has been flushed. */
@@ -12,7 +12,7 @@ export type PipeOutput = {
 };
 
 /** Wraps stdout to handle a pipe that is slow or closed by its reader; a closed pipe is not an error. */
-export function openPipeOutput(stream: NodeJS.WritableStream): PipeOutput {
+export function openPipeWriter(stream: NodeJS.WritableStream): PipeWriter {
   const ended = new AbortController();
   const failure = Promise.withResolvers<never>();
   failure.promise.catch(() => {}); // avoids an unhandled rejection if no caller awaits it

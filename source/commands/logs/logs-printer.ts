@@ -1,7 +1,7 @@
-import { createLogMerge, type LogMerge, type LogMergeInput, type QueuedLogLine } from '../../logs/merge.ts';
+import { createLogMerger, type LogMerger, type LogMergerInput, type QueuedLogLine } from '../../logs/merge.ts';
 import type { LogLevel, LogSink } from '../../logs/types.ts';
 import type { LogLineFilter } from './logs-filter.ts';
-import type { PipeOutput } from './logs-output.ts';
+import type { PipeWriter } from './logs-output.ts';
 import type { LogFormatter } from './logs-text.ts';
 
 export type LogPrinter = {
@@ -20,7 +20,7 @@ export type LogPrinterOptions = {
   readonly format: LogFormatter;
   /** Returns the log level of each line, called in output order; null if levels are not needed. */
   readonly levelOf: ((line: QueuedLogLine) => LogLevel | null) | null;
-  readonly output: PipeOutput;
+  readonly output: PipeWriter;
   /** Pauses or resumes a source (backpressure). */
   readonly setPaused: (source: number, on: boolean) => void;
   /** Called on an error in the pipeline; nothing more is printed after that. */
@@ -37,8 +37,8 @@ const maxPendingBytes = 2 * 2 ** 20;
 /** Merges, filters and prints log lines, and pauses the sources while the output cannot keep up. */
 export function createLogPrinter(options: LogPrinterOptions): LogPrinter {
   const { selection, format, levelOf, output, setPaused, onError } = options;
-  const inputs = new Map<number, LogMergeInput>();
-  const merge: LogMerge = createLogMerge({ out, windowMs, clock: () => performance.now() });
+  const inputs = new Map<number, LogMergerInput>();
+  const merge: LogMerger = createLogMerger({ out, windowMs, clock: () => performance.now() });
   let batch: QueuedLogLine[] = [];
   let size = 0;
   /** Bytes that have been batched but not printed yet. */
@@ -92,7 +92,7 @@ export function createLogPrinter(options: LogPrinterOptions): LogPrinter {
     printReadyLines();
   }
 
-  function open(source: number): LogMergeInput {
+  function open(source: number): LogMergerInput {
     const known = inputs.get(source);
     if (known !== undefined) return known;
     const input = merge.open(source, (on) => setPaused(source, on));

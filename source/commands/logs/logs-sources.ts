@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { serviceWithHostSuffix, withoutHostSuffix } from '../../base/topology.ts';
 import type { Engine } from '../../engine/types.ts';
-import { isLogSourceSelected, type LogOrigin, logSourceName, nameLogSourceReplicas } from '../../logs/source-names.ts';
+import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin, logSourceName } from '../../logs/source-names.ts';
 import type { LogSource } from '../../logs/types.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
 import type { Flags } from '../flags.ts';
@@ -21,7 +21,7 @@ export type LogsCommandOptions = {
 export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions) {
   const engine = await connect();
   const { name, containers } = chooseStack(await engine.list(), flags.project ?? null);
-  const available = nameLogSourceReplicas(
+  const available = assignLogReplicaNames(
     containers.map(({ details: { container } }) => ({
       container: container.name,
       service: serviceWithHostSuffix(container) ?? container.name,

@@ -2,11 +2,11 @@ import { StackError } from '../../base/errors.ts';
 import { type LogArchive, listLogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
 import { createMultilineEntryTracker } from '../../logs/entries.ts';
 import { createRegexMatcher } from '../../logs/finder/finder-matcher.ts';
-import { isLogSourceSelected, nameLogSourceReplicas } from '../../logs/source-names.ts';
+import { assignLogReplicaNames, isLogSourceSelected } from '../../logs/source-names.ts';
 import { createLevelTracker, createLogFilter } from './logs-filter.ts';
 import { parseSince } from './logs-flags.ts';
 import { type LiveLogOptions, type LogReadHandle, readLiveLogs } from './logs-live.ts';
-import { openPipeOutput } from './logs-output.ts';
+import { openPipeWriter } from './logs-output.ts';
 import { createLogPrinter } from './logs-printer.ts';
 import {
   createLogSourceRegistry,
@@ -23,7 +23,7 @@ import { createJsonLogFormatter, createTextLogFormatter } from './logs-text.ts';
  */
 export async function logsCommand(options: LogsCommandOptions): Promise<number> {
   const { flags, stdout, color, print, interrupted } = options;
-  const output = openPipeOutput(stdout);
+  const output = openPipeWriter(stdout);
   const failure = Promise.withResolvers<never>();
   const signal = AbortSignal.any([interrupted, output.closed]);
   const sources = createLogSourceRegistry();
@@ -75,7 +75,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
     if (otherFiles.length > 0) print(`skipping files that are not log archives: ${formatFirstNames(otherFiles)}`);
     if (archive.sources.length === 0)
       throw new StackError('precondition.empty-archive', `no archived logs found in ${dir}`);
-    const services = resolveLogServiceNames(options.services, nameLogSourceReplicas(archive.sources));
+    const services = resolveLogServiceNames(options.services, assignLogReplicaNames(archive.sources));
     return streamArchivedLogs({ ...common, archive, services });
   }
 }
@@ -91,7 +91,7 @@ type ArchivedLogOptions = Omit<LiveLogOptions, 'connect' | 'project' | 'follow'>
 export function streamArchivedLogs(options: ArchivedLogOptions): LogReadHandle {
   const { archive, services, printer, sourceOf } = options;
   const held = new Map<number, PromiseWithResolvers<void>>();
-  const chosen = nameLogSourceReplicas(archive.sources).filter((source) => isLogSourceSelected(source, services));
+  const chosen = assignLogReplicaNames(archive.sources).filter((source) => isLogSourceSelected(source, services));
   const numbered = chosen.map(({ files, ...origin }) => ({ files, number: sourceOf(origin) }));
   for (const { number } of numbered) printer.open(number);
 

@@ -19,7 +19,7 @@ const pollIntervalMs = 50;
 const lockPath = (env: NodeJS.ProcessEnv, project: string): string => join(stackStateDir(env, project), 'watcher');
 
 /** Takes the lock that allows one metrics process per stack. The returned signal aborts if Prometheus is removed. */
-export async function lockMetricsProcess(
+export async function acquireMetricsProcessLock(
   store: MonitorStore,
   env: NodeJS.ProcessEnv,
   project: string | undefined,

@@ -9,8 +9,8 @@ import type { Level } from '../../stack/report.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-sources.ts';
 import { openMonitor } from '../open-monitor.ts';
-import { watchDrillReports } from '../recording/recording-drills.ts';
-import { lockMetricsProcess } from './metrics-process.ts';
+import { createDrillReportWatcher } from '../recording/recording-drills.ts';
+import { acquireMetricsProcessLock } from './metrics-process.ts';
 import { loadSelectedAlertReceivers, runAlertNotifiers } from './notifiers.ts';
 
 /**
@@ -33,7 +33,7 @@ export async function metricsCommand(dependencies: CommandDependencies): Promise
   const server = flags.listen === 'none' ? null : await serveMetrics(flags.listen, read);
   if (server !== null) log(`serving metrics at ${server.url}`);
   const signal = flags.observe
-    ? AbortSignal.any([createInterruptSignal(), await lockMetricsProcess(store, env, flags.project)])
+    ? AbortSignal.any([createInterruptSignal(), await acquireMetricsProcessLock(store, env, flags.project)])
     : createInterruptSignal();
   let level: Level | null = null;
   store.subscribe(() => {
@@ -50,7 +50,10 @@ export async function metricsCommand(dependencies: CommandDependencies): Promise
     const code = 'monitor.started-unhealthy';
     monitor.addEvent({ at: Date.now(), source: 'paws-top', subject: null, level: 'bad', code, text });
   });
-  const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.recordDrill);
+  const drills = createDrillReportWatcher(
+    env,
+    () => flags.project ?? store.get()?.snapshot.stack ?? '',
+  )(counters.recordDrill);
   limitYoungGenerationSize(); // keeps memory use low, because this process runs for days
   monitor.sampleOnly(new Set());
   monitor.start();

@@ -1,5 +1,5 @@
 import { runAlertNotifier } from '../../alerts/notifier.ts';
-import type { OutboxOptions } from '../../alerts/outbox.ts';
+import type { AlertOutboxOptions } from '../../alerts/outbox.ts';
 import { type AlertReceiver, loadAlertReceiver } from '../../alerts/receivers.ts';
 import { StackError } from '../../base/errors.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
@@ -9,7 +9,7 @@ import type { Flags } from '../flags.ts';
 
 type NotifyContext = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };
 type NotifyOptions = NotifyContext &
-  Pick<OutboxOptions, 'log'> & { readonly store: MonitorStore; readonly signal: AbortSignal };
+  Pick<AlertOutboxOptions, 'log'> & { readonly store: MonitorStore; readonly signal: AbortSignal };
 
 /** Loads the receivers selected with `--notify`. @throws StackError `usage` */
 export function loadSelectedAlertReceivers(context: NotifyContext): Promise<readonly AlertReceiver[]> {
@@ -55,7 +55,7 @@ const alertCodes = { info: 'monitor.alert-notice', warning: 'monitor.alert-probl
 export async function startBackgroundNotifiers(monitor: Monitor, context: NotifyContext): Promise<() => Promise<void>> {
   const receivers = await loadSelectedAlertReceivers(context);
   const closing = new AbortController();
-  const log: OutboxOptions['log'] = (text, level) =>
+  const log: AlertOutboxOptions['log'] = (text, level) =>
     monitor.addEvent({ at: Date.now(), source: 'paws-top', subject: null, level, code: alertCodes[level], text });
   const options = { ...context, store: monitor.store, signal: closing.signal, log };
   const done = runAlertNotifiers(receivers, options).catch((error: unknown) => {

@@ -6,7 +6,7 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-sources.ts';
 import { validateNewRecordingName } from '../recording-path.ts';
 import { formatStepDuration } from '../stack/progress.ts';
-import { watchDrillReports } from './recording-drills.ts';
+import { createDrillReportWatcher } from './recording-drills.ts';
 
 const progressIntervalMs = 1_000;
 
@@ -29,7 +29,7 @@ export async function recordCommand(dependencies: CommandDependencies): Promise<
     store,
     now: Date.now,
     version: version(),
-    drillReports: watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? ''),
+    drillReports: createDrillReportWatcher(env, () => flags.project ?? store.get()?.snapshot.stack ?? ''),
     onEnd(error) {
       failures.push(error);
       failed.resolve();

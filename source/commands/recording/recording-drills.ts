@@ -7,7 +7,7 @@ const pollIntervalMs = 5_000;
  * Returns a function that watches for the project's drills to end, in any process, and passes on each new report. It
  * polls the saved report files, for the last time on close. `project` returns '' while the project is unknown.
  */
-export function watchDrillReports(env: NodeJS.ProcessEnv, project: () => string) {
+export function createDrillReportWatcher(env: NodeJS.ProcessEnv, project: () => string) {
   return (onReport: (report: DrillReport) => void): { close(): Promise<void> } => {
     const since = Date.now();
     const reported = new Set<string>();

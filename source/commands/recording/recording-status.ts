@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
-import { isSnapshotGap } from '../../monitor/time-steps.ts';
+import { isSnapshotTooOldAt } from '../../monitor/time-steps.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
 import { conflictingFlagsError, type Flags } from '../flags.ts';
 import { resolveRecordingPath } from '../recording-path.ts';
@@ -24,7 +24,7 @@ export async function printRecordedStatus(
     const at = range === null ? 0 : flags.at === undefined ? range.to : parseRecordingTime(flags.at, range);
     const snapshot = past.snapshotAt(at);
     if (snapshot === null) throw new StackError('precondition.empty-recording', `${path} contains no snapshots`);
-    if (isSnapshotGap(snapshot, at)) options.print(formatGapNotice(snapshot.at, past.adjacentTime(at, 1)));
+    if (isSnapshotTooOldAt(snapshot, at)) options.print(formatGapNotice(snapshot.at, past.adjacentTime(at, 1)));
     return await printReport(assessSnapshot(snapshot), options);
   } finally {
     close();

@@ -8,7 +8,7 @@ import type { Flags } from '../flags.ts';
 import { resolveRecordingPath } from '../recording-path.ts';
 import { parseRecordingTime } from './recording-at.ts';
 
-export type Replay = {
+export type ReplaySession = {
   /** A stand-in monitor that serves the recording and polls nothing. */
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
   readonly timeTravel: TimeTravel;
@@ -26,7 +26,11 @@ export type Replay = {
  * the first recorded event, which marks the end of the recorder's first poll of all members.
  * @throws StackError `usage`, or `precondition` if the recording has nothing to show
  */
-export function openReplay(name: string, flags: Pick<Flags, 'at' | 'speed'>, clock: PlayerOptions['clock']): Replay {
+export function openReplay(
+  name: string,
+  flags: Pick<Flags, 'at' | 'speed'>,
+  clock: PlayerOptions['clock'],
+): ReplaySession {
   const { at, speed } = flags;
   const recording = openRecording(resolveRecordingPath(name));
   const { past, events, historyAt, notes } = recording;

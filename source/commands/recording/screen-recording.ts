@@ -36,11 +36,11 @@ export function createRecordingControls(options: RecordingControlsOptions): Reco
       throw new StackError('precondition.cannot-write', `cannot create the directory ${folder}`, { cause: error });
     });
     const path = uniquePath(folder, formatFileTimestamp(at));
-    const [{ startRecorder }, { watchDrillReports }] = await Promise.all([
+    const [{ startRecorder }, { createDrillReportWatcher }] = await Promise.all([
       import('../../monitor/recording/recorder.ts'),
       import('./recording-drills.ts'),
     ]);
-    const drillReports = watchDrillReports(env, project);
+    const drillReports = createDrillReportWatcher(env, project);
     let failure: StackError | null = null;
     const onEnd = (error: StackError): void => {
       failure = error;

@@ -5,7 +5,7 @@ import { formatBytes } from '../../base/format.ts';
 import { checkOutputPath, resolveUserPath } from '../../systems/kit/atomic-file.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
-import { createProgress } from './progress.ts';
+import { createProgressReporter } from './progress.ts';
 import { runBackupOrRestore } from './with-project.ts';
 
 /**
@@ -33,7 +33,7 @@ export async function backupCommand(context: CommandDependencies): Promise<numbe
   }
   return runBackupOrRestore(context, signal, async (dependencies) => {
     const { member, write } = await (await loadDumpOperations()).selectSource(dependencies);
-    const progress = createProgress({ output: stderr, env, color });
+    const progress = createProgressReporter({ output: stderr, env, color });
     progress.step('backup');
     progress.detail(`from ${member}`);
     try {

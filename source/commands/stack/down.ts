@@ -22,7 +22,7 @@ import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { rejectSwarmStack } from '../swarm/down.ts';
 import { runStackCommand } from '../until-aborted.ts';
 import { createLeadershipMover, type LeadershipMover, listMovableSystems } from './leadership-mover.ts';
-import { createProgress, type Progress } from './progress.ts';
+import { createProgressReporter, type ProgressReporter } from './progress.ts';
 import type { StackCommandOptions } from './up.ts';
 
 export type DownOptions = StackCommandOptions & {
@@ -36,7 +36,7 @@ export type DownOptions = StackCommandOptions & {
  */
 export async function down(options: DownOptions): Promise<number> {
   const { env, stderr, signal } = options;
-  const progress = createProgress({ output: stderr, env, color: options.color });
+  const progress = createProgressReporter({ output: stderr, env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
   let engine: Engine | null = null;
   const interruptHint = 'run `paws-top down` again to continue';
@@ -50,7 +50,7 @@ async function takeDown(
   options: DownOptions,
   engine: Engine,
   mover: LeadershipMover,
-  progress: Progress,
+  progress: ProgressReporter,
 ): Promise<number> {
   const { env, stderr } = options;
   const tools = createEngineCliRunners(engine, options);
@@ -87,7 +87,7 @@ async function removeObservability(
   options: DownOptions,
   stack: string,
   cli: RunSubprocess,
-  progress: Progress,
+  progress: ProgressReporter,
 ): Promise<void> {
   await stopMetricsProcess(options.env, stack);
   const found = await listResources(cli, observabilityProjectName(stack), `label=${observabilityProjectLabel}`);
@@ -143,7 +143,7 @@ async function removeWithCompose(
   options: DownOptions,
   project: ComposeProject,
   run: RunSubprocess,
-  progress: Progress,
+  progress: ProgressReporter,
 ): Promise<boolean> {
   const found = await findCompose(run);
   if (found === null) return false;
@@ -162,7 +162,7 @@ async function removeByLabels(
   { volumes, signal }: DownOptions,
   cli: RunSubprocess,
   remaining: Resources,
-  progress: Progress,
+  progress: ProgressReporter,
 ): Promise<void> {
   const removals: [readonly string[], readonly string[]][] = [
     [['stop'], remaining.containers],
@@ -187,7 +187,7 @@ export async function moveLeadersToCoreMembers(options: {
   readonly project: Pick<ComposeProject, 'name' | 'file'>;
   readonly containers: readonly ContainerDetails[];
   readonly mover: LeadershipMover;
-  readonly progress: Progress;
+  readonly progress: ProgressReporter;
   readonly cli: RunSubprocess;
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {

@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
-import { sslVariables } from '../../base/ssl-modes.ts';
+import { sslEnvVariableNames } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { HealOptions } from '../../drills/journal/heal.ts';
 import { createUndoHandler } from '../../drills/journal/undo-dispatcher.ts';
@@ -36,9 +36,12 @@ async function discoverMembers({ project, folder }: JournalEntry, engine: Engine
 
 /** Runs `discover` with the TLS flags stored in the journal entry, unless this process was given TLS flags itself. */
 async function withSslFlags<T>({ ssl }: JournalEntry, discover: () => Promise<T>): Promise<T> {
-  const names = Object.values(sslVariables);
+  const names = Object.values(sslEnvVariableNames);
   if (ssl === undefined || names.some((name) => process.env[name])) return discover();
-  Object.assign(process.env, { [sslVariables.mode]: ssl.mode ?? '', [sslVariables.rootCert]: ssl.rootCert ?? '' });
+  Object.assign(process.env, {
+    [sslEnvVariableNames.mode]: ssl.mode ?? '',
+    [sslEnvVariableNames.rootCert]: ssl.rootCert ?? '',
+  });
   try {
     return await discover();
   } finally {

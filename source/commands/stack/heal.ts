@@ -1,7 +1,7 @@
 import { StackError, toProblem } from '../../base/errors.ts';
 import { type HealOptions, healJournals, isAbandonedEntry } from '../../drills/journal/heal.ts';
-import { takeHealedRecords } from '../../drills/journal/healed-log.ts';
-import { type Journal, listAllJournals } from '../../drills/journal/journal.ts';
+import { takeUndoRecords } from '../../drills/journal/healed-log.ts';
+import { type Journal, openAllJournals } from '../../drills/journal/journal.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
 export type HealCommandOptions = Pick<HealOptions, 'env' | 'connect' | 'applyUndo'> & {
@@ -74,11 +74,11 @@ async function listLeftBehind(journals: readonly Journal[]): Promise<readonly Jo
 }
 
 function journalsOf({ env, project }: HealCommandOptions): readonly Journal[] {
-  return listAllJournals(env).filter((journal) => project === null || journal.project === project);
+  return openAllJournals(env).filter((journal) => project === null || journal.project === project);
 }
 
 async function takeWatchdogMessages({ env }: HealCommandOptions, journals: readonly Journal[]): Promise<string[]> {
-  const healed = await Promise.all(journals.map(({ project }) => takeHealedRecords(env, project)));
+  const healed = await Promise.all(journals.map(({ project }) => takeUndoRecords(env, project)));
   return healed
     .flat()
     .map(({ at, project, text }) => `healed in "${project}" at ${formatTime(at)} by the watchdog: ${text}`);

@@ -5,10 +5,10 @@ import { runProfileChange } from '../../actions/profile/run.ts';
 import { StackError } from '../../base/errors.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
 import { waitForUnblockedProfilePlan } from './profile-ready.ts';
-import type { Progress } from './progress.ts';
+import type { ProgressReporter } from './progress.ts';
 
 /** Opens the connections needed to change a project's stack. */
-export type OpenActionDependencies = (
+export type ActionDependenciesOpener = (
   project: string,
 ) => Promise<{ readonly dependencies: ActionDependencies; readonly close: () => unknown }>;
 
@@ -33,8 +33,8 @@ export const listMovableSystems = async () =>
 
 /** Creates the helper that moves leadership for a command that may be interrupted at any time. */
 export function createLeadershipMover(options: {
-  readonly openDependencies: OpenActionDependencies;
-  readonly progress: Progress;
+  readonly openDependencies: ActionDependenciesOpener;
+  readonly progress: ProgressReporter;
   readonly signal?: AbortSignal | undefined;
 }): LeadershipMover {
   const { openDependencies, progress, signal = new AbortController().signal } = options;

@@ -7,12 +7,12 @@ import { requireProfile } from '../../engine/compose/active-profile.ts';
 import { listComposeProfiles } from '../../engine/compose/compose-file.ts';
 import type { ProfileChangeStep } from '../../systems/kit/actions/scale-down.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
-import { hangingIndent, joinBlocks, type TextOptions } from '../../text/plain-table.ts';
+import { joinBlocks, type TextOptions, wrapWithHangingIndent } from '../../text/plain-table.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt, type TerminalPrompt } from '../drill/drill-confirm.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { waitForUnblockedProfilePlan } from './profile-ready.ts';
-import { createProgress } from './progress.ts';
+import { createProgressReporter } from './progress.ts';
 import { openProjectDependencies } from './with-project.ts';
 
 /** How long to wait for temporary blockers to clear, such as members that respond a little late. */
@@ -97,7 +97,7 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     const outdated = 'the plan is out of date and was not applied; run the command again to get a new plan';
     if (JSON.stringify(latest.steps) !== JSON.stringify(plan.steps)) return fail('precondition.plan-changed', outdated);
   }
-  const progress = createProgress({ output: stderr, env: context.env, color: context.color });
+  const progress = createProgressReporter({ output: stderr, env: context.env, color: context.color });
   let step: (ProfileChangeStep & { readonly since: number }) | null = null;
   const finish = () => {
     if (step === null) return;
@@ -143,11 +143,11 @@ export function formatProfilePlan(plan: ProfilePlan, options: TextOptions): stri
   const width = Math.max(40, options.width);
   const from = plan.from === null ? '' : `${plan.from} → `;
   const steps = plan.steps.flatMap(({ text, literal }, index) => [
-    ...hangingIndent(`${`${index + 1}.`.padStart(4)} `, text, width),
+    ...wrapWithHangingIndent(`${`${index + 1}.`.padStart(4)} `, text, width),
     // Not wrapped, so that it can be copied.
     ...(literal === '' ? [] : [`       ${literal}`]),
   ]);
-  const bullet = (text: string) => hangingIndent('  - ', text, width);
+  const bullet = (text: string) => wrapWithHangingIndent('  - ', text, width);
   const lines = [
     plan.from === plan.to && plan.steps.length === 0
       ? `profile ${plan.to} is already active: nothing to do`

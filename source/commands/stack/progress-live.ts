@@ -1,10 +1,15 @@
 import { isUtf8Locale } from '../../base/locale.ts';
-import { formatStepDuration, type Progress, type ProgressOptions, type ProgressRow } from './progress-plain.ts';
+import { formatStepDuration, type ProgressOptions, type ProgressReporter, type ProgressRow } from './progress-plain.ts';
 
 const nameWidth = 8;
 
 /** Shows progress on a terminal. Each finished step leaves one line, and the current step is redrawn below those lines. */
-export function createLiveProgress({ output, env, color, now = () => performance.now() }: ProgressOptions): Progress {
+export function createLiveProgress({
+  output,
+  env,
+  color,
+  now = () => performance.now(),
+}: ProgressOptions): ProgressReporter {
   const glyphs = isUtf8Locale(env, process.platform) ? unicode : ascii;
   const paint = (tone: keyof typeof codes, text: string) =>
     color && !env.NO_COLOR ? `\x1b[${codes[tone]}m${text}\x1b[0m` : text;

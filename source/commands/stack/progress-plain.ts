@@ -8,7 +8,7 @@ export type ProgressOutput = {
 export type ProgressRow = { readonly name: string; readonly state: string; readonly tone: 'good' | 'busy' | 'bad' };
 
 /** Shows the progress of a long-running command. Each step ends when the next one begins. */
-export type Progress = {
+export type ProgressReporter = {
   step(name: string): void;
   /** Sets the step's transient status text, replacing the previous one. */
   detail(text: string): void;
@@ -24,7 +24,7 @@ export type Progress = {
   close(outcome: 'done' | 'failed'): void;
 };
 
-export type BackgroundProgress = Pick<Progress, 'detail' | 'note'> & {
+export type BackgroundProgress = Pick<ProgressReporter, 'detail' | 'note'> & {
   /** Ends the task and prints `text`, unless it is empty. */
   done(text: string): void;
 };
@@ -40,7 +40,7 @@ export type ProgressOptions = {
 const detailIntervalMs = 10_000;
 
 /** Progress for non-terminal output: prints one line per change. */
-export function createPlainProgress({ output, now = () => performance.now() }: ProgressOptions): Progress {
+export function createPlainProgress({ output, now = () => performance.now() }: ProgressOptions): ProgressReporter {
   let states = new Map<string, string>();
   const line = (text: string) => output.write(`${text}\n`);
   const begin = (name: string): BackgroundProgress => {

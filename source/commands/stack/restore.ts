@@ -6,7 +6,7 @@ import type { ActionContext } from '../../systems/kit/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { runUntilAborted } from '../until-aborted.ts';
-import { createProgress } from './progress.ts';
+import { createProgressReporter } from './progress.ts';
 import { runBackupOrRestore } from './with-project.ts';
 
 /**
@@ -53,7 +53,7 @@ export async function restoreCommand(context: CommandDependencies): Promise<numb
         return signal.aborted ? 130 : 1;
       }
     }
-    const progress = createProgress({ output: stderr, env, color });
+    const progress = createProgressReporter({ output: stderr, env, color });
     progress.step('restore');
     try {
       const choice = isInPlace ? inPlaceChoice.id : (choices[0]?.id ?? '');

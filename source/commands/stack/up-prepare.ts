@@ -13,7 +13,7 @@ import type { ComposeProject, RunCompose } from '../../engine/compose/compose.ts
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import { buildImages, type ImageFreshness } from '../../engine/compose/images.ts';
 import { runPreflightChecks } from '../../engine/compose/preflight.ts';
-import { type EngineNetwork, parseNetworks } from '../../engine/compose/preflight-network.ts';
+import { type EngineNetwork, parseEngineNetworks } from '../../engine/compose/preflight-network.ts';
 import { type EnsureSecretsOutcome, ensureSecrets } from '../../engine/compose/secrets.ts';
 import { createSubprocessRunner, type RunSubprocess } from '../../engine/run.ts';
 import type { EngineWithTools } from '../../engine/setup/setup.ts';
@@ -21,7 +21,7 @@ import { appendSystemDirsToPath, readMachineInfo } from '../../engine/setup/setu
 import { readStaleNatRules, removeStaleNatRules } from '../../engine/stale-nat-rules.ts';
 import { projectStateDir } from '../../engine/state-dir.ts';
 import { retryOnce } from '../../systems/kit/poll.ts';
-import type { Progress, ProgressOutput } from './progress.ts';
+import type { ProgressOutput, ProgressReporter } from './progress.ts';
 
 /** The context of `up` once the engine is available. */
 export type UpContext = {
@@ -30,7 +30,7 @@ export type UpContext = {
   readonly signal?: AbortSignal | undefined;
   readonly project: ComposeProject;
   readonly profile: string | null;
-  readonly progress: Progress;
+  readonly progress: ProgressReporter;
   readonly setup: EngineWithTools;
 };
 
@@ -170,5 +170,5 @@ export async function buildStackImages(
 
 async function listNetworks({ cli }: EngineWithTools): Promise<EngineNetwork[]> {
   const ids = (await cli(['network', 'ls', '--quiet'])).stdout.split(/\s+/).filter(Boolean);
-  return parseNetworks((await cli(['network', 'inspect', ...ids])).stdout);
+  return parseEngineNetworks((await cli(['network', 'inspect', ...ids])).stdout);
 }

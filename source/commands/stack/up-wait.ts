@@ -10,7 +10,7 @@ import { lastOutputLines, type RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { assertValidProjectFiles } from '../../stack/snapshot.ts';
-import { formatStepDuration, type Progress, type ProgressOutput, type ProgressRow } from './progress.ts';
+import { formatStepDuration, type ProgressOutput, type ProgressReporter, type ProgressRow } from './progress.ts';
 
 /** A readiness check that goes beyond container health. `lines` lists what is still missing. */
 export type ReadinessCheck = () => Promise<{ readonly done: boolean; readonly lines: readonly string[] }>;
@@ -33,7 +33,7 @@ export type HealthWaitOptions = {
   readonly cli: RunSubprocess;
   readonly project: Pick<ComposeProject, 'name'>;
   readonly services: readonly ComposeService[];
-  readonly progress: Progress;
+  readonly progress: ProgressReporter;
   readonly stderr: ProgressOutput;
   readonly ready?: ReadinessCheck | undefined;
   readonly timeoutMs?: number | undefined;

@@ -21,12 +21,12 @@ import { retryOnce } from '../../systems/kit/poll.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { runStackCommand } from '../until-aborted.ts';
 import {
+  type ActionDependenciesOpener,
   createLeadershipMover,
   type LeadershipMover,
   listMovableSystems,
-  type OpenActionDependencies,
 } from './leadership-mover.ts';
-import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
+import { createProgressReporter, type ProgressOutput, type ProgressReporter } from './progress.ts';
 import { createExtraServiceFinder } from './up-extra-services.ts';
 import { buildStackImages, planRootfsBuildDuringInstall, runUpPreflight, type UpContext } from './up-prepare.ts';
 import { findContainersOutsideProfile, removeContainersOutsideProfile } from './up-remove.ts';
@@ -42,7 +42,7 @@ export type StackCommandOptions = {
   /** Aborted by Ctrl+C. The command then ends within a second, and the next run resumes the work. */
   readonly signal?: AbortSignal | undefined;
   /** Opens the dependencies needed to move leadership to the remaining members. */
-  readonly openDependencies: OpenActionDependencies;
+  readonly openDependencies: ActionDependenciesOpener;
   /** Overrides for tests. */
   readonly connect?: typeof connectEngine;
   readonly run?: RunSubprocess;
@@ -70,7 +70,7 @@ export async function up(options: UpOptions): Promise<number> {
   if (profile !== null) requireProfile(project.file, profile);
   const conflict = '--observe works only with the shipped stack; for your own stack, use `paws-top metrics`';
   if (options.observe && !project.isShipped) throw conflictingFlagsError(conflict);
-  const progress = createProgress({ output: options.stderr, env: options.env, color: options.color });
+  const progress = createProgressReporter({ output: options.stderr, env: options.env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
   let setup: EngineWithTools | null = null;
   const early = planRootfsBuildDuringInstall({ ...options, project, progress });
@@ -87,7 +87,11 @@ export async function up(options: UpOptions): Promise<number> {
   });
 }
 
-async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyRootfsBuild): Promise<EngineWithTools> {
+async function setUpEngine(
+  options: UpOptions,
+  progress: ProgressReporter,
+  early: EarlyRootfsBuild,
+): Promise<EngineWithTools> {
   progress.step('engine');
   const setup = await ensureEngine({
     ...options,

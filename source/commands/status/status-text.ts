@@ -15,7 +15,7 @@ import {
   formatTable,
   joinBlocks,
   levelColours,
-  rightCell,
+  rightAlignedCell,
   type TextOptions,
   wrapWords,
 } from '../../text/plain-table.ts';
@@ -81,7 +81,7 @@ function verdictLines(report: Report, { color, width }: TextOptions): string[] {
 function containerLines(containers: readonly ContainerRow[], opts: TextOptions): string[] {
   const running = containers.filter((row) => row.state === 'running').length;
   const hasHosts = containers.some(({ host }) => host !== undefined);
-  const numberColumns = ['CPU%', 'MEM', 'LIMIT', 'NET/s', 'UP'].map((title) => rightCell(title));
+  const numberColumns = ['CPU%', 'MEM', 'LIMIT', 'NET/s', 'UP'].map((title) => rightAlignedCell(title));
   return [
     formatHeading('containers', null, [`${running}/${containers.length} running`], opts),
     ...formatTable(
@@ -97,11 +97,11 @@ function containerLines(containers: readonly ContainerRow[], opts: TextOptions):
           ...(hasHosts ? [cell(format.sanitizeLine(row.host ?? format.missingValue))] : []),
           cell(row.state, isAbnormal ? 'red' : undefined),
           cell(health, row.health === 'unhealthy' ? 'red' : undefined),
-          rightCell(format.formatPercent(row.cpuPercent)),
-          rightCell(format.formatBytes(row.memoryBytes)),
-          rightCell(format.formatBytes(row.memoryLimitBytes)),
-          rightCell(format.formatBytes(net)),
-          rightCell(format.formatAge(row.uptimeMs)),
+          rightAlignedCell(format.formatPercent(row.cpuPercent)),
+          rightAlignedCell(format.formatBytes(row.memoryBytes)),
+          rightAlignedCell(format.formatBytes(row.memoryLimitBytes)),
+          rightAlignedCell(format.formatBytes(net)),
+          rightAlignedCell(format.formatAge(row.uptimeMs)),
           cell(row.state === 'running' ? restarts : (row.error ?? ''), 'red'),
         ];
       }),

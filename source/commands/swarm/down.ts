@@ -7,11 +7,11 @@ import { nodeName } from '../../engine/swarm/task.ts';
 import { pollUntil } from '../../systems/kit/poll.ts';
 import {
   hasNodeLabel,
-  listStackResourcesArgs,
   placementLabels,
   runSwarmCommand,
   type SwarmCommandOptions,
   type SwarmContext,
+  stackResourceListArgs,
 } from './nodes.ts';
 
 /** `down --swarm`: removes the stack. A volume can only be removed through the engine of its own node. */
@@ -20,12 +20,12 @@ export const down = (options: SwarmCommandOptions & { readonly volumes: boolean 
     const { project, progress, manager, connected } = context;
     if (options.volumes) requireAllNodes(context);
     progress.step('down');
-    const services = await manager.docker(...listStackResourcesArgs('service', project.name));
+    const services = await manager.docker(...stackResourceListArgs('service', project.name));
     const countRemaining = async (): Promise<number> => {
       const containers = connected.map(({ docker }) =>
-        docker(...listStackResourcesArgs('container', project.name), '--all'),
+        docker(...stackResourceListArgs('container', project.name), '--all'),
       );
-      const networks = manager.docker(...listStackResourcesArgs('network', project.name));
+      const networks = manager.docker(...stackResourceListArgs('network', project.name));
       return (await Promise.all([networks, ...containers])).flat().length;
     };
     if (services.length > 0) await manager.docker('stack', 'rm', project.name);
@@ -55,7 +55,7 @@ async function removeData(
 ): Promise<number> {
   let removed = 0;
   for (const { docker } of connected) {
-    const volumes = await docker(...listStackResourcesArgs('volume', project.name));
+    const volumes = await docker(...stackResourceListArgs('volume', project.name));
     if (volumes.length > 0) await docker('volume', 'rm', ...volumes);
     removed += volumes.length;
   }
@@ -68,7 +68,7 @@ async function removeData(
 /** Throws `rejected` for a Swarm stack, because `down` without `--swarm` would find no resources and delete the passwords. */
 export async function rejectSwarmStack(cli: RunSubprocess, name: string, withVolumes: boolean): Promise<void> {
   for (const kind of ['service', 'container', ...(withVolumes ? ['volume'] : [])]) {
-    if ((await cli(listStackResourcesArgs(kind, name), { timeoutMs: 30_000 })).stdout.trim() !== '') {
+    if ((await cli(stackResourceListArgs(kind, name), { timeoutMs: 30_000 })).stdout.trim() !== '') {
       throw new StackError('rejected.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
     }
   }

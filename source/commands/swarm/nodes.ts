@@ -6,7 +6,7 @@ import { createEngineCliRunners } from '../../engine/setup/setup.ts';
 import type { SwarmNode } from '../../engine/swarm/manager.ts';
 import type { Engine } from '../../engine/types.ts';
 import { conflictingFlagsError } from '../flags.ts';
-import { createProgress, type Progress } from '../stack/progress.ts';
+import { createProgressReporter, type ProgressReporter } from '../stack/progress.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { runStackCommand } from '../until-aborted.ts';
 
@@ -25,7 +25,7 @@ export type ConnectedNode = {
 
 export type SwarmContext = {
   readonly project: ComposeProject;
-  readonly progress: Progress;
+  readonly progress: ProgressReporter;
   /** The engine that represents the whole swarm. */
   readonly engine: Engine;
   readonly manager: ConnectedNode;
@@ -38,7 +38,7 @@ export const placementLabels = ['paws-top.1', 'paws-top.2', 'paws-top.3'] as con
 export const hasNodeLabel = ({ Spec }: SwarmNode, label: string): boolean => Spec.Labels?.[label] === 'true';
 
 /** Returns the docker arguments that list a stack's services, containers, volumes or networks. */
-export function listStackResourcesArgs(kind: string, stack: string): string[] {
+export function stackResourceListArgs(kind: string, stack: string): string[] {
   return [kind, 'ls', '--quiet', '--filter', `label=com.docker.stack.namespace=${stack}`];
 }
 
@@ -53,7 +53,7 @@ export async function runSwarmCommand(
       '--swarm works only with the shipped stack; for your own stack, use docker stack deploy',
     );
   const project = await loadComposeProject(options);
-  const progress = createProgress({ output: stderr, env, color });
+  const progress = createProgressReporter({ output: stderr, env, color });
   const connect = (engine: Engine): ConnectedNode => {
     const { cli } = createEngineCliRunners(engine, { env });
     const docker = async (...argv: readonly string[]) =>

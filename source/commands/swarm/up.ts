@@ -16,7 +16,7 @@ import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { buildStackImages } from '../stack/up-prepare.ts';
 import { waitForHealthyServices } from '../stack/up-wait.ts';
-import { hasNodeLabel, listStackResourcesArgs, placementLabels, runSwarmCommand, type SwarmContext } from './nodes.ts';
+import { hasNodeLabel, placementLabels, runSwarmCommand, type SwarmContext, stackResourceListArgs } from './nodes.ts';
 
 const profile = 'full';
 
@@ -53,7 +53,7 @@ async function loadSecrets({ env }: UpOptions, { project, engine, manager }: Swa
     const message = `"${name}" is running under Compose: run paws-top down first, or choose another --project`;
     throw new StackError('precondition.compose-stack', message);
   }
-  const volumes = () => manager.docker(...listStackResourcesArgs('volume', name));
+  const volumes = () => manager.docker(...stackResourceListArgs('volume', name));
   await ensureSecrets({ file, project: name, env, engine: manager.engine, userVariables, containers, volumes });
   return file.requiredVariables.every((key) => key in userVariables)
     ? {}

@@ -15,7 +15,7 @@ export const appFailures = (app: AppDrillResult): readonly string[] => [
 ];
 
 /** Adds the application results. One that is still failing makes the drill fail, or inconclusive if it is not to blame. */
-export function applyAppResults(report: DrillReport, apps: readonly AppDrillResult[]): DrillReport {
+export function addAppResultsToReport(report: DrillReport, apps: readonly AppDrillResult[]): DrillReport {
   if (apps.length === 0) return report;
   const failing = apps.filter(isAppFailing);
   if (failing.length === 0 || report.verdict === 'not-run')

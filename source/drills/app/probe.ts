@@ -73,7 +73,10 @@ type DrillTimes = {
 };
 
 /** Measures an application's longest downtime, its recovery time, and whether it is still failing at the end. */
-export function measureApp({ name, samples }: Pick<AppProbe, 'name' | 'samples'>, times: DrillTimes): AppDrillResult {
+export function measureAppDowntime(
+  { name, samples }: Pick<AppProbe, 'name' | 'samples'>,
+  times: DrillTimes,
+): AppDrillResult {
   const { injectedAt, writableAt, databaseOutages = [], isStopped = false } = times;
   const all = samples().toSorted((a, b) => a.endedAt - b.endedAt);
   const good = all.filter(({ failure }) => failure === null);

@@ -4,7 +4,7 @@ import type { Engine, MemberAccess } from '../../engine/types.ts';
 import {
   createIntermittentClientDetector,
   isConnectedToLeader,
-  rapidSamplingMs,
+  rapidSamplingDurationMs,
   rapidSamplingPauseMs,
 } from '../../monitor/clients/sightings.ts';
 import { createStrandedClientFinder, type LocatedClients } from '../../monitor/clients/stranded-client-finder.ts';
@@ -86,7 +86,7 @@ async function findReconnecting(locate: () => Promise<LocatedClients>, signal: A
   const start = performance.now();
   let found: readonly StrandedClient[] = [];
   const bursts = (): number => (sightings.unconfirmed().length > 0 ? 4 : found.length === 0 ? 2 : 1);
-  const isOver = (): boolean => performance.now() - start >= bursts() * rapidSamplingMs;
+  const isOver = (): boolean => performance.now() - start >= bursts() * rapidSamplingDurationMs;
   while (!signal.aborted && !isOver()) {
     const located = await locate();
     found = [...found, ...sightings.add(located, performance.now())].filter(

@@ -11,7 +11,7 @@ import type {
   Ledger,
   StackState,
 } from '../../systems/kit/drills/types.ts';
-import { epochToMonotonicMs, type InjectionWatch, watchInjection } from '../injection-time.ts';
+import { epochToMonotonicMs, type InjectionEventWatch, watchInjectionEvents } from '../injection-time.ts';
 import type { DrillSafetyNet } from '../journal/safety-net.ts';
 import type { DrillRecorder } from '../recorder.ts';
 import { canCauseSplitBrain, leaderOf } from '../recovery.ts';
@@ -41,10 +41,10 @@ export async function injectFaults(options: {
   // Partition a host only once, however many of its members are targets.
   const distinct = [...new Map(targetedFaults.map((item) => [partitionedHostOf(item.fault) ?? item, item])).values()];
   // Each engine timestamps its faults with its own clock.
-  const watches = new Map<Engine, InjectionWatch>();
-  const injectionWatchFor = ({ containerId }: DrillTarget): InjectionWatch => {
+  const watches = new Map<Engine, InjectionEventWatch>();
+  const injectionWatchFor = ({ containerId }: DrillTarget): InjectionEventWatch => {
     const engine = context.engine.hosts?.of(containerId) ?? context.engine;
-    const watch = watches.get(engine) ?? watchInjection(engine);
+    const watch = watches.get(engine) ?? watchInjectionEvents(engine);
     watches.set(engine, watch);
     return watch;
   };
@@ -117,7 +117,7 @@ type PlannedInjection = PreparedFault & {
 /** Injects one fault. `at` is when it took effect, in monotonic ms. `done` settles when the call returns. */
 async function inject(
   { inject, fault, target, what }: PlannedInjection,
-  injections: InjectionWatch,
+  injections: InjectionEventWatch,
   { note }: DrillRecorder,
 ): Promise<{ readonly at: number; readonly done: Promise<unknown> }> {
   const requestedAt = performance.now();

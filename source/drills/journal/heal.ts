@@ -164,12 +164,12 @@ async function selectEntries(entries: readonly JournalEntry[], { env, selection,
   if (typeof selection === 'function') return entries.filter(selection);
   const abandoned = await Promise.all(entries.map((entry) => isAbandonedEntry(entry, now())));
   return entries.filter(
-    (entry, i) => abandoned[i] || (selection === 'all' && !isLedgerOnlyEntry(entry) && isEntryOnEngine(env, entry)),
+    (entry, i) => abandoned[i] || (selection === 'all' && !isLedgerCleanupEntry(entry) && isEntryOnEngine(env, entry)),
   );
 }
 
 /** True if the entry only cleans up a drill's own ledger writes. */
-export const isLedgerOnlyEntry = ({ undo }: JournalEntry): boolean => undo.every(({ op }) => op === 'clean-ledger');
+export const isLedgerCleanupEntry = ({ undo }: JournalEntry): boolean => undo.every(({ op }) => op === 'clean-ledger');
 
 /** Whether the process that wrote an entry failed to undo it, missed the deadline or has exited; `now` is epoch ms. */
 export async function isAbandonedEntry(entry: JournalEntry, now: number): Promise<boolean> {

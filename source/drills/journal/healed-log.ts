@@ -5,14 +5,14 @@ import { projectStateDir } from '../../engine/state-dir.ts';
 import { healedLogName } from './leftovers.ts';
 
 /** Records that the watchdog undid a fault, so that paws-top can report it when it next starts. `at` is epoch ms. */
-export type HealedRecord = { readonly at: number; readonly project: string; readonly text: string };
+export type WatchdogUndoRecord = { readonly at: number; readonly project: string; readonly text: string };
 
 /** The log's size limit. Later records are dropped. */
 const maxLogBytes = 64 * 1024;
 
 const logPathOf = (env: NodeJS.ProcessEnv, project: string) => join(projectStateDir(env, project), healedLogName);
 
-export async function appendHealedRecord(env: NodeJS.ProcessEnv, healed: HealedRecord): Promise<void> {
+export async function appendUndoRecord(env: NodeJS.ProcessEnv, healed: WatchdogUndoRecord): Promise<void> {
   const path = logPathOf(env, healed.project);
   const { size } = await stat(path).catch(() => ({ size: 0 }));
   if (size >= maxLogBytes) return;
@@ -21,7 +21,7 @@ export async function appendHealedRecord(env: NodeJS.ProcessEnv, healed: HealedR
 }
 
 /** Returns and deletes the logged records. Of two concurrent callers, only one gets them. */
-export async function takeHealedRecords(env: NodeJS.ProcessEnv, project: string): Promise<readonly HealedRecord[]> {
+export async function takeUndoRecords(env: NodeJS.ProcessEnv, project: string): Promise<readonly WatchdogUndoRecord[]> {
   const path = logPathOf(env, project);
   const claimedPath = `${path}.${randomBytes(4).toString('hex')}`;
   try {
@@ -34,9 +34,9 @@ export async function takeHealedRecords(env: NodeJS.ProcessEnv, project: string)
   }
 }
 
-function parseRecord(line: string): readonly HealedRecord[] {
+function parseRecord(line: string): readonly WatchdogUndoRecord[] {
   try {
-    const { at, project, text } = JSON.parse(line) as Partial<HealedRecord>;
+    const { at, project, text } = JSON.parse(line) as Partial<WatchdogUndoRecord>;
     const isValid = typeof at === 'number' && typeof project === 'string' && typeof text === 'string';
     return isValid ? [{ at, project, text }] : [];
   } catch {

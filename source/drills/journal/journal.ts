@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { open, readdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { sslVariables } from '../../base/ssl-modes.ts';
+import { sslEnvVariableNames } from '../../base/ssl-modes.ts';
 import { projectFileNames } from '../../engine/address.ts';
 import { isSameEngine, projectStateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
@@ -38,7 +38,10 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
     return join(folder, `${id}${suffix}`);
   };
 
-  const ssl = { mode: env[sslVariables.mode] || undefined, rootCert: env[sslVariables.rootCert] || undefined };
+  const ssl = {
+    mode: env[sslEnvVariableNames.mode] || undefined,
+    rootCert: env[sslEnvVariableNames.rootCert] || undefined,
+  };
   const defaults = ssl.mode === undefined && ssl.rootCert === undefined ? {} : { ssl };
   const origin = () => (projectFileNames.some((name) => existsSync(name)) ? { folder: process.cwd() } : {});
   const save = async (entry: JournalEntry): Promise<void> =>
@@ -85,7 +88,7 @@ export const isEntryOnEngine = (env: NodeJS.ProcessEnv, { engine }: JournalEntry
   engine === undefined || isSameEngine(env, engine, address);
 
 /** Opens the journal of every project that has ever had an entry. */
-export function listAllJournals(env: NodeJS.ProcessEnv): readonly Journal[] {
+export function openAllJournals(env: NodeJS.ProcessEnv): readonly Journal[] {
   const base = dirname(projectStateDir(env, 'any'));
   return readDirOrEmpty(base)
     .toSorted()

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import type { ContainerState } from '../../base/topology.ts';
-import { isNotFound } from '../../engine/request.ts';
+import { isNotFoundError } from '../../engine/request.ts';
 import type { ContainerControl, Engine, NetworkAttachment } from '../../engine/types.ts';
 import { isSystemUndoStep } from '../../systems/kit/drills/fault-kinds.ts';
 import type { UndoStep } from '../../systems/kit/drills/types.ts';
@@ -107,7 +107,7 @@ async function connectAll(control: ContainerControl, { container, name, networks
       }
       done.push(`reconnected to ${network}${addresses === '' ? '' : ` with ${addresses}`}`);
     } catch (error) {
-      if (!isNotFound(error)) throw error;
+      if (!isNotFoundError(error)) throw error;
       done.push(`not reconnected to ${network}, which no longer exists`); // a retry would not help
     }
   }

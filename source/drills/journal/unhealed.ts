@@ -1,6 +1,6 @@
 import { toProblem } from '../../base/errors.ts';
 import type { UnhealedFault } from '../../stack/snapshot.ts';
-import { isAbandonedEntry, isLedgerOnlyEntry } from './heal.ts';
+import { isAbandonedEntry, isLedgerCleanupEntry } from './heal.ts';
 import { isEntryOnEngine, openJournal } from './journal.ts';
 
 /** Returns a stack's faults and changes that should have been undone by now. Ignores leftover test writes, which are harmless. */
@@ -16,7 +16,7 @@ export async function readUnhealedFaults(
   const code = 'precondition.journal-unreadable';
   const unhealed: UnhealedFault[] = unreadable.map((error) => ({ ...invalid, code, error }));
   for (const entry of entries) {
-    if (!isEntryOnEngine(env, entry, engine) || isLedgerOnlyEntry(entry)) continue;
+    if (!isEntryOnEngine(env, entry, engine) || isLedgerCleanupEntry(entry)) continue;
     const { what, createdAt: since, failure } = entry;
     const error = failure === undefined ? {} : { error: failure };
     if (await isAbandonedEntry(entry, Date.now())) unhealed.push({ what, since, ...error });

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { shareSshLogins } from '../../engine/ssh/connection.ts';
 import { type HealOptions, healJournals } from './heal.ts';
-import { appendHealedRecord } from './healed-log.ts';
+import { appendUndoRecord } from './healed-log.ts';
 import { openJournal } from './journal.ts';
 import { isProcessAlive, isSameProcess, type ProcessIdentity } from './process-identity.ts';
 
@@ -122,7 +122,7 @@ async function tryUndo(options: WatchdogOptions, dependencies: UndoDependencies,
       now,
       journals: [openJournal({ env, project })],
       selection: (entry) => ids.has(entry.id),
-      print: (text) => logWrites.push(appendHealedRecord(env, { at: now(), project, text })),
+      print: (text) => logWrites.push(appendUndoRecord(env, { at: now(), project, text })),
     }).finally(() => Promise.allSettled(logWrites));
     return true;
   } catch {

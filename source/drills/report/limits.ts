@@ -21,7 +21,7 @@ export function extendRecoveryTarget(expectation: DrillExpectation, limits: Dril
 }
 
 /** Checks a report against a drill file's `expect`. An exceeded limit fails the drill, and is listed under its system or app. */
-export function applyDrillLimits(report: DrillReport, limits: LimitsBySystem = {}): DrillReport {
+export function enforceDrillLimits(report: DrillReport, limits: LimitsBySystem = {}): DrillReport {
   const exceeded = report.verdict === 'not-run' ? [] : findExceededLimits(limits, report);
   if (exceeded.length === 0) return report;
   const apps = report.apps?.map((app) => {

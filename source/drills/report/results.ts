@@ -8,8 +8,8 @@ import type {
   StackState,
   SystemDrillResult,
 } from '../../systems/kit/drills/types.ts';
-import { applyAppResults } from '../app/judge.ts';
-import { type AppProbe, measureApp } from '../app/probe.ts';
+import { addAppResultsToReport } from '../app/judge.ts';
+import { type AppProbe, measureAppDowntime } from '../app/probe.ts';
 import {
   type DrillEvidence,
   joinSentences,
@@ -75,8 +75,8 @@ export function buildDrillReport(outcome: DrillRunData): DrillReport {
     databaseOutages: observations.flatMap(({ ledger }) => findWriteOutages(ledger.attempts(), writtenUntil, perSecond)),
     isStopped: stopped,
   };
-  const apps = probes.map((probe) => measureApp(probe, times));
-  return applyAppResults(report, apps);
+  const apps = probes.map((probe) => measureAppDowntime(probe, times));
+  return addAppResultsToReport(report, apps);
 }
 
 type DrillRun = Pick<DrillRunData, 'plan' | 'stack' | 'recorder'>;

@@ -63,7 +63,7 @@ export function parseComposeFile(
 }
 
 /** Whether the file uses features that only Compose itself can resolve: include, extends, !reset or !override. */
-export const needsComposeToResolve = (text: string): boolean =>
+export const usesAdvancedComposeSyntax = (text: string): boolean =>
   /(^|[\s{,"])(include|extends)"?\s*:|!(reset|override)\b/m.test(text);
 
 export const listComposeProfiles = ({ services }: ComposeFile): string[] => [

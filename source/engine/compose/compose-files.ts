@@ -38,10 +38,11 @@ export function composeFilesFromLabels(labels: ContainerDetails['labels']): Comp
   return { path, overrides, folder: folder ?? dirname(path), envFiles: paths('environment_file') };
 }
 
-export function composeFilesAt(path: string): ComposeFilePaths {
+export function toComposeFilePaths(path: string): ComposeFilePaths {
   return { path, overrides: [], folder: dirname(path), envFiles: null };
 }
-export const shippedComposeFiles = (folder: string): ComposeFilePaths => composeFilesAt(join(folder, 'compose.yaml'));
+export const shippedComposeFiles = (folder: string): ComposeFilePaths =>
+  toComposeFilePaths(join(folder, 'compose.yaml'));
 
 /** Reads the compose files, and the env files that supply defaults for unset variables. @throws StackError `usage` */
 export async function readComposeFiles(

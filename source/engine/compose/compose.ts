@@ -9,8 +9,8 @@ import {
   type SubprocessOptions,
   type SubprocessResult,
 } from '../run.ts';
-import { type ComposeFile, needsComposeToResolve, parseComposeFile } from './compose-file.ts';
-import { type ComposeFilePaths, composeFilesAt, readComposeFiles, shippedComposeFiles } from './compose-files.ts';
+import { type ComposeFile, parseComposeFile, usesAdvancedComposeSyntax } from './compose-file.ts';
+import { type ComposeFilePaths, readComposeFiles, shippedComposeFiles, toComposeFilePaths } from './compose-files.ts';
 import type { ComposeVariables } from './compose-variables.ts';
 import { secretsFilePath } from './secrets.ts';
 import { shippedComposeDir } from './shipped.ts';
@@ -40,7 +40,7 @@ export async function loadComposeProject(options: {
 }): Promise<ComposeProject> {
   const { composeFile } = options;
   const shipped = shippedComposeFiles(options.shipped ?? shippedComposeDir());
-  const files = typeof composeFile === 'string' ? composeFilesAt(resolve(composeFile)) : (composeFile ?? shipped);
+  const files = typeof composeFile === 'string' ? toComposeFilePaths(resolve(composeFile)) : (composeFile ?? shipped);
   const { path, overrides, folder } = files;
   const isShipped = path === shipped.path;
   const { texts, envFiles, defaults } = await readComposeFiles(files, options.env);
@@ -53,7 +53,7 @@ export async function loadComposeProject(options: {
   };
   const [text = '', ...more] = texts;
   const { run = createSubprocessRunner(options.env) } = options;
-  const canParseDirectly = isShipped || !texts.some(needsComposeToResolve);
+  const canParseDirectly = isShipped || !texts.some(usesAdvancedComposeSyntax);
   const file = canParseDirectly
     ? parseComposeFile(text, variables, more)
     : await resolveWithCompose(run, { ...files, envFiles, name: named });

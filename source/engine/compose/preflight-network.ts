@@ -10,7 +10,7 @@ export type EngineNetwork = {
 };
 
 /** Parses the output of `network inspect`. Docker lists the subnets in `IPAM.Config`, Podman in `subnets`. */
-export function parseNetworks(json: string): EngineNetwork[] {
+export function parseEngineNetworks(json: string): EngineNetwork[] {
   const networks: {
     Name?: string;
     name?: string;

@@ -29,7 +29,6 @@ export type PreflightInput = {
   /** True if the engine runs on this machine, in which case local ports, routes and disk space are checked too. */
   readonly local: boolean;
   readonly willBuild: boolean;
-  /** The engine's data directory. */
   readonly dataFolder: string | null;
   /** Memory available without swapping. */
   readonly availableBytes: number | null;
@@ -56,7 +55,7 @@ export async function findPortConflicts(
     .filter(({ hostPort }) => findContainerPublishingPort(ours, hostPort) === null)
     .map(async ({ hostPort, hostIp, service, variable }): Promise<PreflightProblem[]> => {
       const container = findContainerPublishingPort(others, hostPort);
-      if (container === null && (!local || (await canListen(hostIp, hostPort)))) return [];
+      if (container === null && (!local || (await isPortFree(hostIp, hostPort)))) return [];
       const holder = container === null ? findProcessListeningOn(hostPort) : `container ${container}`;
       const taken = `port ${hostPort} (${service}) is already in use${holder === null ? '' : ` by ${holder}`}`;
       const free = await freePortAbove(hostPort, hostIp);
@@ -80,7 +79,7 @@ export function findContainerPublishingPort(containers: readonly ContainerDetail
 const activeStates: ReadonlySet<string> = new Set(['running', 'paused', 'restarting']);
 
 /** Tests whether a port is free by briefly listening on it, which is the most reliable check. */
-export function canListen(host: string, port: number): Promise<boolean> {
+export function isPortFree(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     // Other errors (address not available, permission denied) do not mean that the port is in use.
@@ -91,7 +90,7 @@ export function canListen(host: string, port: number): Promise<boolean> {
 
 async function freePortAbove(port: number, host: string): Promise<number> {
   for (let candidate = port + 10_000; candidate < 65_536; candidate += 1_000) {
-    if (await canListen(host, candidate)) return candidate;
+    if (await isPortFree(host, candidate)) return candidate;
   }
   return port + 1;
 }

@@ -29,7 +29,6 @@ const maxCharacters = 4 * 2 ** 20;
 export const isMapping = (value: unknown): value is Mapping =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Quotes and shortens a value from the file for use in a message. */
 export const quoteForMessage = (value: unknown): string => `"${clip(sanitizeLine(String(value).slice(0, 200)), 60)}"`;
 
 /**
@@ -37,7 +36,7 @@ export const quoteForMessage = (value: unknown): string => `"${clip(sanitizeLine
  * typed instead of converting them, such as the password 0123.
  * @throws StackError `usage`
  */
-export function parseUserDocument(
+export function parseUserYaml(
   source: string,
   file: string,
   isVerbatim: (path: YamlPath) => boolean = () => false,

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { hostOfAddress } from '../../base/members.ts';
 import { sslModes } from '../../base/ssl-modes.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { ReceiverKind } from '../../commands/flag-table.ts';
+import type { AlertReceiverKind } from '../../commands/flag-table.ts';
 import { appsSchema } from './app-schema.ts';
 import { mappingOrOtherSchema, oneOrManySchema } from './validate.ts';
 
@@ -97,7 +97,7 @@ const notifySchema = z
     slack: receiver,
     teams: receiver,
     command: z.string().optional().describe('Shell command to run for each alert.'),
-  } satisfies Record<ReceiverKind, unknown>)
+  } satisfies Record<AlertReceiverKind, unknown>)
   .describe('Receivers of alerts. Only those named with --notify are used.');
 
 const hostError = 'must be an engine address, or a list such as [ssh://a, ssh://b]';

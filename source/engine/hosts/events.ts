@@ -58,7 +58,7 @@ export async function* mergeHostEvents(
   }
 }
 
-export async function pastEventsOnHosts(
+export async function fetchPastHostEvents(
   hosts: readonly EngineHost[],
   since: number,
   until: number,

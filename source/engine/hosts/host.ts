@@ -13,7 +13,6 @@ export type EngineHost = {
   engine(): Promise<Engine>;
   /** Runs a request, but returns null instead of throwing if the host is down (immediately if already known to be down). */
   tryRequest<T>(request: (engine: Engine) => Promise<T>): Promise<T | null>;
-  /** Returns a signal that is aborted when the current connection is lost. */
   connectionLostSignal(): AbortSignal;
   close(): void;
 };

@@ -5,7 +5,7 @@ import { withHostSuffix } from '../../base/topology.ts';
 import { joinEngineAddresses, parseEngineHostname } from '../address.ts';
 import type { ContainerControl, ContainerDetails, Engine, UsageSampler } from '../types.ts';
 import { remoteSampleIntervalMs } from '../usage.ts';
-import { allHostsLostError, mergeHostEvents, pastEventsOnHosts } from './events.ts';
+import { allHostsLostError, fetchPastHostEvents, mergeHostEvents } from './events.ts';
 import { createEngineHost, type EngineHost, ignoreStackError } from './host.ts';
 
 /** How long to wait for the other hosts after the first has connected. Slower hosts join when they respond. */
@@ -113,7 +113,7 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): Engine {
     },
     inspect,
     events: (signal, opened) => mergeHostEvents(hosts, signal, opened),
-    pastEvents: (since, until) => pastEventsOnHosts(hosts, since, until),
+    pastEvents: (since, until) => fetchPastHostEvents(hosts, since, until),
     exec: async (id, ...rest) => (await reachableOwner(id)).exec(id, ...rest),
     processes: async (container) => (await reachableOwner(container.id)).processes(container),
     listeningPorts: async (container) => (await reachableOwner(container.id)).listeningPorts(container),

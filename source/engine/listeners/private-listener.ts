@@ -15,13 +15,13 @@ export function allowBrowserConnections(port: number): void {
  * service behind it may trust loopback clients (`trust` in pg_hba.conf, Redis' protected mode), so other connections
  * are closed unread. `onConnection` receives a paused socket. The listener does not keep the process alive.
  */
-export async function listenPrivately(onConnection: (socket: Socket) => void): Promise<PrivateListener> {
+export async function openPrivateListener(onConnection: (socket: Socket) => void): Promise<PrivateListener> {
   trackOwnConnections();
   const server = createServer({ pauseOnConnect: true, noDelay: true }, async (socket) => {
     socket.on('error', () => socket.destroy());
     const isAllowed =
       (await isOwnConnection(socket)) ||
-      (browserPorts.has(port) && (await (await import('./same-user.ts')).isSameUser(socket)));
+      (browserPorts.has(port) && (await (await import('./same-user.ts')).isSameUserConnection(socket)));
     if (isAllowed && server.listening && !socket.destroyed) onConnection(socket);
     else socket.destroy();
   });

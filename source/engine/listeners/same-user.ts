@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { parseTcpConnections, readTcpSocketTables } from '../processes.ts';
 
 /** Whether the client of a connection accepted on 127.0.0.1 runs as the current user; false if unknown. */
-export async function isSameUser(accepted: Socket, platform = process.platform): Promise<boolean> {
+export async function isSameUserConnection(accepted: Socket, platform = process.platform): Promise<boolean> {
   const { localPort, remoteAddress, remotePort } = accepted;
   const uid = process.getuid?.();
   if (uid === undefined || remoteAddress !== '127.0.0.1') return false;

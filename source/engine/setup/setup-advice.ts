@@ -2,7 +2,7 @@ import type { MachineInfo } from './setup-machine.ts';
 import { formatSetupCommands, type MissingComponents, planInstall } from './setup-plan.ts';
 
 /** Returns manual installation instructions for machines where paws-top cannot or may not install the missing parts. */
-export function installInstructions(machine: MachineInfo, missing: MissingComponents): string {
+export function formatInstallInstructions(machine: MachineInfo, missing: MissingComponents): string {
   const what = missing.engine ? 'cannot connect to a container engine' : 'Docker Compose v2 is missing';
   return [`${what}. ${sentence(machine, missing)}:`, ...commands(machine, missing)].join('\n  ');
 }

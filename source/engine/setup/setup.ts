@@ -1,10 +1,10 @@
 import { StackError } from '../../base/errors.ts';
-import { engineAddressCandidates, engineSearchContext } from '../address.ts';
+import { createEngineSearchContext, engineAddressCandidates } from '../address.ts';
 import { findCompose } from '../compose/compose.ts';
 import { createInteractiveRunner, createSubprocessRunner, type RunInteractive, type RunSubprocess } from '../run.ts';
 import type { Engine } from '../types.ts';
 import { runSetupAction } from './setup-action.ts';
-import { installInstructions } from './setup-advice.ts';
+import { formatInstallInstructions } from './setup-advice.ts';
 import { startDockerd } from './setup-daemon.ts';
 import { appendSystemDirsToPath, type MachineInfo, readMachineInfo } from './setup-machine.ts';
 import { finishInterruptedDpkgCommand, type MissingComponents, planInstall } from './setup-plan.ts';
@@ -62,7 +62,7 @@ async function connectOrStartEngine(context: SetupContext): Promise<Engine> {
   const mayInstall = mayAct && context.install && planInstall(machine, missing) !== null;
   if (!machine.has.dockerd && mayInstall) await install(context, missing);
   else if (!machine.has.dockerd || !mayAct)
-    throw new StackError('no-engine.setup-required', installInstructions(machine, missing), { cause: first });
+    throw new StackError('no-engine.setup-required', formatInstallInstructions(machine, missing), { cause: first });
   const isResponding = async () => {
     const engine = await tryConnect(context);
     if (engine instanceof StackError) return false;
@@ -78,7 +78,7 @@ async function connectOrStartEngine(context: SetupContext): Promise<Engine> {
 }
 
 function isEngineConfigured(host: string | null, env: NodeJS.ProcessEnv): boolean {
-  return engineAddressCandidates(host, engineSearchContext(env))[0]?.source !== 'default';
+  return engineAddressCandidates(host, createEngineSearchContext(env))[0]?.source !== 'default';
 }
 
 async function tryConnect({ connect, host, env }: SetupContext): Promise<Engine | StackError> {
@@ -95,11 +95,12 @@ async function ensureCompose(context: SetupContext, run: RunSubprocess): Promise
   if (found !== null) return found;
   const missing = { engine: false, compose: true };
   if (!context.install || !context.machine.root || planInstall(context.machine, missing) === null) {
-    throw new StackError('no-engine.no-compose', installInstructions(context.machine, missing));
+    throw new StackError('no-engine.no-compose', formatInstallInstructions(context.machine, missing));
   }
   await install(context, missing);
   const installed = await findCompose(run);
-  if (installed === null) throw new StackError('no-engine.no-compose', installInstructions(context.machine, missing));
+  if (installed === null)
+    throw new StackError('no-engine.no-compose', formatInstallInstructions(context.machine, missing));
   return installed;
 }
 

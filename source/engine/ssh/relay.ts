@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
 import { connectUnixSocket } from '../client.ts';
-import { listenPrivately } from '../listeners/private-listener.ts';
+import { openPrivateListener } from '../listeners/private-listener.ts';
 
 /**
  * Opens a private port that relays to the Unix socket at `currentPath()`. ssh cannot restrict a forwarded TCP port to
  * one user, but its Unix sockets are in a private directory. While the path is null, connections are closed.
  */
 export async function openRelay(currentPath: () => string | null): Promise<number> {
-  const { port } = await listenPrivately((client) => {
+  const { port } = await openPrivateListener((client) => {
     const path = currentPath();
     if (path === null) return void client.destroy();
     connectUnixSocket(path).then(

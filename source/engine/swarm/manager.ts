@@ -1,7 +1,7 @@
 import type Docker from 'dockerode';
 import { StackError } from '../../base/errors.ts';
 import type { Labels } from '../details.ts';
-import { getJson, getStream, isNotFound } from '../request.ts';
+import { getJson, getStream, isNotFoundError } from '../request.ts';
 import type { Engine, LogRange, LogStream } from '../types.ts';
 
 // The fields used from GET /tasks, /services, /nodes and /images/NAME/json, as returned by Docker 20.10.
@@ -86,7 +86,7 @@ export type SwarmManagerClient = {
 const timeoutMs = 3_000;
 
 /** Returns a client that uses any responding manager among these engines. Calls throw StackError if none responds. */
-export function createManagerClient(engines: () => readonly Engine[]): SwarmManagerClient {
+export function createSwarmManagerClient(engines: () => readonly Engine[]): SwarmManagerClient {
   let lastGood: Docker | undefined;
 
   async function queryManager<T>(request: (docker: Docker) => Promise<T>): Promise<T> {
@@ -101,7 +101,7 @@ export function createManagerClient(engines: () => readonly Engine[]): SwarmMana
         lastGood = docker;
         return response;
       } catch (error) {
-        if (!(error instanceof StackError) || isNotFound(error)) throw error;
+        if (!(error instanceof StackError) || isNotFoundError(error)) throw error;
         failure = error;
       }
     }
@@ -113,7 +113,7 @@ export function createManagerClient(engines: () => readonly Engine[]): SwarmMana
 
   const inspectImage = (name: string): Promise<ImageInspectResponse> =>
     get<ImageInspectResponse>(`/images/${name}/json`).catch((error: unknown) => {
-      if (isNotFound(error)) return {};
+      if (isNotFoundError(error)) return {};
       throw error;
     });
 

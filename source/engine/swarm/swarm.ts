@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import { closeTunnels, ensureExecTunnel, portForwardCommand } from '../tunnel.ts';
 import type { ContainerControl, Engine, UsageSampler } from '../types.ts';
 import { toSlotEvent, watchSwarmEvents } from './events.ts';
-import { createManagerClient } from './manager.ts';
+import { createSwarmManagerClient } from './manager.ts';
 import { createRemoteTaskAccess, startForwarder } from './neighbours.ts';
 import type { SwarmSlot } from './slots.ts';
 import { serviceNameLabel } from './task.ts';
@@ -13,7 +13,7 @@ import { createSwarmView, type SwarmView } from './view.ts';
  * containers pass through unchanged. `nodes` returns the underlying single engines.
  */
 export function createSwarmEngine(engine: Engine, nodes: () => readonly Engine[]): Engine {
-  const manager = createManagerClient(nodes);
+  const manager = createSwarmManagerClient(nodes);
   const isConnected = (id: string | undefined) => id !== undefined && nodes().some(({ node }) => node?.id === id);
   const view = createSwarmView(engine, manager, isConnected);
   const neighbours = createRemoteTaskAccess(view, engine, manager);

@@ -13,7 +13,7 @@ export const searchControlIndex = {
 export type SearchControlArray = Int32Array<SharedArrayBuffer>;
 
 /** Result per line. `none`: not tested, e.g. because the text was moved meanwhile; `miss`: no match; `hit`: match. */
-export const matchResult = { none: 0, miss: 1, hit: 2 } as const;
+export const lineMatchCodes = { none: 0, miss: 1, hit: 2 } as const;
 
 export type RegexSpec = { readonly source: string; readonly flags: string };
 
@@ -27,7 +27,7 @@ export type SearchWorkspace = {
   readonly results: Uint8Array<SharedArrayBuffer>;
 };
 
-export type SearchWork =
+export type SearchJobInput =
   | {
       /** Tests the first `count` slots in the shared workspace. */
       readonly kind: 'slots';
@@ -39,7 +39,7 @@ export type SearchWork =
   | { readonly kind: 'texts'; readonly texts: readonly string[] }
   | { readonly kind: 'marks'; readonly texts: readonly string[] };
 
-export type SearchJob = { readonly generation: number; readonly expression: RegexSpec; readonly work: SearchWork };
+export type SearchJob = { readonly generation: number; readonly expression: RegexSpec; readonly work: SearchJobInput };
 
 /** Why a job failed. `too-complex`: the regular expression is too large, or runs out of memory on a line. */
 export type SearchFailure = 'slow' | 'too-complex' | 'superseded' | 'closed';

@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { matchResult, parseSearchPattern, type RegexSpec, searchFailureMessages } from './finder-jobs.ts';
+import { lineMatchCodes, parseSearchPattern, type RegexSpec, searchFailureMessages } from './finder-jobs.ts';
 import { createSearchThread } from './finder-thread.ts';
 
 /** The approximate limit on UTF-16 code units per job. Jobs are limited because the worker has little memory. */
@@ -37,7 +37,7 @@ export function createRegexMatcher(pattern: string): RegexMatcher {
   async function testBatch(texts: readonly string[]): Promise<readonly boolean[]> {
     const startedAt = performance.now();
     const result = await thread.run(parsed, () => ({ kind: 'texts', texts }));
-    if (result.kind === 'verdicts') return Array.from(result.results, (value) => value === matchResult.hit);
+    if (result.kind === 'verdicts') return Array.from(result.results, (value) => value === lineMatchCodes.hit);
     const tookMs = performance.now() - startedAt;
     const failure = result.kind === 'failed' ? result.failure : 'too-complex';
     if (failure === 'closed') throw new StackError('closed', 'the search was cancelled', { tookMs });

@@ -1,4 +1,4 @@
-import { matchResult } from './finder-jobs.ts';
+import { lineMatchCodes } from './finder-jobs.ts';
 
 /** Search results by slot. A result is valid only for the line that occupied the slot when it was sent to the worker. */
 export type SlotMatchResults = {
@@ -19,9 +19,9 @@ export function createSlotMatchResults(seq: Float64Array, maxSlotsPerJob: number
   const verdicts = new Uint8Array(seq.length);
   const testedSeq = new Float64Array(seq.length);
   const sentSeq = new Float64Array(maxSlotsPerJob);
-  const isTested = (slot: number) => verdicts[slot] !== matchResult.none && testedSeq[slot] === seq[slot];
+  const isTested = (slot: number) => verdicts[slot] !== lineMatchCodes.none && testedSeq[slot] === seq[slot];
   return {
-    isHit: (slot) => verdicts[slot] === matchResult.hit && testedSeq[slot] === seq[slot],
+    isHit: (slot) => verdicts[slot] === lineMatchCodes.hit && testedSeq[slot] === seq[slot],
     isWanted: (slot) => seq[slot] !== 0 && !isTested(slot),
     sent(slots) {
       for (let index = 0; index < slots.length; index++) sentSeq[index] = seq[slots[index] as number] as number;
@@ -31,7 +31,7 @@ export function createSlotMatchResults(seq: Float64Array, maxSlotsPerJob: number
       for (let index = 0; index < count; index++) {
         const slot = slots[index] as number;
         const found = results[index] as number;
-        if (found === matchResult.none) moved.push(slot);
+        if (found === lineMatchCodes.none) moved.push(slot);
         else if (seq[slot] === sentSeq[index]) {
           verdicts[slot] = found;
           testedSeq[slot] = seq[slot] as number;
@@ -45,10 +45,10 @@ export function createSlotMatchResults(seq: Float64Array, maxSlotsPerJob: number
       for (let slot = 0; slot < verdicts.length; slot++) {
         if (!isTested(slot)) continue;
         tested++;
-        if (verdicts[slot] === matchResult.hit) hits++;
+        if (verdicts[slot] === lineMatchCodes.hit) hits++;
       }
       return { hits, tested };
     },
-    clear: () => void verdicts.fill(matchResult.none),
+    clear: () => void verdicts.fill(lineMatchCodes.none),
   };
 }

@@ -2,8 +2,8 @@ import { Worker } from 'node:worker_threads';
 import {
   type RegexSpec,
   type SearchControlArray,
+  type SearchJobInput,
   type SearchJobResult,
-  type SearchWork,
   searchControlIndex,
 } from './finder-jobs.ts';
 
@@ -16,7 +16,7 @@ const pollIntervalMs = 50;
 /** The search worker. It is started by the first job and replaced if it hangs. */
 export type SearchThread = {
   /** Runs one job at a time and never rejects. `fresh` is true if the worker is new and has no state from earlier jobs. */
-  run(expression: RegexSpec, makeWork: (fresh: boolean) => SearchWork): Promise<SearchJobResult>;
+  run(expression: RegexSpec, makeWork: (fresh: boolean) => SearchJobInput): Promise<SearchJobResult>;
   /** Cancels the current job. The worker returns its partial results before it tests the next line. */
   supersede(): void;
   close(): void;

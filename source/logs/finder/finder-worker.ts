@@ -2,12 +2,12 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { stripEscapeSequences } from '../ansi.ts';
 import {
+  lineMatchCodes,
   type MatchRanges,
-  matchResult,
   type SearchControlArray,
   type SearchJob,
+  type SearchJobInput,
   type SearchJobResult,
-  type SearchWork,
   type SearchWorkspace,
   searchControlIndex,
 } from './finder-jobs.ts';
@@ -47,7 +47,7 @@ function run({ generation, expression: { source, flags }, work }: SearchJob): Se
   return { kind: 'marks', ranges };
 }
 
-function testSlots(expression: RegExp, work: SearchWork & { kind: 'slots' }, isWanted: () => boolean): number {
+function testSlots(expression: RegExp, work: SearchJobInput & { kind: 'slots' }, isWanted: () => boolean): number {
   workspace = work.workspace ?? workspace;
   for (const chunk of work.chunks) chunks.push(Buffer.from(chunk));
   if (workspace === null) return 0;
@@ -57,7 +57,7 @@ function testSlots(expression: RegExp, work: SearchWork & { kind: 'slots' }, isW
   while (done < work.count && isWanted()) {
     const text = copyLineText(lines, slots[done] ?? 0);
     Atomics.store(control, searchControlIndex.line, done + 1);
-    results[done] = text === null ? matchResult.none : matchLine(expression, text);
+    results[done] = text === null ? lineMatchCodes.none : matchLine(expression, text);
     done++;
     if (done % 8 === 0 && performance.now() > until) break;
   }
@@ -85,7 +85,7 @@ function testTexts(expression: RegExp, texts: readonly string[], isWanted: () =>
 }
 
 function matchLine(expression: RegExp, text: string): number {
-  return expression.test(stripEscapeSequences(text)) ? matchResult.hit : matchResult.miss;
+  return expression.test(stripEscapeSequences(text)) ? lineMatchCodes.hit : lineMatchCodes.miss;
 }
 
 function findMatchRanges(globalRegex: RegExp, text: string, index: number, isWanted: () => boolean): MatchRanges {

@@ -4,7 +4,7 @@ import {
   parseSearchPattern,
   type RegexSpec,
   type SearchFailure,
-  type SearchWork,
+  type SearchJobInput,
   type SearchWorkspace,
   searchFailureMessages,
 } from './finder-jobs.ts';
@@ -104,7 +104,7 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
     if (result.kind === 'failed') fail(search, result.failure);
   }
 
-  function slotsWork(slots: Int32Array, fresh: boolean): SearchWork {
+  function slotsWork(slots: Int32Array, fresh: boolean): SearchJobInput {
     const reused = fresh ? null : workspace;
     if (reused === null) sentChunkCount = 0;
     workspace = reused ?? createWorkspace(shared);

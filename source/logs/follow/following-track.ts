@@ -1,5 +1,5 @@
 import { toProblem } from '../../base/errors.ts';
-import { isNotFound } from '../../engine/request.ts';
+import { isNotFoundError } from '../../engine/request.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import type { LogSink, LogSource, LogSourceState } from '../types.ts';
 import {
@@ -212,7 +212,7 @@ export function createLogSourceReader(
         setState('waiting');
       } catch (error) {
         if (signal.aborted) break;
-        if (isNotFound(error)) setState('waiting');
+        if (isNotFoundError(error)) setState('waiting');
         else {
           const { kind, message } = toProblem(error);
           refused = kind === 'rejected';

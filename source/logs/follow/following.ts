@@ -4,7 +4,7 @@ import { serviceWithHostSuffix } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import { chooseStack } from '../../systems/find/choose-stack.ts';
 import { createMultilineEntryTracker } from '../entries.ts';
-import { isLogSourceSelected, logSourceName, nameLogSourceReplicas } from '../source-names.ts';
+import { assignLogReplicaNames, isLogSourceSelected, logSourceName } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';
 import { createReadThrottle, type InitialLogRange } from './follow.ts';
 import { createLogSourceReader, type LogSourceReader } from './following-track.ts';
@@ -98,7 +98,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
       if (reader === undefined) add(name, details);
       else if (touched === null || touched.has(details.container.id)) reader.update(details);
     }
-    if (named.length < readers.size) named = nameLogSourceReplicas([...readers.values()].map(({ source }) => source));
+    if (named.length < readers.size) named = assignLogReplicaNames([...readers.values()].map(({ source }) => source));
     start();
     changed();
   }

@@ -8,7 +8,7 @@ import type { Session } from '../../systems/kit/sessions.ts';
 import type { ProgramSocket } from './programs.ts';
 
 /** Maps IP addresses to container display names. */
-export function containersByAddress(containers: readonly ContainerDetails[]): ReadonlyMap<string, string> {
+export function containerNamesByAddress(containers: readonly ContainerDetails[]): ReadonlyMap<string, string> {
   const all = assignReplicaNames(containers).flatMap(({ container, networks }) =>
     networks
       .flatMap(({ address, ipv6 }) => [address, ipv6].filter((ip) => ip != null))
@@ -51,7 +51,7 @@ const slackMs = 20;
  * client's source port, so a proxied session is matched to a program that started before the session did and still has
  * an unmatched connection. `queriedAtUptimeS` is the machine's uptime when the sessions were queried.
  */
-export function programsBySession(
+export function programNamesBySession(
   sessions: readonly Session[],
   sockets: readonly ProgramSocket[],
   queriedAtUptimeS: number,

@@ -3,7 +3,7 @@ import { strandedClientKey } from '../../stack/stranded.ts';
 import type { LocatedClients } from './stranded-client-finder.ts';
 
 /** How long to sample rapidly for a client that connects only briefly. */
-export const rapidSamplingMs = 5_000;
+export const rapidSamplingDurationMs = 5_000;
 /** The pause between rapid samples. It is random, so that the samples do not synchronize with a client's requests. */
 export const rapidSamplingPauseMs = (): number => 10 + 20 * Math.random();
 
@@ -38,7 +38,7 @@ export function createIntermittentClientDetector(minSightings = defaultMinSighti
       const known = [...leaderConnections.values()];
       for (const [key, { client, last }] of tallies) {
         if (last < now) brief.add(key);
-        if (isConnectedToLeader(client, known) || now - last >= rapidSamplingMs) tallies.delete(key);
+        if (isConnectedToLeader(client, known) || now - last >= rapidSamplingDurationMs) tallies.delete(key);
       }
       return [...tallies.values()].flatMap((tally) => (tally.last === now && isConfirmed(tally) ? [tally.client] : []));
     },

@@ -6,7 +6,7 @@ import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.
 import type { Snapshot, StrandedClient } from '../../stack/snapshot.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
-import { accessForPeer, containersByAddress, ownAddresses, programsBySession } from './names.ts';
+import { accessForPeer, containerNamesByAddress, ownAddresses, programNamesBySession } from './names.ts';
 import { createLocalProgramFinder } from './programs.ts';
 
 /** `connections` holds the endpoints from before the change, because a stopped container has no address or port. */
@@ -98,7 +98,7 @@ export function createStrandedClientFinder() {
     /** Returns the stranded clients, with `writes` set on those that try to write to the former leader. */
     async withWrites(stranded: StrandedClients, context: ClientLookupContext): Promise<StrandedClients> {
       const own = ownAddresses();
-      const byAddress = containersByAddress(context.details);
+      const byAddress = containerNamesByAddress(context.details);
       const writersAt = async (client: StrandedClient): Promise<readonly (string | undefined)[]> => {
         const { connection, log, clients } = memberOf(client, context);
         const { sessions, writing } = (await clients?.()) ?? {};
@@ -109,7 +109,7 @@ export function createStrandedClientFinder() {
         const local = all.filter(({ address }) => own.has(address ?? ''));
         const sockets =
           local.length === 0 ? [] : await programs((peer) => accessForPeer([connection], peer, own) !== undefined);
-        const names = programsBySession(local, sockets, queriedAtUptimeS);
+        const names = programNamesBySession(local, sockets, queriedAtUptimeS);
         const writingSessions = await writing(all, connection, log);
         return writingSessions.map(({ id, address }) => byAddress.get(address ?? '') ?? names.get(id));
       };

@@ -1,5 +1,5 @@
 import { type Problem, toProblem } from '../../base/errors.ts';
-import type { ProbeHistory } from '../../base/reading.ts';
+import type { LastProbeResult } from '../../base/reading.ts';
 import { type Container, isTunnel } from '../../base/topology.ts';
 import type { MemberAccess } from '../../engine/types.ts';
 import type { EngineConnectionStatus } from '../../stack/snapshot.ts';
@@ -9,7 +9,7 @@ import type { Probe } from '../../systems/kit/connection.ts';
 export type Poller<T> = {
   /** Polls now and resolves to true. If a poll is already in progress, does nothing and resolves to false. */
   poll(): Promise<boolean>;
-  readonly history: ProbeHistory<T>;
+  readonly history: LastProbeResult<T>;
   readonly isPolling: boolean;
   /** Closes the connection but keeps the last results. */
   close(): void;
@@ -25,7 +25,7 @@ const emptyHistory = { value: null, at: null, tookMs: null, problem: null };
 export function createPoller<T>(
   open: () => Promise<Probe<T>>,
   now: () => number,
-  before: ProbeHistory<T> = emptyHistory,
+  before: LastProbeResult<T> = emptyHistory,
   tunnelProblem: () => Problem | null = () => null,
 ): Poller<T> {
   let history = before;

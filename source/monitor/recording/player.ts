@@ -3,7 +3,13 @@ import type { StackEvent } from '../../base/events.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
 import { deriveIncidents, type Incident } from '../../stack/incidents.ts';
 import { createStore } from '../store.ts';
-import { adjacentTime, countUntil, eventObservedAt, firstSnapshotTimeFrom, isSnapshotGap } from '../time-steps.ts';
+import {
+  adjacentTime,
+  countAtOrBefore,
+  eventObservedAt,
+  firstSnapshotTimeFrom,
+  isSnapshotTooOldAt,
+} from '../time-steps.ts';
 import type { MetricHistory, SnapshotHistory, StackView, TimeTravel } from '../types.ts';
 
 export type PlayerOptions = {
@@ -69,7 +75,7 @@ export function createPlayer(options: PlayerOptions): Player {
   function wait(next: number): void {
     const due = (next - from) / speed;
     const shown = store.get()?.snapshot;
-    const isGap = shown !== undefined && isSnapshotGap(shown, next);
+    const isGap = shown !== undefined && isSnapshotTooOldAt(shown, next);
     const delayMs = Math.max(frameMs, isGap ? Math.min(gapMs, due) : due);
     // A timer may fire slightly early.
     cancel = clock.after(delayMs, () => seek(isGap ? next : Math.max(at(), next), true));
@@ -156,7 +162,7 @@ function createPlayedLog(recorded: readonly StackEvent[]) {
   let allIncidents: readonly Incident[] | null = null;
   return {
     until(at: number): Pick<StackView, 'events' | 'incidents'> {
-      const count = countUntil(observedTimes, at, Number);
+      const count = countAtOrBefore(observedTimes, at, Number);
       if (count !== known) {
         if (count < known) incidents = [];
         incidents = deriveIncidents(recorded.slice(0, count), { after: incidents, from: count < known ? 0 : known });

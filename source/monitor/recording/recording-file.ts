@@ -43,16 +43,16 @@ export function encodeRecord(kind: RecordKind, at: number, payload: Uint8Array):
 }
 
 /** `offset` and `length` locate the payload in the file. */
-export type FoundRecord = Readonly<{ kind: number; at: number; offset: number; length: number }>;
+export type RecordLocation = Readonly<{ kind: number; at: number; offset: number; length: number }>;
 
 /** A corrupt byte range that belongs to no record, either between two records or after the last one. */
 export type CorruptRange = { readonly offset: number; readonly bytes: number; readonly atEnd: boolean };
 
 export type RecordingFile = {
   /** Reports every record and corrupt range in file order. A payload is valid only until the next read. */
-  scan(onRecord: (record: FoundRecord, payload: Buffer) => void, onCorrupt: (range: CorruptRange) => void): void;
+  scan(onRecord: (record: RecordLocation, payload: Buffer) => void, onCorrupt: (range: CorruptRange) => void): void;
   /** Reads a record's payload. @throws StackError if the file was truncated after it was opened */
-  payload(record: Pick<FoundRecord, 'offset' | 'length'>): Buffer;
+  payload(record: Pick<RecordLocation, 'offset' | 'length'>): Buffer;
   close(): void;
 };
 
@@ -134,7 +134,7 @@ function createBlockReader(descriptor: number, size: number): Read {
 }
 
 /** Returns the valid record that starts at `offset`, or null. */
-function recordAt(read: Read, offset: number, size: number): FoundRecord | null {
+function recordAt(read: Read, offset: number, size: number): RecordLocation | null {
   if (offset + headerBytes > size) return null;
   const header = read(offset, headerBytes);
   if (header.length < headerBytes) return null;

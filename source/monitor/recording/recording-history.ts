@@ -1,7 +1,7 @@
 import { createHistoryView } from '../history-view.ts';
 import type { GraphSpan, MetricHistory } from '../types.ts';
 import { minuteMs } from './recording-metrics.ts';
-import { createMinuteMetricsCache, type MetricResolution, type RecordedMetrics } from './recording-minutes.ts';
+import { createMinuteMetricsCache, type MetricResolution, type RecordedMetricsSource } from './recording-minutes.ts';
 
 type HistoryWindow = { readonly minutes: number; readonly resolution: MetricResolution };
 /** The period and resolution to load. Long periods are coarse, because reading a day of snapshots takes minutes. */
@@ -28,7 +28,7 @@ export type RecordedMetricHistory = {
  * minutes are available immediately. Data that needs snapshots (per-second values for the ten-minute graph, or anything
  * in an older recording) is read on demand in short slices.
  */
-export function createRecordedMetricHistory(recordedMetrics: RecordedMetrics): RecordedMetricHistory {
+export function createRecordedMetricHistory(recordedMetrics: RecordedMetricsSource): RecordedMetricHistory {
   const { range } = recordedMetrics.past;
   const minutes = createMinuteMetricsCache(recordedMetrics);
   /** One cache key object per metric. They are discarded when more data is loaded, which invalidates the cached graphs. */

@@ -2,7 +2,7 @@ import { assessSnapshot } from '../../stack/assess.ts';
 import type { Report } from '../../stack/report.ts';
 import { createMetricHistory } from '../history.ts';
 import { forEachMetricRow, trackedMetrics } from '../tracked-metrics.ts';
-import type { RecordedSnapshots } from './recording-snapshots.ts';
+import type { RecordedSnapshotReader } from './recording-snapshots.ts';
 
 export const minuteMs = 60_000;
 
@@ -16,7 +16,7 @@ export function metricKeysOf(report: Report): readonly string[] {
 }
 
 /** Cheaply estimates a minute's metrics from one snapshot, if none were recorded. Minutes are numbered from the epoch. */
-export function* estimateMinuteMetrics(past: RecordedSnapshots, minute: number): Generator<void, MinuteMetrics> {
+export function* estimateMinuteMetrics(past: RecordedSnapshotReader, minute: number): Generator<void, MinuteMetrics> {
   const from = minute * minuteMs;
   const next = past.adjacentTime(from - 0.5, 1);
   if (next === null || next >= from + minuteMs) return {};
@@ -33,7 +33,7 @@ export function* estimateMinuteMetrics(past: RecordedSnapshots, minute: number):
 
 /** Computes per-second metrics for a minute from its snapshots, yielding after each snapshot. */
 export function* computePerSecondMetrics(
-  past: RecordedSnapshots,
+  past: RecordedSnapshotReader,
   minute: number,
   intervalMs: number,
 ): Generator<void, MinuteMetrics> {

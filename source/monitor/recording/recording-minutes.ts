@@ -1,6 +1,6 @@
 import { meanOfSlots } from '../history-rings.ts';
 import { computePerSecondMetrics, estimateMinuteMetrics, type MinuteMetrics, minuteMs } from './recording-metrics.ts';
-import type { RecordedSnapshots } from './recording-snapshots.ts';
+import type { RecordedSnapshotReader } from './recording-snapshots.ts';
 
 /** How many minutes are cached. With 13 members, a coarse minute takes about 10 kB and a per-second minute 50 kB. */
 const maxCoarseMinutes = 2_880;
@@ -11,15 +11,15 @@ export type MetricResolution = 1 | 12 | 60;
 type CachedMinute = { readonly resolution: MetricResolution; readonly metrics: MinuteMetrics };
 
 /** The metric data of a recording. Minutes are numbered from the epoch. */
-export type RecordedMetrics = {
-  readonly past: RecordedSnapshots;
+export type RecordedMetricsSource = {
+  readonly past: RecordedSnapshotReader;
   /** Returns the metrics recorded for a minute, or null if there are none. @throws StackError if they cannot be read */
   readonly recorded: (minute: number) => MinuteMetrics | null;
   readonly intervalMs: number;
 };
 
 /** Caches the metrics of each requested minute at the requested resolution. */
-export function createMinuteMetricsCache({ past, recorded, intervalMs }: RecordedMetrics) {
+export function createMinuteMetricsCache({ past, recorded, intervalMs }: RecordedMetricsSource) {
   const coarse = new Map<number, CachedMinute | null>();
   /** Per-second data. Only the per-second graph uses it, so that viewing that graph does not change the others. */
   const perSecond = new Map<number, MinuteMetrics>();

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import { countUntil } from '../time-steps.ts';
+import { countAtOrBefore } from '../time-steps.ts';
 import type { SnapshotHistory } from '../types.ts';
 import { shiftSnapshotTimes } from './recording-clock.ts';
 import { createFrameDecompressor } from './recording-compression.ts';
@@ -11,7 +11,7 @@ import { createSnapshotDecoder } from './snapshot-codec.ts';
 /** Size of the LRU cache of decoded minutes. Each takes about 3 MB with 13 members. */
 const maxCachedMinutes = 3;
 
-export type RecordedSnapshots = SnapshotHistory & {
+export type RecordedSnapshotReader = SnapshotHistory & {
   /** Yields the snapshots in (from, to], oldest first. */
   between(from: number, to: number): Iterable<Snapshot>;
   /** Returns the times of the keyframes in (from, to]. There is about one per minute. */
@@ -19,14 +19,14 @@ export type RecordedSnapshots = SnapshotHistory & {
 };
 
 /** Reads snapshots from a recording. Each is decoded on demand, starting from the keyframe that precedes it. */
-export function createRecordedSnapshots(
+export function createRecordedSnapshotReader(
   file: RecordingFile,
   entries: readonly SnapshotIndexEntry[],
-): RecordedSnapshots {
+): RecordedSnapshotReader {
   const minutes = new Map<number, (nth: number) => Snapshot>();
   const [first, last] = [entries[0], entries.at(-1)];
 
-  const countAt = (at: number): number => countUntil(entries, at, (entry) => entry.at);
+  const countAt = (at: number): number => countAtOrBefore(entries, at, (entry) => entry.at);
 
   function minuteFrom(key: number): (nth: number) => Snapshot {
     const minute = minutes.get(key) ?? openMinute(file, entries, key);

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import type { EventCode, StackEvent } from '../../base/events.ts';
-import { isAnnouncement } from '../../stack/announced-actions.ts';
+import { isActionAnnouncement } from '../../stack/announced-actions.ts';
 import { deriveIncidents, type Incident } from '../../stack/incidents.ts';
 import type { SnapshotHistory } from '../types.ts';
 import type { RecordingMeta } from './recorder.ts';
@@ -9,7 +9,7 @@ import { openRecordingFile } from './recording-file.ts';
 import { createRecordedMetricHistory, type RecordedMetricHistory } from './recording-history.ts';
 import { indexRecording } from './recording-index.ts';
 import type { MinuteMetrics } from './recording-metrics.ts';
-import { createRecordedSnapshots } from './recording-snapshots.ts';
+import { createRecordedSnapshotReader } from './recording-snapshots.ts';
 
 export type OpenedRecording = {
   readonly meta: RecordingMeta;
@@ -37,7 +37,7 @@ export function openRecording(path: string): OpenedRecording {
     file.close();
     throw new StackError('precondition.empty-recording', `${path} has no readable snapshots to show`);
   }
-  const past = createRecordedSnapshots(file, snapshots);
+  const past = createRecordedSnapshotReader(file, snapshots);
   const history = createRecordedMetricHistory({
     past,
     recorded(minute) {
@@ -70,7 +70,7 @@ function upgradeEvents(events: readonly StackEvent[]): readonly StackEvent[] {
   const announcements: string[] = [];
   return events.map((event) => {
     if (event.code !== undefined) return event;
-    if (isAnnouncement(event)) announcements.push(event.text);
+    if (isActionAnnouncement(event)) announcements.push(event.text);
     const mayEndAction = event.source === 'paws-top' && event.mark !== 'cause';
     const ends = mayEndAction ? announcements.findLast((text) => event.text.startsWith(text)) : undefined;
     return { ...event, code: legacyCodeOf(event), ...(ends === undefined ? {} : { ends }) };

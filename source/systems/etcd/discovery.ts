@@ -1,6 +1,6 @@
 import { optionValue } from '../find/command.ts';
 import {
-  listIfAbsolutePath,
+  keepIfAbsolutePath,
   type MemberConfig,
   parseYamlConfig,
   readFirstExisting,
@@ -28,7 +28,7 @@ export const etcdDiscovery: DiscoveryRules = {
   readsEnvironment: true,
   readConfigFile: async ({ args, env }, read) =>
     parseYamlConfig(
-      await readFirstExisting(listIfAbsolutePath(optionValue(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read),
+      await readFirstExisting(keepIfAbsolutePath(optionValue(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read),
     ),
   names(config) {
     const advertised = (setting(config, 'advertise-client-urls') ?? '').split(',');

@@ -1,6 +1,6 @@
 import { formatList } from '../../base/format.ts';
 import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
-import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
+import { buildCommandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
 import { describeToleratedLoss, type SystemOperations } from '../kit/actions/operations.ts';
 import { redundancyWarnings, type ScaleDownRules } from '../kit/actions/scale-down.ts';
 import { containerPortOf } from '../kit/connection-strings.ts';
@@ -11,7 +11,7 @@ import { etcdLeadership } from './leadership.ts';
 export const etcdConsole: SystemConsole = {
   clients: ['etcdctl'],
   command: (context) => ({
-    ...commandsThenShell(
+    ...buildCommandsThenShell(
       ['etcdctl --command-timeout=3s endpoint status --cluster -w table', 'etcdctl member list -w table'],
       context,
     ),

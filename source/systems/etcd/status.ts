@@ -1,6 +1,6 @@
 import * as format from '../../base/format.ts';
 import type { EtcdReport } from '../../stack/report.ts';
-import { cell, rightCell } from '../../text/plain-table.ts';
+import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
 export const etcdStatusTable: StatusTableSpec<EtcdReport> = {
@@ -9,14 +9,22 @@ export const etcdStatusTable: StatusTableSpec<EtcdReport> = {
     `leader ${leader ?? 'none'}`,
     `term ${term ?? '?'}`,
   ],
-  columns: ['MEMBER', 'ROLE', rightCell('INDEX'), rightCell('LAG'), rightCell('SIZE'), rightCell('RTT'), 'NOTE'],
+  columns: [
+    'MEMBER',
+    'ROLE',
+    rightAlignedCell('INDEX'),
+    rightAlignedCell('LAG'),
+    rightAlignedCell('SIZE'),
+    rightAlignedCell('RTT'),
+    'NOTE',
+  ],
   cells: (row) => [
     nameCell(row, row.leader),
     cell(valueIfCurrent(row, row.leader ? 'leader' : row.learner ? 'learner' : 'follower') ?? format.missingValue),
-    rightCell(format.formatCount(valueIfCurrent(row, row.raftIndex))),
-    rightCell(format.formatCount(valueIfCurrent(row, row.lag))),
-    rightCell(format.formatBytes(valueIfCurrent(row, row.dbBytes))),
-    rightCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
+    rightAlignedCell(format.formatCount(valueIfCurrent(row, row.raftIndex))),
+    rightAlignedCell(format.formatCount(valueIfCurrent(row, row.lag))),
+    rightAlignedCell(format.formatBytes(valueIfCurrent(row, row.dbBytes))),
+    rightAlignedCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
     noteCell(row, ...row.alarms),
   ],
 };

@@ -170,7 +170,7 @@ function nullIfRejected(error: unknown): null {
   throw error;
 }
 
-export const listIfAbsolutePath = (arg: string | null | undefined): readonly string[] =>
+export const keepIfAbsolutePath = (arg: string | null | undefined): readonly string[] =>
   arg?.startsWith('/') ? [arg] : [];
 
 /** Returns the content of the first file that exists; null if none does. */

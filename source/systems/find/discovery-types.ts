@@ -1,5 +1,5 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { ConfiguredSettings } from '../../engine/project-file.ts';
+import type { ConfiguredConnectionSettings } from '../../engine/project-file.ts';
 import type { ContainerDetails, Credentials, MemberAccess } from '../../engine/types.ts';
 import type { ProgramCommand } from './command.ts';
 import type { MemberConfig, ReadContainerFile } from './config.ts';
@@ -91,7 +91,7 @@ export type ListenConfig = {
 
 export const noCredentials: Credentials = { username: null, password: null };
 
-export const credentialsFromSettings = ({ user, password }: ConfiguredSettings): Credentials => ({
+export const credentialsFromSettings = ({ user, password }: ConfiguredConnectionSettings): Credentials => ({
   username: user ?? null,
   password: password ?? null,
 });

@@ -11,7 +11,7 @@ import {
   serviceWithHostSuffix,
 } from '../../base/topology.ts';
 import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
-import type { ConfiguredSettings, ProjectFile, SslSettings } from '../../engine/project-file.ts';
+import type { ConfiguredConnectionSettings, ProjectFile, SslSettings } from '../../engine/project-file.ts';
 import type { ContainerDetails, DiscoveredStack, Engine, MemberAccess, TlsSetting } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
@@ -103,7 +103,7 @@ export async function discoverTopology(
 /** While a member's passwords are withheld, discovery is repeated after this delay instead of at the next engine event. */
 const rereadAfterMs = 2_000;
 
-type MemberPlacement = MemberNetworkPlacement & { readonly cluster: ClusterConfig | undefined };
+type MemberPlacement = MemberNetworkPlacement & { readonly cluster: MemberClusterConfig | undefined };
 /** `isUnreadRemote`: the member is on a remote engine, and its configuration files could not be read. */
 type ResolvedAccess = Readonly<{ access: MemberAccess; place: MemberPlacement; isUnreadRemote: boolean }>;
 
@@ -128,7 +128,7 @@ async function resolveAccess(
     readonly system: SystemName;
     readonly name: string;
     readonly overrides: ReturnType<typeof listenOverridesOf>;
-    readonly settings: ConfiguredSettings | undefined;
+    readonly settings: ConfiguredConnectionSettings | undefined;
     readonly defaults: SslSettings | undefined;
   },
 ): Promise<ResolvedAccess | null> {
@@ -228,12 +228,12 @@ function missingContainer(name: string, service: string, project: string, role: 
   };
 }
 
-export type ClusterConfig = ReturnType<NonNullable<DiscoveryRules['cluster']>>;
+export type MemberClusterConfig = ReturnType<NonNullable<DiscoveryRules['cluster']>>;
 
 /** Sets `cluster` if the system has several clusters, and `keptBy` if a member uses only some of the store's members. */
 function assignClusters(
   members: readonly Member[],
-  configured: (member: Member) => ClusterConfig | undefined,
+  configured: (member: Member) => MemberClusterConfig | undefined,
 ): readonly Member[] {
   return members.map((member) => {
     const { name = null, storeAddresses = [] } = configured(member) ?? {};

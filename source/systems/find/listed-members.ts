@@ -2,7 +2,12 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { hostOfAddress } from '../../base/members.ts';
 import { compareByName, type SystemName as Name } from '../../base/topology.ts';
-import type { ConfiguredSettings, ConfiguredSystem, ProjectFile, SslSettings } from '../../engine/project-file.ts';
+import type {
+  ConfiguredConnectionSettings,
+  ConfiguredSystem,
+  ProjectFile,
+  SslSettings,
+} from '../../engine/project-file.ts';
 import type { DiscoveredStack, Endpoint, MemberAccess } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
@@ -48,7 +53,7 @@ function loopbacksOf(aliases: readonly string[], isOneHost: boolean): readonly s
 async function accessOfListedMember(
   system: Name,
   { name, host, ...configured }: ConfiguredSystem['members'][number],
-  settings: ConfiguredSettings,
+  settings: ConfiguredConnectionSettings,
   defaults: SslSettings | undefined,
 ): Promise<{ readonly access: MemberAccess; readonly host: string; readonly port: number }> {
   const { discovery }: System = systems[system];

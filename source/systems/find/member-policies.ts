@@ -1,5 +1,5 @@
 import { requiresTls } from '../../base/ssl-modes.ts';
-import type { ConfiguredSettings, SslSettings } from '../../engine/project-file.ts';
+import type { ConfiguredConnectionSettings, SslSettings } from '../../engine/project-file.ts';
 import type { SslPolicy } from '../../engine/types.ts';
 import type { DiscoveryRules } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
@@ -8,7 +8,7 @@ import { resolveSslPolicy } from './ssl-policy.ts';
 type PolicyInput = {
   readonly discovery: DiscoveryRules;
   /** `settings` is the member's entry in the project file; `defaults` is that file's top level. */
-  readonly settings: ConfiguredSettings | undefined;
+  readonly settings: ConfiguredConnectionSettings | undefined;
   readonly defaults: SslSettings | undefined;
   readonly hasTls: boolean;
   /** The member's own TLS settings; `unknown` if it has no container. Its PostgreSQL is then assumed to support TLS. */

@@ -6,7 +6,7 @@ import { type Member, systemLabel } from '../../base/topology.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import { projectFileNames, startupEnvVarNames } from '../../engine/address.ts';
 import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
-import type { ConfiguredService, ConfiguredSettings, ProjectFile } from '../../engine/project-file.ts';
+import type { ConfiguredConnectionSettings, ConfiguredService, ProjectFile } from '../../engine/project-file.ts';
 import type { ContainerDetails, Credentials, DiscoveredStack } from '../../engine/types.ts';
 import { recogniseContainerRole } from './recognise.ts';
 
@@ -148,7 +148,7 @@ type ListenOverrides = {
   readonly database?: string;
   readonly credentials: Partial<Credentials>;
 };
-const toListenOverrides = ({ port, tls, database, user, password }: ConfiguredSettings): ListenOverrides => ({
+const toListenOverrides = ({ port, tls, database, user, password }: ConfiguredConnectionSettings): ListenOverrides => ({
   ...(port === undefined ? {} : { port }),
   ...(tls === undefined ? {} : { tls }),
   ...(database === undefined ? {} : { database }),

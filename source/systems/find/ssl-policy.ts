@@ -3,7 +3,13 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { parseSslMode, requiresTls, type SslMode, sslVariables, verifiesCertificate } from '../../base/ssl-modes.ts';
+import {
+  parseSslMode,
+  requiresTls,
+  type SslMode,
+  sslEnvVariableNames,
+  verifiesCertificate,
+} from '../../base/ssl-modes.ts';
 import type { SslSettings } from '../../engine/project-file.ts';
 import type { Endpoint, MemberAccess, SslPolicy } from '../../engine/types.ts';
 
@@ -33,7 +39,7 @@ export async function resolveSslPolicy(
   env: Env = process.env,
 ): Promise<SslPolicy | undefined> {
   const { hasTls, settings, defaults, usesLibpqDefaults = false, hostNames } = listener;
-  const flags = settingsFrom(env[sslVariables.mode], env[sslVariables.rootCert], '--sslmode');
+  const flags = settingsFrom(env[sslEnvVariableNames.mode], env[sslEnvVariableNames.rootCert], '--sslmode');
   const libpq = usesLibpqDefaults ? settingsFrom(env.PGSSLMODE, env.PGSSLROOTCERT, 'PGSSLMODE') : {};
   const layers = [flags, ...settings, defaults, libpq];
   const chosen = layers.find((layer) => layer?.sslmode !== undefined)?.sslmode;

@@ -4,8 +4,8 @@ import { inferActiveProfile } from '../../engine/compose/active-profile.ts';
 import {
   type ComposeFile,
   type ComposeService,
-  needsComposeToResolve,
   parseComposeFile,
+  usesAdvancedComposeSyntax,
 } from '../../engine/compose/compose-file.ts';
 import { type ComposeFilePaths, composeFilesFromLabels, readComposeFiles } from '../../engine/compose/compose-files.ts';
 import { isShippedStackContainer } from '../../engine/compose/shipped.ts';
@@ -63,7 +63,11 @@ export async function runStackDiscovery(
   const discovered = await discoverTopology(engine, details, options);
   const labeled = await labelRegisteredMembers(own, discovered.access);
   const found = labeled === null ? discovered : await discoverTopology(engine, labeled, options);
-  const rediscoverAfterMs = isComposePending ? composeRetryMs : mayStillStartMembers(own) ? processRecheckMs : null;
+  const rediscoverAfterMs = isComposePending
+    ? composeRetryMs
+    : mayStillStartMembers(own)
+      ? processRecheckIntervalMs
+      : null;
   const shipped = own.some(({ labels }) => isShippedStackContainer(labels));
   const all = projectFile === null ? found : await addListedMembers(found, projectFile);
   const dashboard = shipped ? await findDashboardServer(engine, listed, all.topology.stack) : {};
@@ -120,7 +124,7 @@ async function loadCompose(files: ComposeFilePaths, project: string | null): Pro
     const { texts, defaults } = await readComposeFiles(files, process.env);
     const active = (defaults.COMPOSE_PROFILES ?? '').split(',').filter(Boolean);
     const [text = '', ...more] = texts;
-    if (!texts.some(needsComposeToResolve)) {
+    if (!texts.some(usesAdvancedComposeSyntax)) {
       const file = parseComposeFile(text, { ...defaults, ...process.env }, more);
       return file === null ? unreadable : { known: { file, active }, parsed: Promise.resolve({ file, active }) };
     }
@@ -144,11 +148,11 @@ export function roleOfComposeService({ name, image, argv, environment, labels, p
 
 /** A member's process may start late, after a script waits for other services. Processes are rechecked for this long. */
 const lateStartWindowMs = 120_000;
-export const processRecheckMs = 10_000;
+export const processRecheckIntervalMs = 10_000;
 
 const processCache = cachePerContainerStart<readonly ContainerProcess[], []>(
   async (engine, { container: { id, startedAt }, pid }) => (startedAt === null ? [] : engine.processes({ id, pid })),
-  { settledAfterMs: lateStartWindowMs, rereadAfterMs: processRecheckMs - 1_000 },
+  { settledAfterMs: lateStartWindowMs, rereadAfterMs: processRecheckIntervalMs - 1_000 },
 );
 
 /**

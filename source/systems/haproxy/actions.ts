@@ -1,13 +1,13 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { SystemOperations } from '../kit/actions/operations.ts';
-import { undoLeftoverChanges, waitForPollToShow, withRollback } from '../kit/actions/rollback.ts';
+import { undoLeftoverChanges, waitUntilChangeIsShown, withRollback } from '../kit/actions/rollback.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
 import { createActionPreview, refusedPreview } from '../kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState } from '../kit/types.ts';
 import {
   adminActionsForState,
-  createRestoreStateUndo,
+  createAdminStateUndo,
   encodeAdminForm,
   formatServerName,
   readHaproxyServer,
@@ -86,11 +86,14 @@ async function run(context: ActionRunContext, { action: state, result }: AdminAc
   if (before === null) throw missing;
   const apply = () => setAdminState(access, name, before, state);
   const what = `${state === 'drain' ? 'drain' : 'maintenance'} of ${formatServerName(name)} on ${member}`;
-  const steps = [createRestoreStateUndo(access, name, adminStateOf(before), what)];
+  const steps = [createAdminStateUndo(access, name, adminStateOf(before), what)];
   const after = await (state === 'ready'
     ? apply()
     : withRollback(dependencies, { what, steps, undo: (step) => restoreAdminState(access, step) }, apply));
-  await waitForPollToShow(context, (now) => adminStateOf(selectedServer(context, now)?.server ?? before) === state);
+  await waitUntilChangeIsShown(
+    context,
+    (now) => adminStateOf(selectedServer(context, now)?.server ?? before) === state,
+  );
   const isHidden = state === 'drain' && !after.status.startsWith('DRAIN');
   return `${formatServerName(name)} ${result}${isHidden ? '; the stats page shows it as DOWN instead of DRAIN until it passes its health check' : ''}`;
 }

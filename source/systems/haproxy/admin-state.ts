@@ -5,7 +5,7 @@ import { undoIfStillRunning } from '../kit/actions/rollback.ts';
 import { createPersistentProbe, formatMemberWithAddress } from '../kit/connection.ts';
 import type { SystemUndo } from '../kit/types.ts';
 import type { BackendServerName } from './drains.ts';
-import { type AdminState, adminStateOf, type HaproxyServer, hidesAdminState } from './parse-stats.ts';
+import { type AdminState, adminStateOf, type HaproxyServer, isAdminStateHidden } from './parse-stats.ts';
 import { isStatsPageReadOnlyError, openStatsPage, type StatsPageClient } from './stats-page.ts';
 
 const timeoutMs = 6_000;
@@ -62,7 +62,7 @@ export async function setAdminState(
   throw new StackError('rejected.not-applied', message);
 }
 
-export const createRestoreStateUndo = (
+export const createAdminStateUndo = (
   { member }: MemberAccess,
   name: BackendServerName,
   state: AdminState,
@@ -79,7 +79,7 @@ export async function restoreAdminState(access: MemberAccess, { data }: SystemUn
   const name = { backend: String(data.backend), server: String(data.server) };
   const state = data.state === 'drain' || data.state === 'maint' ? data.state : 'ready';
   const server = await readHaproxyServer(access, name);
-  if (server === null || (adminStateOf(server) === state && !hidesAdminState(server))) return null;
+  if (server === null || (adminStateOf(server) === state && !isAdminStateHidden(server))) return null;
   try {
     await setAdminState(access, name, server, state);
   } catch (error) {

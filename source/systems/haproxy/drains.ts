@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { stackStateDir, writePrivateFile } from '../../engine/state-dir.ts';
 import type { MemberAccess } from '../../engine/types.ts';
 import { systemErrorCodeOf } from '../kit/failures.ts';
-import { adminStateOf, type HaproxyServer, type HaproxyStatus, hidesAdminState } from './parse-stats.ts';
+import { adminStateOf, type HaproxyServer, type HaproxyStatus, isAdminStateHidden } from './parse-stats.ts';
 
 export type BackendServerName = { readonly backend: string; readonly server: string };
 
@@ -46,7 +46,7 @@ export function openDrainTracker({ member, endpoint }: MemberAccess, readStartTi
       const kept = new Set<string>();
       const mark = (backend: string, server: HaproxyServer): HaproxyServer => {
         const file = current.find((name) => name.startsWith(keyOf({ backend, server: server.name })));
-        if (file === undefined || !(hidesAdminState(server) || adminStateOf(server) === 'drain')) return server;
+        if (file === undefined || !(isAdminStateHidden(server) || adminStateOf(server) === 'drain')) return server;
         kept.add(file);
         return { ...server, isDrained: true };
       };

@@ -31,7 +31,11 @@ export type HaproxyBackend = {
 export type HaproxyStatus = { readonly routes: readonly HaproxyBackend[] };
 
 /** Parses the CSV of `show stat`, whose first line names the fields (HAProxy management guide, 9.1 "CSV format"). */
-export function parseStats(csv: string, config: Pick<HaproxyConfiguration, 'routes'>, subject: string): HaproxyStatus {
+export function parseHaproxyStats(
+  csv: string,
+  config: Pick<HaproxyConfiguration, 'routes'>,
+  subject: string,
+): HaproxyStatus {
   const [head = '', ...lines] = csv.split('\n');
   if (!head.startsWith('# pxname,svname,'))
     throw createProbeError('garbage.not-stats', subject, undefined, 'expected CSV stats');
@@ -76,11 +80,11 @@ const fieldsOf = (line: string): readonly string[] =>
   );
 
 /** Whether the server can take traffic: it is `UP` (even with some failed checks) or has no health check. */
-export const getsTraffic = ({ status }: HaproxyServer): boolean => /^(UP|no check)/.test(status);
+export const canReceiveTraffic = ({ status }: HaproxyServer): boolean => /^(UP|no check)/.test(status);
 
 /** Returns the servers that get new sessions. A backup is used only if no other server is up. */
 export function activeServersOf({ servers }: HaproxyBackend): readonly HaproxyServer[] {
-  const up = servers.filter(getsTraffic);
+  const up = servers.filter(canReceiveTraffic);
   const first = up.filter(({ backup }) => !backup);
   return first.length > 0 ? first : up.slice(0, 1);
 }
@@ -95,4 +99,4 @@ export function adminStateOf({ status, isDrained }: HaproxyServer): AdminState {
 }
 
 /** Whether `status` has a value that takes precedence over the state that an operator has set (src/stats-proxy.c). */
-export const hidesAdminState = ({ status }: HaproxyServer): boolean => /^(DOWN|NOLB|MAINT \()/.test(status);
+export const isAdminStateHidden = ({ status }: HaproxyServer): boolean => /^(DOWN|NOLB|MAINT \()/.test(status);

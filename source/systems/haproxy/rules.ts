@@ -10,7 +10,7 @@ import type { BackendRole } from './configuration.ts';
 import {
   activeServersOf,
   adminStateOf,
-  getsTraffic,
+  canReceiveTraffic,
   type HaproxyBackend,
   type HaproxyServer,
   type HaproxyStatus,
@@ -119,7 +119,7 @@ function routeReasons(name: string, route: ResolvedRoute): readonly Reason[] {
   const sendsWrites = `sends writes (backend ${backend}) to ${formatList(others)}`;
   if (!to.includes(leader)) return misrouted('haproxy.writes-miss-leader', sendsWrites);
   if (others.length > 0) return misrouted('haproxy.writes-to-replica', `also ${sendsWrites}`);
-  const stale = route.servers.filter((server) => !getsTraffic(server) && server.sessions > 0);
+  const stale = route.servers.filter((server) => !canReceiveTraffic(server) && server.sessions > 0);
   return stale.flatMap((server) => {
     const memberName = route.nameOf(server);
     const text = `still has ${plural(server.sessions, 'session')} open to ${memberName} (backend ${backend})`;

@@ -47,7 +47,6 @@ export const directiveArguments = (
     .filter((line) => keywords.every((keyword, at) => line[at] === keyword))
     .map((line) => line.slice(keywords.length));
 
-/** Returns the token after the last occurrence of an option. */
 export const lastOptionValue = (tokens: HaproxyConfigLine, option: string): string | undefined =>
   tokens.includes(option) ? tokens[tokens.lastIndexOf(option) + 1] : undefined;
 

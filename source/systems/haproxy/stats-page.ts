@@ -2,10 +2,10 @@ import { StackError } from '../../base/errors.ts';
 import type { MemberAccess } from '../../engine/types.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe, type ProbeConnection } from '../kit/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../kit/failures.ts';
-import { basicAuthorization, openJsonClient } from '../kit/http.ts';
+import { basicAuthorization, openMemberHttpClient } from '../kit/http.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { openDrainTracker } from './drains.ts';
-import { type HaproxyStatus, parseStats } from './parse-stats.ts';
+import { type HaproxyStatus, parseHaproxyStats } from './parse-stats.ts';
 
 export type StatsPageClient = ProbeConnection & {
   read(): Promise<HaproxyStatus>;
@@ -28,7 +28,7 @@ export function openStatsPage(access: MemberAccess): StatsPageClient {
   if (endpoint === null) throw noEndpointError(subject);
   const { username, password } = credentials;
   const secret = password === null ? null : basicAuthorization(username ?? '', password);
-  const client = openJsonClient(endpoint, tls, subject, () => secret);
+  const client = openMemberHttpClient(endpoint, tls, subject, () => secret);
   const routes = (configured ?? {}) as HaproxyConfiguration['routes'];
   async function get(options: string): Promise<string> {
     const { status, text } = await client.getText(`${path};${options}`);
@@ -46,7 +46,7 @@ export function openStatsPage(access: MemberAccess): StatsPageClient {
   });
   return {
     drains,
-    read: () => drains.annotate(async () => parseStats(await get('csv'), { routes }, subject)),
+    read: () => drains.annotate(async () => parseHaproxyStats(await get('csv'), { routes }, subject)),
     async submit(form) {
       const signal = AbortSignal.timeout(submitTimeoutMs);
       const { status, location } = await client.submit(path, form, signal).catch((error: unknown) => {

@@ -4,7 +4,7 @@ import type { ActionTarget } from './types.ts';
 export type ConsoleKind = 'shell' | 'client' | 'cluster';
 
 /** Shells and database consoles that take over the terminal. */
-export type Consoles = {
+export type ConsoleFinder = {
   /** Finds the console to open, without changing anything or using the terminal. @throws StackError if there is none */
   find(kind: ConsoleKind, subject: ActionTarget): Promise<FoundConsole>;
 };

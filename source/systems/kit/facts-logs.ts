@@ -5,7 +5,7 @@ import { createLogRedactor } from '../../engine/compose/log-redactor.ts';
 import { readFramedOutput } from '../../engine/demux.ts';
 import type { ContainerDetails, Engine, LogRange } from '../../engine/types.ts';
 import type { PatroniRow, RedisRow } from '../../stack/report.ts';
-import type { ReadFailures } from './read-failures.ts';
+import type { ReadFailureCollector } from './read-failures.ts';
 import type { MemberLogSource } from './sessions.ts';
 
 /** Log lines to read per container. A Redis replica in a resync loop logs about 30 lines per attempt. */
@@ -37,7 +37,7 @@ export async function readCrashedContainerLogs(
   engine: Engine,
   details: readonly ContainerDetails[],
   now: number,
-  readFailures: ReadFailures,
+  readFailures: ReadFailureCollector,
 ): Promise<DoctorFacts['lastLogLines']> {
   const failing = details.filter(({ container }) => isCrashLooping(container, now) || hasDied(container));
   return readLogTails(engine, failing, readFailures);
@@ -47,7 +47,7 @@ export async function readCrashedContainerLogs(
 export function readBrokenReplicaLogs(
   engine: Engine,
   { stackState, containers }: Pick<DoctorFacts, 'stackState' | 'containers'>,
-  readFailures: ReadFailures,
+  readFailures: ReadFailureCollector,
 ): Promise<DoctorFacts['lastLogLines']> {
   const rows = [...nonStreamingReplicas(stackState), ...nonReplicatingRedisNodes(stackState)];
   const names = new Set(rows.map(({ container }) => container));
@@ -73,7 +73,7 @@ export const nonReplicatingRedisNodes = (stackState: DoctorFacts['stackState']):
 async function readLogTails(
   engine: Engine,
   containers: readonly ContainerDetails[],
-  readFailures: ReadFailures,
+  readFailures: ReadFailureCollector,
 ): Promise<DoctorFacts['lastLogLines']> {
   const entries = containers.map(async (details) => {
     const { name } = details.container;

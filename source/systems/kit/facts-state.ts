@@ -2,7 +2,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { DoctorFacts } from '../../doctor/facts-types.ts';
 import type { ProbedMember } from '../../stack/snapshot.ts';
 import type { RedisFacts } from '../redis/doctor/examine.ts';
-import { redisReplicationSets } from '../redis/replication-sets.ts';
+import { findRedisReplicationSets } from '../redis/replication-sets.ts';
 import type { ProbeResults } from '../systems.ts';
 import type { CheckProblem } from './check.ts';
 
@@ -18,19 +18,19 @@ export function probeResultsOf<S extends SystemName>(
 }
 
 /** Counts a system's members, including unresponsive ones. Uses the doctor's or the monitor's count, whichever is higher. */
-export function memberCountOf(facts: Pick<DoctorFacts, 'stackState' | SystemName>, system: SystemName): number {
+export function countSystemMembers(facts: Pick<DoctorFacts, 'stackState' | SystemName>, system: SystemName): number {
   return Math.max(facts[system].length, facts.stackState?.snapshot[system]?.length ?? 0);
 }
 
 /** Groups the Redis nodes into replication sets, whose nodes hold the same data and can replace each other. */
 export function redisFactsByReplicationSet(facts: Pick<DoctorFacts, 'stackState' | 'redis'>): readonly RedisFacts[][] {
   const { stackState, redis } = facts;
-  const sets = stackState === null ? [] : redisReplicationSets(stackState.snapshot);
+  const sets = stackState === null ? [] : findRedisReplicationSets(stackState.snapshot);
   return sets.filter((set) => set.length > 1).map((set) => redis.filter(({ member }) => set.includes(member)));
 }
 
 /** Converts a system's verdict reasons to doctor problems. Only the reasons that come with a suggested fix are included. */
-export const clientBlockingProblems = ({ stackState }: DoctorFacts, system: SystemName): readonly CheckProblem[] =>
+export const fixableVerdictProblems = ({ stackState }: DoctorFacts, system: SystemName): readonly CheckProblem[] =>
   (stackState?.report.verdict.reasons ?? []).flatMap(({ system: source, member = null, level, text, mend }) =>
     source !== system || mend === undefined
       ? []

@@ -2,7 +2,7 @@ import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:h
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import type { Endpoint, TlsSetting } from '../../engine/types.ts';
 import { createProbeError, errorMessageOf, toTlsVerificationError } from './failures.ts';
-import { tlsOptions } from './tls.ts';
+import { memberTlsOptions } from './tls.ts';
 
 export type HttpJsonResponse = { readonly status: number; readonly body: unknown };
 export type HttpTextResponse = { readonly status: number; readonly text: string };
@@ -10,7 +10,7 @@ export type HttpTextResponse = { readonly status: number; readonly text: string 
 /** Handles one parsed line of a streamed response. If it returns a promise, reading pauses until that resolves. */
 type OnLine = (line: unknown) => void | Promise<void>;
 
-export type JsonClient = {
+export type MemberHttpClient = {
   /** GETs a JSON document, whatever the HTTP status. Aborting `signal` destroys the socket. */
   get(path: string, signal?: AbortSignal): Promise<HttpJsonResponse>;
   getText(path: string, signal?: AbortSignal): Promise<HttpTextResponse>;
@@ -32,14 +32,14 @@ export const basicAuthorization = (username: string, password: string): string =
 const maxBytes = 1024 * 1024;
 
 /** Opens a keep-alive HTTP client for one member. `authorization` is called for each request; null sends no header. */
-export function openJsonClient(
+export function openMemberHttpClient(
   endpoint: Endpoint,
   tls: TlsSetting,
   subject: string,
   authorization: () => string | null = () => null,
-): JsonClient {
+): MemberHttpClient {
   const agentOptions = { keepAlive: true, maxSockets: 4 };
-  const agent = tls ? new TlsAgent({ ...agentOptions, ...tlsOptions(tls, endpoint) }) : new Agent(agentOptions);
+  const agent = tls ? new TlsAgent({ ...agentOptions, ...memberTlsOptions(tls, endpoint) }) : new Agent(agentOptions);
   const send = tls ? tlsRequest : request;
   const running = new Set<ClientRequest>();
 

@@ -145,8 +145,7 @@ export const memberNameColumn = <Row extends Named>(isLeader: (row: Row) => bool
   sort: (row) => row.name,
 });
 
-/** The number of history points in five minutes, at one point per five seconds. */
-export const fiveMinutePoints = 60;
+export const historyPointsPerFiveMinutes = 60;
 
 /** A column with a sparkline of up to five minutes of a member's metric; its scale reaches at least `floor`. */
 export const sparklineColumn = (
@@ -161,7 +160,8 @@ export const sparklineColumn = (
   width: 6,
   grows: { by: 'room', max: 30 },
   priority: 55,
-  cell: (row, columns) => sparkline(history.series(`${metric}:${row.name}`), fiveMinutePoints, columns, floor),
+  cell: (row, columns) =>
+    sparkline(history.series(`${metric}:${row.name}`), historyPointsPerFiveMinutes, columns, floor),
 });
 
 export const countColumn = <F extends string>(id: F, title: string, priority: number): Column<HasNumericField<F>> => ({

@@ -4,7 +4,7 @@ import { withMemberTimeout } from './timeout.ts';
 /** Timeout for one query to one member. A whole doctor run should finish within three seconds. */
 export const doctorQueryTimeoutMs = 1_500;
 
-export type ReadFailures = {
+export type ReadFailureCollector = {
   /** Returns the work's result. On failure or timeout, records the message `what: reason` and returns null. */
   attempt<T>(what: string, work: () => Promise<T>, timeoutMs?: number): Promise<T | null>;
   add(message: string): void;
@@ -13,7 +13,7 @@ export type ReadFailures = {
 };
 
 /** Collects read failures, so that the doctor reports missing data instead of guessing. */
-export function createReadFailures(defaultTimeoutMs = doctorQueryTimeoutMs): ReadFailures {
+export function createReadFailureCollector(defaultTimeoutMs = doctorQueryTimeoutMs): ReadFailureCollector {
   const messages = new Set<string>();
   return {
     async attempt(what, work, timeoutMs = defaultTimeoutMs) {

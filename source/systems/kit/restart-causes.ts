@@ -1,5 +1,5 @@
 /** A known cause of a crash loop, matched against the last log lines. The first match wins, so specific ones go first. */
-export type RestartCause = {
+export type CrashCause = {
   readonly pattern: RegExp;
   /** A sentence fragment, such as `the disk is full`. `$1` is replaced by the first capture group that matched. */
   readonly cause: string;
@@ -11,7 +11,7 @@ export type RestartCause = {
 export const etcdRejoinFix =
   'Remove the member (etcdctl member remove ID), empty its data directory, add it again (member add) and start it once with --initial-cluster-state existing. In the terminal UI, one action does all of this:\npress x on the member and choose "Rejoin cluster"';
 
-export const restartCauses: readonly RestartCause[] = [
+export const knownCrashCauses: readonly CrashCause[] = [
   {
     pattern: /Can't resolve (?:instance|master) hostname|Failed to resolve hostname '([^']+)'/,
     cause: 'Sentinel cannot resolve the host name of the master',
@@ -138,9 +138,9 @@ export const restartCauses: readonly RestartCause[] = [
 ];
 
 /** Finds why a container exited from its last log lines (oldest first). Returns null if no known cause matches. */
-export function findRestartCause(
+export function findCrashCause(
   lines: readonly string[],
-  causes: readonly RestartCause[] = restartCauses,
+  causes: readonly CrashCause[] = knownCrashCauses,
 ): { readonly cause: string; readonly fix: string; readonly line: string } | null {
   for (const known of causes) {
     const line = lines.findLast((each) => known.pattern.test(each));
@@ -150,7 +150,7 @@ export function findRestartCause(
   return null;
 }
 
-function fillPlaceholder({ pattern }: RestartCause, text: string, line: string): string {
+function fillPlaceholder({ pattern }: CrashCause, text: string, line: string): string {
   const [, ...groups] = pattern.exec(line) ?? [];
   const captured = groups.find((group) => group !== undefined) ?? '';
   return text.replace('$1', () => captured).replace(/[: ]+$/, '');

@@ -52,7 +52,7 @@ export type ClientRemedy = Readonly<{ of: 'stranded' | 'late' | 'hangs'; text: s
 export type ClientRuntime = 'node' | 'python' | 'java' | 'libpq' | 'unknown';
 
 /** A remedy that applies only to clients with one of these runtimes, or to all clients if `runtimes` is absent. */
-export type RuntimeRemedy = ClientRemedy & { readonly runtimes?: readonly ClientRuntime[] };
+export type RuntimeSpecificRemedy = ClientRemedy & { readonly runtimes?: readonly ClientRuntime[] };
 
 /** Access to a member's log. `id` is the id of its container. */
 export type MemberLogSource = { readonly engine: Pick<Engine, 'logs'>; readonly id: string };
@@ -76,11 +76,11 @@ export type ClientQueries = {
   ) => Promise<readonly Session[]>;
   /** Whether the member was the previous leader and lost that role recently. */
   readonly wasLeader?: (client: StrandedClient, snapshot: Snapshot, log: MemberLogSource) => Promise<boolean>;
-  readonly remedies?: readonly RuntimeRemedy[];
+  readonly remedies?: readonly RuntimeSpecificRemedy[];
 };
 
 /** The member that a table row belongs to. `key` identifies the row across all members. */
-export type RowMember = {
+export type MemberRowFields = {
   readonly key: string;
   readonly system: SystemName;
   readonly member: string;
@@ -89,13 +89,13 @@ export type RowMember = {
 };
 
 /** A client's display name: its container name, else the name of its local program, else its address. */
-export type RowClient = { readonly client: string };
+export type ClientRowFields = { readonly client: string };
 
-export type SessionRow = Session & RowMember & RowClient;
+export type SessionRow = Session & MemberRowFields & ClientRowFields;
 
 /** One client's connections to one member. `states` look like `3 idle`. `ageMs` is the oldest one's age, null if unknown. */
-export type ClientConnectionGroup = RowMember &
-  RowClient & {
+export type ClientConnectionGroup = MemberRowFields &
+  ClientRowFields & {
     readonly connections: number;
     readonly states: readonly string[];
     readonly applications: readonly string[];
@@ -118,9 +118,9 @@ export type SessionsState = {
   /** In blocking-tree order, with the sessions that block others first. */
   readonly rows: readonly BlockingTreeSession[];
   readonly connectionGroups?: readonly ClientConnectionGroup[];
-  readonly slow?: readonly (SlowCommand & RowMember & RowClient)[];
-  readonly refusals?: readonly (RefusalCounter & RowMember)[];
-  readonly keys?: readonly (LargeKey & RowMember)[];
+  readonly slow?: readonly (SlowCommand & MemberRowFields & ClientRowFields)[];
+  readonly refusals?: readonly (RefusalCounter & MemberRowFields)[];
+  readonly keys?: readonly (LargeKey & MemberRowFields)[];
   readonly scans?: readonly KeyScanProgress[];
   /** One sentence for each member that could not be queried, with the reason. */
   readonly readFailures: readonly string[];

@@ -13,7 +13,6 @@ export type StatusTableSpec<Report extends SystemStatusReport = SystemStatusRepo
   cells(row: Report['members'][number], report: Report): readonly Cell[];
 };
 
-/** Builds the cell with a member's name, with a star for the leader. */
 export const nameCell = (row: MemberRowBase, isLeader: boolean): Cell =>
   cell(`${row.name}${isLeader ? ' ★' : ''}`, isLeader ? 'bold' : undefined);
 

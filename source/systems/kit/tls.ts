@@ -6,7 +6,7 @@ import type { ClientCertificate, Endpoint, SslPolicy, TlsSetting } from '../../e
  * Options for every TLS connection to a member. Node aborts a handshake that fails verification before it sends any
  * application data, so a password never reaches a server that was rejected.
  */
-export function tlsOptions(client: TlsSetting, { host, ssl }: Endpoint): ConnectionOptions {
+export function memberTlsOptions(client: TlsSetting, { host, ssl }: Endpoint): ConnectionOptions {
   const certificate = typeof client === 'object' ? client : null;
   // Server Name Indication does not allow IP addresses (RFC 6066, section 3).
   const sni = isIP(host) === 0 ? { servername: host } : {};

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
 import { extractCommands } from '../find/command.ts';
 import { noCredentials } from '../find/discovery-types.ts';
-import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
+import { buildCommandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
 import { containerPortOf } from '../kit/connection-strings.ts';
 
 export const psqlConsole: SystemConsole = {
@@ -20,7 +20,7 @@ export const psqlConsole: SystemConsole = {
 export const patronictlConsole: SystemConsole = {
   clients: ['patronictl'],
   command: (context) => ({
-    ...commandsThenShell(['patronictl list'], context),
+    ...buildCommandsThenShell(['patronictl list'], context),
     env: { ...patronictlEnv(context.details), ...libpqEnv(context.access, context.details) },
     name: 'patronictl',
   }),

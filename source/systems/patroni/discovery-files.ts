@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import {
-  listIfAbsolutePath,
+  keepIfAbsolutePath,
   type MemberConfig,
   parseYamlConfig,
   type ReadContainerFile,
@@ -18,7 +18,7 @@ const isYaml = (name: string): boolean => /\.ya?ml$/.test(name);
 export const readPatroniConfig: DiscoveryRules['readConfigFile'] = async ({ args, env }, read) => {
   const inline = env.PATRONI_CONFIGURATION ?? env.SPILO_CONFIGURATION;
   if (inline) return parseYamlConfig(inline);
-  const paths = [...args, env.PATRONI_CONFIG_FILE].flatMap(listIfAbsolutePath);
+  const paths = [...args, env.PATRONI_CONFIG_FILE].flatMap(keepIfAbsolutePath);
   const named = paths.filter(isYaml);
   if (named.length > 0) return parseYamlConfig(await readFirstExisting(named, read));
   for (const folder of paths) {
@@ -79,7 +79,7 @@ export const findPatroniTlsFiles: NonNullable<DiscoveryRules['serverFiles']> = a
 
 /** Patroni writes each parameter as `name = 'value'` (patroni/postgresql/config.py, ConfigWriter). */
 async function readSslParameters(folder: string | null, read: ReadContainerFile): Promise<Tree | null> {
-  const text = await readFirstExisting(listIfAbsolutePath(folder && posix.join(folder, 'postgresql.conf')), read);
+  const text = await readFirstExisting(keepIfAbsolutePath(folder && posix.join(folder, 'postgresql.conf')), read);
   if (text === null) return null;
   return Object.fromEntries([...text.matchAll(/^(ssl\w*) = '(.*)'$/gm)].map(([, name, value]) => [name, value]));
 }

@@ -1,5 +1,5 @@
 import { formatBytes, formatList } from '../../base/format.ts';
-import { parseSyncStandbyNames, patroniTolerance } from '../../base/tolerance.ts';
+import { parseSyncStandbyNames, patroniFailureTolerance } from '../../base/tolerance.ts';
 import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
 import { type PatroniNode, reportsPrimary } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
@@ -74,5 +74,11 @@ export function failureTolerance(
   const voters = members.filter((entry) => entry.role === 'quorum_standby').length;
   const quorum =
     setting.mode === 'quorum' ? { needed: setting.needed, of: setting.names.length } : { needed: 1, of: voters };
-  return patroniTolerance({ mode, candidates: candidates.length, syncCandidates: confirming.length, quorum, strict });
+  return patroniFailureTolerance({
+    mode,
+    candidates: candidates.length,
+    syncCandidates: confirming.length,
+    quorum,
+    strict,
+  });
 }

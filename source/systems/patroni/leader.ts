@@ -7,7 +7,7 @@ import {
   type MemberAvailability,
   type MemberWithAvailability,
 } from '../../base/presence.ts';
-import type { PatroniCluster, PatroniProbeResult, PostgresProbeResult } from '../../base/probe-results.ts';
+import type { PatroniClusterView, PatroniProbeResult, PostgresProbeResult } from '../../base/probe-results.ts';
 import { parseSyncStandbyNames } from '../../base/tolerance.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
@@ -17,7 +17,7 @@ type PatroniMemberRow = NonNullable<Snapshot['patroni']>[number];
 export type PatroniNode = MemberWithAvailability<PatroniMemberRow> & {
   readonly database: { readonly presence: MemberAvailability; readonly status: PostgresProbeResult | null };
 };
-export type PatroniClusterRow = PatroniCluster['members'][number];
+export type PatroniClusterRow = PatroniClusterView['members'][number];
 
 export function patroniNodesOf(snapshot: Snapshot): readonly PatroniNode[] {
   return addMemberAvailability(snapshot.patroni ?? [], snapshot).map((node) => {
@@ -43,7 +43,7 @@ export const reportsPrimary = (status: PatroniProbeResult | null): boolean =>
 const isLeaderRole = (role: string): boolean => role === 'leader' || role === 'standby_leader';
 
 /** The state of the leader key. `isKnown` is true if the responsive members know its holder, or know that it has none. */
-export type LeaderLock = {
+export type LeaderKeyState = {
   readonly isKnown: boolean;
   /** `node` is null if the holder is not one of the monitored members. */
   readonly holder: { readonly name: string; readonly node: PatroniNode | null } | null;
@@ -53,7 +53,7 @@ export type LeaderLock = {
  * Determines the holder of the leader key by majority of the responsive members, because an isolated member's cached
  * view may be wrong. A tie goes to the member that reports itself as primary on the highest timeline.
  */
-export function determineLeaderLock(nodes: readonly PatroniNode[]): LeaderLock {
+export function determineLeaderKeyState(nodes: readonly PatroniNode[]): LeaderKeyState {
   const votesOf = (some: readonly PatroniNode[]) =>
     some.map((node) => voteOf(node, nodes)).filter((vote) => vote !== undefined);
   const reporting = responsiveNodesOf(nodes);

@@ -1,12 +1,12 @@
 import { formatDuration } from '../../base/format.ts';
 import type { SystemOperations } from '../kit/actions/operations.ts';
-import { backupAction, prepareLeaderDump } from './actions/backup.ts';
+import { backupAction, selectLeaderAsDumpSource } from './actions/backup.ts';
 import { editPatroniSettingAction } from './actions/edit-setting.ts';
 import { endPostgresSessionAction } from './actions/end-session.ts';
 import { maintenanceModeActions } from './actions/maintenance-mode.ts';
 import { reinitialiseReplicaAction } from './actions/reinitialise.ts';
 import { patroniRestartActions } from './actions/restart.ts';
-import { checkDumpRestorable, createRestoreAction, restoreAction } from './actions/restore.ts';
+import { createRestoreAction, restoreAction, scanRestorableDump } from './actions/restore.ts';
 import { patroniSwitchoverAction } from './actions/switchover-action.ts';
 import { postgresConnectionStrings } from './connections.ts';
 import { patronictlConsole, psqlConsole } from './console.ts';
@@ -39,7 +39,7 @@ export const patroniOperations: SystemOperations = {
   scaleDown: patroniScaleDown,
   restartRequirements: patroniRestartRequirements,
   isStable: isReplicationRestored,
-  dump: { selectSource: prepareLeaderDump, check: checkDumpRestorable, restore: createRestoreAction },
+  dump: { selectSource: selectLeaderAsDumpSource, check: scanRestorableDump, restore: createRestoreAction },
   console: psqlConsole,
   clusterConsole: patronictlConsole,
   connections: postgresConnectionStrings,

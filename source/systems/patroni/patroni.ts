@@ -101,7 +101,7 @@ export const patroni: System<Patroni> = {
       describe: (name) => `Asks Patroni to switch over from ${name}.`,
       movesLeader: true,
       run: async ({ name }, { access }) =>
-        (await import('./actions/switchover.ts')).switchOverPatroni({ access, leader: name, candidate: null }),
+        (await import('./actions/switchover.ts')).requestPatroniSwitchover({ access, leader: name, candidate: null }),
     },
     'patroni-failover': {
       describe: (name) => `Asks Patroni to fail over from ${name}.`,
@@ -109,7 +109,7 @@ export const patroni: System<Patroni> = {
       async run({ name }, { access, stackState: { report } }) {
         const others = (report.patroni?.members ?? []).filter((member) => member.name !== name);
         const candidate = (others.find(({ role }) => role === 'sync_standby') ?? others[0])?.name ?? name;
-        return (await import('./actions/switchover.ts')).failOverPatroni({ access, candidate });
+        return (await import('./actions/switchover.ts')).requestPatroniFailover({ access, candidate });
       },
     },
   },

@@ -13,7 +13,7 @@ import { findPostgresClientProblems } from './client-problems.ts';
 import { failureTolerance, noFailoverCandidateReason } from './failover-candidates.ts';
 import {
   assessWritability,
-  determineLeaderLock,
+  determineLeaderKeyState,
   type PatroniClusterRow,
   type PatroniMemberProblem,
   type PatroniNode,
@@ -42,7 +42,7 @@ export function assessPatroni(
 ): { report: PatroniReport; reasons: readonly Reason[] } | null {
   const nodes = patroniNodesOf(snapshot);
   if (nodes.length === 0) return null;
-  const { holder, isKnown } = determineLeaderLock(nodes);
+  const { holder, isKnown } = determineLeaderKeyState(nodes);
   const leader = holder?.node ?? null;
   const cluster = patroniClusterRowsOf(nodes, leader);
   const reporters = responsiveNodesOf(nodes);

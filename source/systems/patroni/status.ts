@@ -1,6 +1,6 @@
 import * as format from '../../base/format.ts';
 import type { PatroniReport } from '../../stack/report.ts';
-import { cell, rightCell } from '../../text/plain-table.ts';
+import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
 export const patroniStatusTable: StatusTableSpec<PatroniReport> = {
@@ -10,7 +10,16 @@ export const patroniStatusTable: StatusTableSpec<PatroniReport> = {
     const paused = report.paused ? ['paused'] : [];
     return [`leader ${report.leader ?? 'none'}`, writable, `TL ${report.timeline ?? '?'}`, `sync ${sync}`, ...paused];
   },
-  columns: ['MEMBER', 'ROLE', 'STATE', rightCell('TL'), rightCell('LAG'), rightCell('TPS'), rightCell('CONN'), 'NOTE'],
+  columns: [
+    'MEMBER',
+    'ROLE',
+    'STATE',
+    rightAlignedCell('TL'),
+    rightAlignedCell('LAG'),
+    rightAlignedCell('TPS'),
+    rightAlignedCell('CONN'),
+    'NOTE',
+  ],
   cells(row, report) {
     const database = row.postgres.reading === 'ok' || row.postgres.reading === 'stale' ? row.postgres : null;
     const connections = database && [database.connections, database.maxConnections];
@@ -19,10 +28,10 @@ export const patroniStatusTable: StatusTableSpec<PatroniReport> = {
       nameCell(row, row.name === report.leader),
       cell(format.roleDisplayName(row.role)),
       cell(valueIfCurrent(row, row.state) ?? format.missingValue),
-      rightCell(format.formatCount(valueIfCurrent(row, row.timeline))),
-      rightCell(format.formatLag(valueIfCurrent(row, row.lagBytes))),
-      rightCell(format.formatRate(database?.tps ?? null)),
-      rightCell(connections?.map((count) => format.formatCount(count)).join('/') ?? format.missingValue),
+      rightAlignedCell(format.formatCount(valueIfCurrent(row, row.timeline))),
+      rightAlignedCell(format.formatLag(valueIfCurrent(row, row.lagBytes))),
+      rightAlignedCell(format.formatRate(database?.tps ?? null)),
+      rightAlignedCell(connections?.map((count) => format.formatCount(count)).join('/') ?? format.missingValue),
       noteCell(row, postgresProblem, row.pendingRestart ? 'pending restart' : ''),
     ];
   },

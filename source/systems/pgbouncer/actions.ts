@@ -1,14 +1,14 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { SystemOperations } from '../kit/actions/operations.ts';
-import { undoLeftoverChanges, waitForPollToShow, withRollback } from '../kit/actions/rollback.ts';
+import { undoLeftoverChanges, waitUntilChangeIsShown, withRollback } from '../kit/actions/rollback.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
 import { createActionPreview, refusedPreview } from '../kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget, StackState, SystemUndo } from '../kit/types.ts';
 import { type AdminConsole, readPgbouncerStatus, withAdminConsole } from './console.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 import {
-  createResumeUndo,
+  createPauseUndo,
   formatPauseCommand,
   isScopePaused,
   resumeScope,
@@ -39,7 +39,7 @@ async function pause(context: ActionRunContext): Promise<string> {
   const obstacle = whyCannotPause(before);
   if (obstacle !== null) throw new StackError('precondition.cannot-pause', `cannot pause ${name}: ${obstacle}`);
   const scopes = scopesToPause(before);
-  const steps = scopes.map((scope) => createResumeUndo(access, scope));
+  const steps = scopes.map((scope) => createPauseUndo(access, scope));
   const undo = (step: SystemUndo) => undoPause(access, step);
   await withRollback(dependencies, { what: `pause of ${name}`, steps, undo }, async () => {
     const pauseAll = async (admin: AdminConsole) => {
@@ -56,7 +56,7 @@ async function pause(context: ActionRunContext): Promise<string> {
       throw new StackError('rejected.not-applied', `${name} accepted PAUSE but does not report a pause`);
     }
   });
-  await waitForPollToShow(context, (now) => rowOf({ member: name }, now)?.paused === true);
+  await waitUntilChangeIsShown(context, (now) => rowOf({ member: name }, now)?.paused === true);
   return `${name} is paused; its clients are waiting`;
 }
 
@@ -67,7 +67,7 @@ async function resumeAll(context: ActionRunContext): Promise<string> {
   let wasPaused = false;
   for (const scope of scopesToResume(await readPgbouncerStatus(access)))
     wasPaused = (await resumeScope(access, scope)) || wasPaused;
-  await waitForPollToShow(context, (now) => rowOf({ member: name }, now)?.paused === false);
+  await waitUntilChangeIsShown(context, (now) => rowOf({ member: name }, now)?.paused === false);
   return wasPaused ? `${name} was resumed` : `${name} was not paused`;
 }
 

@@ -2,7 +2,7 @@ import { createPersistentProbe, formatMemberWithAddress } from '../kit/connectio
 import { numberOrZero, stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import type { ClientQueries, Session } from '../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
-import { consoleDatabase } from './parse-status.ts';
+import { adminConsoleDatabase } from './parse-status.ts';
 
 export const pgbouncerClientQueries: ClientQueries = {
   sessions({ member, endpoint, credentials }, timeoutMs) {
@@ -11,7 +11,7 @@ export const pgbouncerClientQueries: ClientQueries = {
       subject,
       endpoint,
       timeoutMs,
-      open: (address) => openPostgresClient(address, { credentials, database: consoleDatabase, pooled: true }),
+      open: (address) => openPostgresClient(address, { credentials, database: adminConsoleDatabase, pooled: true }),
       query: async (client) => sessionsOf(await client.query<UnknownRecord>('show clients')),
       classifyError: (error) => classifyPostgresError(error, subject),
     });
@@ -25,7 +25,7 @@ function sessionsOf(rows: readonly UnknownRecord[]): readonly Session[] {
   // The rows include this query itself, so the latest request time is the current time on PgBouncer's clock.
   const now = rows.reduce((latest, row) => Math.max(latest, timeOf(row.request_time)), 0);
   return rows
-    .filter((row) => row.database !== consoleDatabase && row.application_name !== 'paws-top')
+    .filter((row) => row.database !== adminConsoleDatabase && row.application_name !== 'paws-top')
     .map((row) => {
       const isWaiting = stringOrEmpty(row.state).startsWith('waiting');
       return {

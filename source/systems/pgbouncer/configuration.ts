@@ -5,7 +5,7 @@ import { expandIncludes } from '../find/includes.ts';
 type Texts = Readonly<Record<string, string>>;
 
 /** The fields that the parsed configuration has besides the settings of the [pgbouncer] section. */
-export type PgbouncerFile = {
+export type PgbouncerConfigFile = {
   /** The names in [databases], including `*` if present. */
   readonly databases: readonly string[];
   /** The passwords or hashes from auth_file, by user name. */
@@ -21,7 +21,7 @@ export async function loadPgbouncerConfig(paths: readonly string[], read: ReadCo
     const readRelative = (name: string) => read(posix.resolve(posix.dirname(path), name));
     const { settings, databases } = parseIni(await expandIncludes(text, /^\s*%include\s+(.*\S)/, readRelative));
     const users = parseUsers((settings.auth_file && (await readRelative(settings.auth_file))) || '');
-    return { ...settings, databases, users } satisfies PgbouncerFile;
+    return { ...settings, databases, users } satisfies PgbouncerConfigFile;
   }
   return null;
 }

@@ -5,7 +5,7 @@ import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { stringOrEmpty, type UnknownRecord } from '../kit/fields.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
-import { consoleDatabase, type PgbouncerStatus, parsePgbouncerStatus } from './parse-status.ts';
+import { adminConsoleDatabase, type PgbouncerStatus, parsePgbouncerStatus } from './parse-status.ts';
 
 /** A connection to the admin console, which accepts only simple queries, one at a time. */
 export type AdminConsole = ProbeConnection & {
@@ -18,7 +18,7 @@ const configMaxAgeMs = 30_000;
 const commandTimeoutMs = 5_000;
 
 export function openAdminConsole({ credentials }: MemberAccess, endpoint: Endpoint): AdminConsole {
-  const client = openPostgresClient(endpoint, { credentials, database: consoleDatabase, pooled: true });
+  const client = openPostgresClient(endpoint, { credentials, database: adminConsoleDatabase, pooled: true });
   const run = (command: string) => client.query<UnknownRecord>(command);
   let hasState: boolean | undefined;
   let config: { readonly rows: readonly UnknownRecord[]; readonly at: number } | undefined;

@@ -1,4 +1,4 @@
-import { listIfAbsolutePath, stringAtPath } from '../find/config.ts';
+import { keepIfAbsolutePath, stringAtPath } from '../find/config.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { parsePlainPort } from '../find/ports.ts';
 import { findPlaintextLogins } from './logins.ts';
@@ -9,7 +9,7 @@ export const pgbouncerDiscovery: DiscoveryRules = {
   ports: [6432],
 
   async readConfigFile({ args }, read) {
-    const named = args.filter((arg) => arg.endsWith('.ini')).flatMap(listIfAbsolutePath);
+    const named = args.filter((arg) => arg.endsWith('.ini')).flatMap(keepIfAbsolutePath);
     return (await import('./configuration.ts')).loadPgbouncerConfig(
       named.length > 0 ? named : defaultConfigPaths,
       read,

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { Credentials } from '../../engine/types.ts';
 import type { MemberConfig } from '../find/config.ts';
-import type { PgbouncerFile } from './configuration.ts';
+import type { PgbouncerConfigFile } from './configuration.ts';
 
 /** Returns the users with a known plaintext password. If auth_file has only a hash, the environment often has the password. */
 export function findPlaintextLogins({ file, env }: Pick<MemberConfig, 'file' | 'env'>): readonly Credentials[] {
-  const { users = {} } = (file ?? {}) as Partial<PgbouncerFile>;
+  const { users = {} } = (file ?? {}) as Partial<PgbouncerConfigFile>;
   const named = environmentLogins(env);
   const candidates = [...named.map(({ password }) => password), ...Object.values(env)];
   const listed = Object.entries(users).flatMap(([username, secret]) => {

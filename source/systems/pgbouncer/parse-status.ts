@@ -39,7 +39,7 @@ export type PgbouncerStatus = {
 };
 
 /** The name of the virtual database that serves as PgBouncer's admin console. */
-export const consoleDatabase = 'pgbouncer';
+export const adminConsoleDatabase = 'pgbouncer';
 const serverCountColumns = ['sv_active', 'sv_idle', 'sv_used', 'sv_tested', 'sv_login'];
 
 export type PgbouncerShowResults = Readonly<Record<'databases' | 'pools' | 'servers', readonly UnknownRecord[]>> & {
@@ -51,7 +51,7 @@ export type PgbouncerShowResults = Readonly<Record<'databases' | 'pools' | 'serv
 /** Parses SHOW results by column name, because the columns vary by version (pgbouncer.org/usage.html, "Show commands"). */
 export function parsePgbouncerStatus(results: PgbouncerShowResults): PgbouncerStatus {
   const { databases, pools, servers, state, config = [] } = results;
-  const isUserDatabase = (row: UnknownRecord) => row.database !== consoleDatabase;
+  const isUserDatabase = (row: UnknownRecord) => row.database !== adminConsoleDatabase;
   const open = servers.filter((row) => isUserDatabase(row) && stringOrEmpty(row.addr) !== '');
   const byAddress = Map.groupBy(open, (row) => `${stringOrEmpty(row.addr)}:${stringOrEmpty(String(row.port ?? ''))}`);
   const reconnect = reconnectSettings(config);
@@ -60,7 +60,7 @@ export function parsePgbouncerStatus(results: PgbouncerShowResults): PgbouncerSt
     ...(state === null ? { isGlobalPauseUnknown: true } : {}),
     ...(reconnect === null ? {} : { reconnect }),
     databases: databases
-      .filter((row) => row.name !== consoleDatabase)
+      .filter((row) => row.name !== adminConsoleDatabase)
       .map((row) => ({
         name: stringOrEmpty(row.name),
         host: stringOrNull(row.host) || null,

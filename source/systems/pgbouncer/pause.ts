@@ -61,7 +61,7 @@ export async function resumeScope(access: MemberAccess, scope: PauseScope): Prom
   throw new StackError('rejected.not-applied', `${access.member.name} is still paused after ${command}`);
 }
 
-export const createResumeUndo = ({ member }: MemberAccess, scope: PauseScope): SystemUndo => ({
+export const createPauseUndo = ({ member }: MemberAccess, scope: PauseScope): SystemUndo => ({
   op: 'system',
   system: 'pgbouncer',
   action: 'resume',

@@ -39,7 +39,8 @@ export const pgbouncer: System<Pgbouncer> = {
   clients: async () => (await import('./clients.ts')).pgbouncerClientQueries,
   writes: {
     backend: 'patroni',
-    connections: async (proxies, direct) => (await import('./pooled-routes.ts')).findPooledRoutes(proxies, direct),
+    connections: async (proxies, direct) =>
+      (await import('./pooled-routes.ts')).connectionsThroughPgbouncer(proxies, direct),
     predict: predictPgbouncerDowntime,
   },
   operations: async () => (await import('./actions.ts')).pgbouncerOperations,

@@ -6,11 +6,11 @@ import { noEndpointError, toSocketError } from '../kit/failures.ts';
 import { withMemberTimeout } from '../kit/timeout.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/probes/postgres-client.ts';
 import type { RunningMember } from '../system.ts';
-import type { PgbouncerFile } from './configuration.ts';
+import type { PgbouncerConfigFile } from './configuration.ts';
 import { readPgbouncerStatus } from './console.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
 import { findPlaintextLogins } from './logins.ts';
-import { consoleDatabase } from './parse-status.ts';
+import { adminConsoleDatabase } from './parse-status.ts';
 
 type Postgres = NonNullable<MemberAccess['postgres']>;
 
@@ -23,7 +23,7 @@ const maxLogins = 4;
 const primaryQuery = 'select extract(epoch from pg_postmaster_start_time())::text as id where not pg_is_in_recovery()';
 
 /** Finds a database and login that reach the primary through each pooler. @throws StackError if no pooler has any */
-export async function findPooledRoutes(
+export async function connectionsThroughPgbouncer(
   proxies: readonly RunningMember[],
   direct: readonly MemberAccess[],
 ): Promise<readonly MemberAccess[]> {
@@ -80,7 +80,7 @@ async function candidatesOf({ engine, details, access }: RunningMember, direct: 
     readMemberConfig(engine, details, pgbouncerDiscovery).catch(fallbackOnStackError(null)),
     readPgbouncerStatus(access).catch(fallbackOnStackError(null)),
   ]);
-  const file = (config?.file ?? {}) as Partial<PgbouncerFile>;
+  const file = (config?.file ?? {}) as Partial<PgbouncerConfigFile>;
   const listed = [...(poolerStatus?.databases.map(({ name }) => name) ?? []), ...(file.databases ?? [])];
   const isServed = listed.includes('*') || listed.includes(direct.database);
   const databases = isServed ? [direct.database, ...listed] : [...listed, direct.database];
@@ -90,7 +90,7 @@ async function candidatesOf({ engine, details, access }: RunningMember, direct: 
     [direct.credentials, ...known].map((login) => [JSON.stringify([login.username, login.password]), login]),
   );
   return {
-    databases: [...new Set(databases)].filter((name) => name !== '*' && name !== consoleDatabase),
+    databases: [...new Set(databases)].filter((name) => name !== '*' && name !== adminConsoleDatabase),
     logins: [...logins.values()].slice(0, maxLogins),
   };
 }

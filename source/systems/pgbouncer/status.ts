@@ -1,5 +1,5 @@
 import * as format from '../../base/format.ts';
-import { cell, rightCell } from '../../text/plain-table.ts';
+import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 import type { PgbouncerReport } from './rules.ts';
 
@@ -9,14 +9,19 @@ export const pgbouncerStatusTable: StatusTableSpec<PgbouncerReport> = {
     if (members.some(({ paused }) => paused === null)) return [];
     return [members.some((row) => row.isGlobalPauseUnknown) ? 'global pause unknown (before 1.19)' : 'not paused'];
   },
-  columns: ['MEMBER', 'CONNECTED TO', ...['CLIENTS', 'WAITING', 'SERVERS', 'RTT'].map((id) => rightCell(id)), 'NOTE'],
+  columns: [
+    'MEMBER',
+    'CONNECTED TO',
+    ...['CLIENTS', 'WAITING', 'SERVERS', 'RTT'].map((id) => rightAlignedCell(id)),
+    'NOTE',
+  ],
   cells: (row) => [
     nameCell(row, false),
     cell(valueIfCurrent(row, row.to.join(' ')) || format.missingValue),
-    rightCell(format.formatCount(valueIfCurrent(row, row.clients))),
-    rightCell(format.formatCount(valueIfCurrent(row, row.waiting))),
-    rightCell(format.formatCount(valueIfCurrent(row, row.servers))),
-    rightCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
+    rightAlignedCell(format.formatCount(valueIfCurrent(row, row.clients))),
+    rightAlignedCell(format.formatCount(valueIfCurrent(row, row.waiting))),
+    rightAlignedCell(format.formatCount(valueIfCurrent(row, row.servers))),
+    rightAlignedCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
     noteCell(row, row.paused === true ? 'paused' : ''),
   ],
 };

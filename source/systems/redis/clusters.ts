@@ -2,14 +2,14 @@ import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import type { SentinelMaster } from '../../base/probe-results.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { type Cluster, dropOtherClustersHeartbeat, firstSortedName } from '../kit/clusters.ts';
-import { redisReplicationSets } from './replication-sets.ts';
+import { findRedisReplicationSets } from './replication-sets.ts';
 
 /**
  * Splits the snapshot into one cluster per master, with the servers and the Sentinel data of that master. Leftover
  * servers go into the first cluster, and leftover Sentinels into the first cluster that has Sentinels.
  */
 export function splitRedisByMaster(snapshot: Snapshot): readonly Cluster[] {
-  const sets = redisReplicationSets(snapshot);
+  const sets = findRedisReplicationSets(snapshot);
   if (sets.length < 2)
     return [{ name: majorityMasterName(snapshot.sentinel ?? []) ?? firstSortedName(sets.flat()), snapshot }];
   const nodes = snapshot.redis ?? [];

@@ -1,5 +1,5 @@
 import { optionValue } from '../find/command.ts';
-import { listIfAbsolutePath, type MemberConfig, readFirstExisting, stringAtPath } from '../find/config.ts';
+import { keepIfAbsolutePath, type MemberConfig, readFirstExisting, stringAtPath } from '../find/config.ts';
 import { type DiscoveryRules, type ListenConfig, noCredentials } from '../find/discovery-types.ts';
 import { joinHostPort, parsePlainPort } from '../find/ports.ts';
 
@@ -178,14 +178,14 @@ async function readRedisConf(
   read: Parameters<DiscoveryRules['readConfigFile']>[1],
   { passwordVariables, defaultPaths }: Readonly<Record<'passwordVariables' | 'defaultPaths', readonly string[]>>,
 ): Promise<MemberConfig['file']> {
-  const named = listIfAbsolutePath(args.find((token) => token.endsWith('.conf')));
+  const named = keepIfAbsolutePath(args.find((token) => token.endsWith('.conf')));
   const isPasswordKnown =
     optionValue(args, 'requirepass') !== null || passwordVariables.some((name) => Boolean(env[name]));
   const main = await readFirstExisting(named.length > 0 ? named : isPasswordKnown ? [] : defaultPaths, read);
   const hasIncludes = main !== null && /^[ \t]*include\s/im.test(main);
   const text = hasIncludes ? await (await import('../find/includes.ts')).expandRedisIncludes(main, read) : main;
   const directives = text === null ? null : parseRedisConf(text);
-  const users = await readFirstExisting(listIfAbsolutePath(optionValue(args, 'aclfile') ?? directives?.aclfile), read);
+  const users = await readFirstExisting(keepIfAbsolutePath(optionValue(args, 'aclfile') ?? directives?.aclfile), read);
   const user = findAdminUser(users ?? text ?? '');
   return user === null ? directives : { ...directives, ...user };
 }

@@ -8,7 +8,7 @@ import { mergeOverlappingGroups } from '../kit/clusters.ts';
  * the Sentinels monitor them under one name (such as a former master that came back), or if they share a replication
  * ID, whatever their current address. Standalone servers are in no group.
  */
-export function redisReplicationSets({ redis, sentinel }: Pick<Snapshot, 'redis' | 'sentinel'>) {
+export function findRedisReplicationSets({ redis, sentinel }: Pick<Snapshot, 'redis' | 'sentinel'>) {
   const nodes = redis ?? [];
   const linked = nodes.flatMap(({ name, reading: { value } }) =>
     isReplicated(value) ? [[name, ...peersOf(value)]] : [],

@@ -7,7 +7,7 @@ import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../b
 import { filterReadAtSameTime } from '../../base/reading.ts';
 import type { Reason, ReasonCode, RedisReport } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import { redisReplicationSets } from './replication-sets.ts';
+import { findRedisReplicationSets } from './replication-sets.ts';
 import { buildRedisRow, type RedisNode, redisLagBytes } from './rows.ts';
 import type { SentinelConsensus } from './sentinel/rules.ts';
 import { assessRedisCluster } from './shards.ts';
@@ -24,7 +24,7 @@ export function assessRedis(
   const shards = assessRedisCluster(snapshot);
   if (shards !== null) return shards;
   const all = addMemberAvailability(snapshot.redis, snapshot);
-  const sets = redisReplicationSets(snapshot);
+  const sets = findRedisReplicationSets(snapshot);
   const set = sets.find((names) => names.some((name) => name === sentinels?.master)) ?? sets[0] ?? [];
   // A node that has not answered yet may belong to the replication set.
   const others = all.filter((node) => node.reading.value !== null && !set.includes(node.name));

@@ -3,7 +3,7 @@ import { worstLevelOf } from '../../base/levels.ts';
 import { createReason, memberProblemReasons } from '../../base/member-reasons.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../base/presence.ts';
-import type { RedisCluster } from '../../base/probe-results.ts';
+import type { RedisClusterView } from '../../base/probe-results.ts';
 import { majorityOf } from '../../base/tolerance.ts';
 import { compareByName } from '../../base/topology.ts';
 import type { Reason, RedisReport } from '../../stack/report.ts';
@@ -77,8 +77,8 @@ export function assessRedisCluster(snapshot: Snapshot): { report: RedisReport; r
   return { report, reasons };
 }
 
-function shardsOf({ nodes: listed }: RedisCluster, nodes: readonly RedisNode[]): readonly Shard[] {
-  const nodeOf = ({ id, address }: RedisCluster['nodes'][number]): RedisNode | null =>
+function shardsOf({ nodes: listed }: RedisClusterView, nodes: readonly RedisNode[]): readonly Shard[] {
+  const nodeOf = ({ id, address }: RedisClusterView['nodes'][number]): RedisNode | null =>
     nodes.find(({ reading }) => reading.value?.cluster?.nodes.some((peer) => peer.self && peer.id === id)) ??
     findMemberByAddress(nodes, address);
   return listed
@@ -104,7 +104,7 @@ function toleranceOf(shards: readonly Shard[]): number {
 }
 
 /** Explains a CLUSTERDOWN state. Stopped nodes are listed by member name, because they no longer have an address. */
-function clusterDownText(shards: readonly Shard[], view: RedisCluster, nodes: readonly RedisNode[]): string {
+function clusterDownText(shards: readonly Shard[], view: RedisClusterView, nodes: readonly RedisNode[]): string {
   const headline = 'the Redis Cluster rejects commands (CLUSTERDOWN)';
   if (shards.length === 0)
     return `${headline}: no hash slots are assigned; create the cluster: redis-cli --cluster create HOST:PORT …`;

@@ -1,6 +1,6 @@
 import * as format from '../../base/format.ts';
 import type { RedisReport } from '../../stack/report.ts';
-import { cell, rightCell } from '../../text/plain-table.ts';
+import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
 const numericTitles = ['OFFSET', 'LAG', 'OPS/S', 'MEM', 'CLIENTS'];
@@ -10,16 +10,16 @@ export const redisStatusTable: StatusTableSpec<RedisReport> = {
     report.masters === undefined ? `master ${report.master ?? 'none'}` : `masters ${format.formatList(report.masters)}`,
     ...(report.masterName === null ? [] : [`master name ${report.masterName}`]),
   ],
-  columns: ['MEMBER', 'ROLE', 'LINK', ...numericTitles.map((title) => rightCell(title)), 'NOTE'],
+  columns: ['MEMBER', 'ROLE', 'LINK', ...numericTitles.map((title) => rightAlignedCell(title)), 'NOTE'],
   cells: (row, report) => [
     nameCell(row, row.name === report.master || report.masters?.includes(row.name) === true),
     cell(format.roleDisplayName(row.role)),
     cell(valueIfCurrent(row, row.link) ?? format.missingValue),
-    rightCell(format.formatCount(valueIfCurrent(row, row.offset))),
-    rightCell(format.formatLag(valueIfCurrent(row, row.lagBytes))),
-    rightCell(format.formatRate(valueIfCurrent(row, row.opsPerSecond))),
-    rightCell(format.formatBytes(valueIfCurrent(row, row.memoryBytes))),
-    rightCell(format.formatCount(valueIfCurrent(row, row.clients))),
+    rightAlignedCell(format.formatCount(valueIfCurrent(row, row.offset))),
+    rightAlignedCell(format.formatLag(valueIfCurrent(row, row.lagBytes))),
+    rightAlignedCell(format.formatRate(valueIfCurrent(row, row.opsPerSecond))),
+    rightAlignedCell(format.formatBytes(valueIfCurrent(row, row.memoryBytes))),
+    rightAlignedCell(format.formatCount(valueIfCurrent(row, row.clients))),
     noteCell(row),
   ],
 };

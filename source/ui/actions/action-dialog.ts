@@ -7,7 +7,7 @@ import { bulletedPanelLines, drawPanel, type Panel, type PanelLine } from '../fr
 import type { ScreenModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 import type { ActionDialog } from './action-types.ts';
-import { confirmationText, needsTypedConfirmation } from './state-actions.ts';
+import { needsTypedConfirmation, requiredConfirmationText } from './state-actions.ts';
 
 /** Renders an action's confirmation dialog. A long preview scrolls, while the choices and the prompt stay visible. */
 export function drawActionDialog(layer: ActionDialog, model: ScreenModel, room: number): Panel {
@@ -97,7 +97,7 @@ function confirmationLines(layer: ActionDialog, columns: number): readonly Panel
   const { typed, error } = layer;
   const input = truncateStart(sanitizeText(typed), Math.max(8, columns - 40));
   const errorSpans = error === null ? [] : [span(' ✖', 'bad'), span(` ${sanitizeText(error)}`, 'strong')];
-  const expected = span(sanitizeText(confirmationText(layer)), 'strong');
+  const expected = span(sanitizeText(requiredConfirmationText(layer)), 'strong');
   return [
     { spans: [span('Type '), expected, span(' and press Enter to confirm:')] },
     { spans: [span('> ', 'strong'), span(input), span('▏'), ...errorSpans] },

@@ -4,7 +4,6 @@ import type { Action, ActionScope, ActionTarget, StackState } from '../../system
 import { fuzzySearch } from '../../text/filter.ts';
 import type { ActionMenuItem, RowTarget } from './action-types.ts';
 
-/** The order of the groups in the action menu. */
 const scopes: readonly ActionScope[] = ['container', 'member', 'cluster', 'stack'];
 
 /** Lists the actions that apply to every selected row, grouped by scope, with unavailable ones last in each group. */

@@ -12,16 +12,16 @@ import { type Layer, moveRowSelection, replaceTopLayer, type UiState } from '../
 import { engineUnavailableReason, toActionMenuItem } from './action-menu-items.ts';
 import type { ActionDialog, ActionMenuItem } from './action-types.ts';
 import {
+  actionBusyReason,
   actionRunStatus,
   canActOnRow,
   finishLoadingProfiles,
   loadingProfilesText,
   needsTypedConfirmation,
   openActionDialog,
-  openActionMenu,
+  openActionMenuOrProgress,
   openActionPrompt,
   reopenActionDialog,
-  runningActionReason,
   showActionProgress,
   submitActionDialog,
   updateActionDialog,
@@ -106,7 +106,7 @@ function actionEffects(actions: ActionController, context: FeatureContext) {
   };
 
   const openDialog = (subject: DialogSubject): void => {
-    const blockReason = runningActionReason(actions) ?? busyReason();
+    const blockReason = actionBusyReason(actions) ?? busyReason();
     setState(openActionDialog(state(), subject, blockReason === null ? null : refusedPreview(blockReason)));
     if (blockReason === null) loadPreview(subject);
   };
@@ -179,7 +179,7 @@ function actionEffects(actions: ActionController, context: FeatureContext) {
           const of = intent.ui === 'actions' ? 'selection' : 'profiles';
           const subjects = of === 'selection' ? markedOrSelectedTargets(state(), layout(), view()) : [];
           const note = of === 'profiles' && !hasProfiles(actions) ? loadingProfilesText : null;
-          setState(openActionMenu(state(), of, subjects, actionRunStatus(actions.progress.get()), note));
+          setState(openActionMenuOrProgress(state(), of, subjects, actionRunStatus(actions.progress.get()), note));
           return true;
         }
         case 'act':

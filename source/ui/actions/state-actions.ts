@@ -9,7 +9,7 @@ export const actionRunStatus = (progress: ActionProgress | null): ScreenLayout['
   progress === null ? null : progress.endedAt === null ? 'running' : 'ended';
 
 /** Returns the error to show if a running action prevents a drill or another action from starting, or null. */
-export function runningActionReason(actions: Pick<ActionController, 'progress'> | null): string | null {
+export function actionBusyReason(actions: Pick<ActionController, 'progress'> | null): string | null {
   const progress = actions?.progress.get() ?? null;
   return progress === null || actionRunStatus(progress) !== 'running'
     ? null
@@ -40,14 +40,13 @@ const closeActionLayers = (state: UiState): UiState => ({
   layers: state.layers.filter(({ kind }) => !actionLayerKinds.includes(kind)),
 });
 
-/** Returns the state without the action layers at the top of the layer stack. */
 export function closeTopActionLayers(state: UiState): UiState {
   const last = state.layers.findLastIndex(({ kind }) => !actionLayerKinds.includes(kind));
   return { ...state, layers: state.layers.slice(0, last + 1) };
 }
 
 /** Handles `x` or `P`: opens the menu or, if an action is running or has just ended, toggles its progress panel. */
-export function openActionMenu(
+export function openActionMenuOrProgress(
   state: UiState,
   of: 'selection' | 'profiles',
   subjects: readonly RowTarget[],
@@ -96,7 +95,7 @@ export const updateActionDialog = (
 });
 
 /** The text to type to confirm a destructive action: the target's name, or the action and the number of targets. */
-export const confirmationText = ({ action, targets }: Pick<ActionDialog, 'action' | 'targets'>): string =>
+export const requiredConfirmationText = ({ action, targets }: Pick<ActionDialog, 'action' | 'targets'>): string =>
   targets.length === 1 ? (targets[0]?.name ?? '') : `${action.label.toLowerCase()} ${targets.length}`;
 
 /** Whether the dialog requires a typed confirmation. Also true while the preview is loading, because users type ahead. */
@@ -109,7 +108,7 @@ export function submitActionDialog(state: UiState, dialog: ActionDialog): { stat
   const choice = preview?.choices[index];
   if (preview === null || preview.refused !== null || choice === undefined) return { state, choice: null };
   if (choice.id === cancelChoice.id) return { state: closeTopLayer(state), choice: null };
-  const wanted = confirmationText(dialog);
+  const wanted = requiredConfirmationText(dialog);
   if (needsTypedConfirmation(dialog) && typed.trim() !== wanted) {
     return { state: updateActionDialog(state, dialog, { error: `does not match "${wanted}"` }), choice: null };
   }

@@ -2,8 +2,8 @@ import { toProblem } from '../../base/errors.ts';
 import type {
   ConnectionString,
   ConnectionStringSource,
+  ConsoleFinder,
   ConsoleKind,
-  Consoles,
   FoundConsole,
 } from '../../systems/kit/console-types.ts';
 import type { ActionTarget } from '../../systems/kit/types.ts';
@@ -13,7 +13,7 @@ import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';
 import { toggleLayer, type UiState } from '../layers.ts';
 import { setClipboard } from '../logs/log-clipboard.ts';
 import {
-  finishLoadingConnections,
+  finishLoadingConnectionStrings,
   showCopyResult,
   withoutStatusMessage,
   withStatusMessage,
@@ -47,7 +47,7 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
 
   const showNote = (text: string): void => setState(withStatusMessage(state(), text));
 
-  const open = async (service: Consoles, kind: ConsoleKind, subject: ActionTarget): Promise<void> => {
+  const open = async (service: ConsoleFinder, kind: ConsoleKind, subject: ActionTarget): Promise<void> => {
     if (busy) return;
     busy = true;
     setState(withoutStatusMessage(state()));
@@ -70,8 +70,8 @@ function consoleEffects(context: FeatureContext): FeatureEffects {
 
   const refresh = (service: ConnectionStringSource): void => {
     service.refresh().then(
-      () => setState(finishLoadingConnections(state(), null)),
-      (error: unknown) => setState(finishLoadingConnections(state(), toProblem(error).message)),
+      () => setState(finishLoadingConnectionStrings(state(), null)),
+      (error: unknown) => setState(finishLoadingConnectionStrings(state(), toProblem(error).message)),
     );
   };
 

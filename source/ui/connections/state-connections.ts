@@ -7,7 +7,7 @@ export function showCopyResult(state: UiState, message: string): UiState {
 }
 
 /** Marks the connection list as loaded and shows the error message, if there is one. */
-export function finishLoadingConnections(state: UiState, errorMessage: string | null): UiState {
+export function finishLoadingConnectionStrings(state: UiState, errorMessage: string | null): UiState {
   const top = state.layers.at(-1);
   return top?.kind === 'connections'
     ? replaceTopLayer(state, { ...top, isLoading: false, message: errorMessage ?? top.message })

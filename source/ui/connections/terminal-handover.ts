@@ -31,7 +31,7 @@ export type TerminalHandover = {
 export type SuspendTerminal = (during: () => Promise<void>) => Promise<unknown>;
 
 /** Saves and restores the terminal's line discipline settings. Tests substitute their own implementation. */
-export type TtySettings = { save(): string | null; restore(saved: string): void };
+export type TtySettingsAccessor = { save(): string | null; restore(saved: string): void };
 
 type Options = {
   readonly stdin: NodeJS.ReadStream;
@@ -39,7 +39,7 @@ type Options = {
   readonly pacer?: Pick<FramePacer, 'drain' | 'resume'>;
   /** Escape sequences that set the terminal modes the UI needs. */
   readonly modes: string;
-  readonly settings?: TtySettings;
+  readonly settings?: TtySettingsAccessor;
   readonly openInput?: () => ReadStream;
 };
 
@@ -71,7 +71,7 @@ const resetSequence = [
 ].join('');
 
 /** Saves and restores the settings with stty, because Node has no API for reading them. */
-const stty: TtySettings = {
+const stty: TtySettingsAccessor = {
   save() {
     const { status, stdout } = spawnSync('stty', ['-g'], { stdio: ['inherit', 'pipe', 'ignore'], timeout: 1_000 });
     return status === 0 ? stdout.toString().trim() : null;

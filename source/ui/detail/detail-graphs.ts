@@ -1,6 +1,6 @@
 import { formatBytes, formatCount, formatPercent, formatRate, missingValue } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
-import { metricOwnerOf, metricValuesOf, trackedMetrics } from '../../monitor/tracked-metrics.ts';
+import { metricRowKeyOf, metricValuesOf, trackedMetrics } from '../../monitor/tracked-metrics.ts';
 import type { StackView, GraphSpan as TimeSpan } from '../../monitor/types.ts';
 import type { MetricDefinition, MetricUnit } from '../../systems/kit/metrics.ts';
 import type { TextFilter } from '../../text/filter.ts';
@@ -65,7 +65,7 @@ export function drawMetricGraphs(
   const columns = Math.floor((area.columns - 2 - gap * (graphsPerRow - 1)) / graphsPerRow);
   const graphHeight = area.lines >= 44 ? 4 : area.lines >= 24 ? 3 : 2;
   const graphs = owners.flatMap((owner) => {
-    const name = owner.system === null ? metricOwnerOf(owner.container) : owner.name;
+    const name = owner.system === null ? metricRowKeyOf(owner.container) : owner.name;
     const kind = owner.system ?? 'containers';
     const list: readonly MetricDefinition[] = trackedMetrics[kind];
     const latest = metricValuesOf(view.report, kind, name);

@@ -1,4 +1,4 @@
-import { runningActionReason } from '../actions/state-actions.ts';
+import { actionBusyReason } from '../actions/state-actions.ts';
 import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature } from '../feature.ts';
 import { toggleLayer, type UiState } from '../layers.ts';
@@ -38,7 +38,7 @@ export const doctorFeature: Feature = {
         return;
       }
       unhealthySince ??= now;
-      const busy = (drillBusyReason(drills) ?? runningActionReason(actions)) !== null;
+      const busy = (drillBusyReason(drills) ?? actionBusyReason(actions)) !== null;
       if (hasAutoRun || now - unhealthySince < autoRunDelayMs || now - lastAutoRunAt < minAutoRunIntervalMs || busy)
         return;
       hasAutoRun = true;

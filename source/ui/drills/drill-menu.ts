@@ -17,7 +17,7 @@ import {
   drillTargetSystem,
   formatToleranceDuringDrill,
 } from './drill-text.ts';
-import { formatDrillTargets, selectedPlan } from './state-drills.ts';
+import { formatDrillTargets, selectedDrillPlan } from './state-drills.ts';
 
 type Menu = LayerOfKind<'drills'>;
 
@@ -25,7 +25,7 @@ type Menu = LayerOfKind<'drills'>;
 export function drawDrillMenu(layer: Menu, model: ScreenModel, body: AreaSize): RenderedScreen {
   const all = model.drills?.plans() ?? null;
   const plans = applyFilter(createTextFilter(layer.filter), all ?? [], searchText);
-  const picked = selectedPlan(layer.drill, plans);
+  const picked = selectedDrillPlan(layer.drill, plans);
   const table = createTableSection({
     columns,
     rows: plans,

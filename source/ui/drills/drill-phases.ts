@@ -59,7 +59,6 @@ const phaseTableColumns: readonly Column<DrillSystemRow>[] = [
 
 const noPhasesReached: RecoveryPhases = { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null };
 
-/** Returns a row for each system that a running drill measures. */
 export function drillRowsFromProgress(progress: DrillProgress, now: number): readonly DrillSystemRow[] {
   const { plan, phases, injectedAt, stage, lanes, counts } = progress;
   return measuredSystems().flatMap((system) => {

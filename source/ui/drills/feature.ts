@@ -1,17 +1,17 @@
 import { useEffect, useReducer, useRef } from 'react';
 import { toProblem } from '../../base/errors.ts';
 import type { DrillController, DrillPlan, DrillProgress } from '../../systems/kit/drills/types.ts';
-import { runningActionReason } from '../actions/state-actions.ts';
+import { actionBusyReason } from '../actions/state-actions.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import type { Clock } from '../frame/use-view.ts';
 import { replaceTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import {
-  confirmDrill,
   drillRunStatus,
   isDrillRunning,
   openDrillConfirmation,
   setHealDialogStage,
   showDrillRefusal,
+  submitDrillConfirmation,
   toggleDrillScreen,
   toggleHealDialog,
 } from './state-drills.ts';
@@ -57,7 +57,7 @@ export const drillsFeature: Feature = {
 
 /** Side effects of the drill keys. The reducer handles their effect on the screen. */
 function drillEffects({ dependencies: { drills, actions }, monitor, state, setState, redraw }: FeatureContext) {
-  const busyReason = () => runningActionReason(actions);
+  const busyReason = () => actionBusyReason(actions);
 
   const refresh = (): void => {
     // Errors are ignored here because they appear as missing prerequisites in the affected plans.
@@ -74,7 +74,7 @@ function drillEffects({ dependencies: { drills, actions }, monitor, state, setSt
   };
 
   const start = (controller: DrillController, id: string): void => {
-    const next = confirmDrill(state(), currentPlan(controller, id));
+    const next = submitDrillConfirmation(state(), currentPlan(controller, id));
     const blockReason = next.start === null ? null : busyReason();
     if (blockReason !== null) {
       setState(showDrillRefusal(state(), blockReason));

@@ -41,12 +41,12 @@ export const closeDrillScreen = (state: UiState, layout: ScreenLayout): UiState 
   layout.drill === 'done' ? replaceTopLayer(state, { kind: 'drills', drill: null, filter: '' }) : closeTopLayer(state);
 
 /** Returns the plan selected in the menu, defaulting to the first. */
-export const selectedPlan = (drill: string | null, plans: readonly DrillPlan[]): DrillPlan | undefined =>
+export const selectedDrillPlan = (drill: string | null, plans: readonly DrillPlan[]): DrillPlan | undefined =>
   plans.find((plan) => plan.drill.id === drill) ?? plans[0];
 
 export function openDrillConfirmation(state: UiState, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  const plan = top?.kind === 'drills' ? selectedPlan(top.drill, layout.plans) : undefined;
+  const plan = top?.kind === 'drills' ? selectedDrillPlan(top.drill, layout.plans) : undefined;
   return plan === undefined ? state : toggleLayer(state, { kind: 'confirm', plan, typed: '', error: null });
 }
 
@@ -54,7 +54,7 @@ export function openDrillConfirmation(state: UiState, layout: ScreenLayout): UiS
 export function moveInDrillLayer(state: UiState, by: number, layout: ScreenLayout): UiState | null {
   const top = state.layers.at(-1);
   if (top?.kind === 'drills') {
-    const picked = selectedPlan(top.drill, layout.plans);
+    const picked = selectedDrillPlan(top.drill, layout.plans);
     const at = picked === undefined ? 0 : layout.plans.indexOf(picked);
     const drill = layout.plans[clampIndex(at + by, layout.plans.length - 1)]?.drill.id ?? top.drill;
     return replaceTopLayer(state, { ...top, drill });
@@ -70,7 +70,10 @@ export function moveInDrillLayer(state: UiState, by: number, layout: ScreenLayou
  * Handles Enter in the confirmation dialog. Returns the next state, and the plan to start or null. `plan` must be
  * current. Its targets are checked before the typed name, because that name is out of date if they have changed.
  */
-export function confirmDrill(state: UiState, plan: DrillPlan | undefined): { state: UiState; start: DrillPlan | null } {
+export function submitDrillConfirmation(
+  state: UiState,
+  plan: DrillPlan | undefined,
+): { state: UiState; start: DrillPlan | null } {
   const top = state.layers.at(-1);
   if (top?.kind !== 'confirm') return { state, start: null };
   if (plan === undefined) return { state: showDrillRefusal(state, 'the stack state is not known yet'), start: null };

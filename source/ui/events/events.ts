@@ -31,7 +31,8 @@ export function drawEventsScreen(
   const filter = createTextFilter(layer.filter);
   const events = applyFilter(filter, sortEventsByTime(view?.events ?? []), eventSearchText);
   const incidents = applyFilter(filter, view?.incidents ?? [], formatIncident);
-  const none = events.length === 0 ? [[span('no events since paws-top started', 'faint')]] : [];
+  const emptyMessage = view?.events.length ? 'no event matches' : 'no events since paws-top started';
+  const none = events.length === 0 ? [[span(emptyMessage, 'faint')]] : [];
   const heading = incidents.length === 0 ? [] : [[], [span('Incidents', 'strong')]];
   const between: Spans[] = [...none, ...heading];
   const { columns } = frameInnerSize(frameStyleFor(model), body.columns, body.lines);

@@ -10,7 +10,7 @@ import { blockedIntentReason } from '../history/state-history.ts';
 import { activeFilterText, emptyLayout, type Layer, type ScreenLayout } from '../layers.ts';
 import { minTerminalSize } from '../overview/layout.ts';
 import { drawOverview } from '../overview/overview.ts';
-import { presentPanes } from '../overview/panes.ts';
+import { panesInStack } from '../overview/panes.ts';
 import { activeKeyScopes, isIntentEnabled } from '../state-keys.ts';
 import { activityIndicators, pendingQuitMessage } from './activity-header.ts';
 import { drawFooter } from './footer.ts';
@@ -21,7 +21,7 @@ import type { HeaderTimeState } from './time-indicators.ts';
 /** Draws the whole terminal: header, verdict reasons, top layer and footer. Returns exactly one line per row. */
 export function drawScreen(model: ScreenModel): RenderedScreen {
   const { columns, rows, view, state, theme, now } = model;
-  const panes = presentPanes(view).map(({ id }) => id);
+  const panes = panesInStack(view).map(({ id }) => id);
   if (columns < minTerminalSize.columns || rows < minTerminalSize.rows)
     return { lines: tooSmall(model), layout: { ...emptyLayout, panes } };
 

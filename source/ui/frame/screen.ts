@@ -10,7 +10,6 @@ import type { LogsModel } from '../logs/log-types.ts';
 
 /** Code that is loaded lazily, after the first frame. Each field is null until it is loaded. */
 export type LazyUiParts = {
-  /** Draws the layers above the overview. */
   readonly drawLayers: ((model: ScreenModel, body: AreaSize) => RenderedScreen) | null;
   readonly logs: LogsModel | null;
 };

@@ -42,7 +42,6 @@ const replayRefusals: Readonly<Partial<Record<KeyIntent['ui'], string>>> = {
   record: 'cannot record during a replay',
 };
 
-/** Intents of the history and replay keys. */
 export type HistoryIntent =
   | { readonly ui: 'step'; readonly to: 'second' | 'event' | 'incident'; readonly by: 1 | -1 }
   /** Return to the live view, go to the selected event, play or pause, show the drill report, or start or stop recording. */

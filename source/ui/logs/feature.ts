@@ -2,13 +2,13 @@ import { useEffect } from 'react';
 import type { Feature, KeyHandler } from '../feature.ts';
 import type { LogEffects } from './log-effects.ts';
 import type { LogIntent } from './log-types.ts';
-import { findLogLayer, isLogIntentEnabled, reduceLog } from './state-logs.ts';
+import { findLogLayer, isLogIntentEnabled, reduceLogIntent } from './state-logs.ts';
 import { useRedrawOnLogLines, useRedrawOnSearchResult } from './use-log-frames.ts';
 
 const logKeyHandler: KeyHandler<LogIntent> = {
   isAvailable: ({ logs }) => logs,
   isEnabled: isLogIntentEnabled,
-  reduce: reduceLog,
+  reduce: reduceLogIntent,
 };
 
 /** The log intents that take no argument. */

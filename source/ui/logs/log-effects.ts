@@ -18,7 +18,7 @@ import {
   moveToLogLine,
   openLogLayer,
   openLogSavePrompt,
-  reduceLog,
+  reduceLogIntent,
   resumeFollowing,
   showLogPromptError,
   updateLogLayer,
@@ -162,7 +162,7 @@ export function createLogEffects(context: LogEffectsContext) {
         case 'log-hit': {
           const search = logs.finder.state;
           if (search === null || search.caughtUp) return false;
-          const next = reduceLog(withoutLogMessage(state()), intent, layout);
+          const next = reduceLogIntent(withoutLogMessage(state()), intent, layout);
           const message = findLogLayer(next)?.message ?? null;
           setState(message === null ? next : withLogMessage(next, `${message} (still searching)`));
           return true;

@@ -43,7 +43,6 @@ function servicesMenu(layer: LogFilterMenuLayer, logs: LogPipeline, model: Scree
   return drawMenu(titleOf('Services', layer, enterEffect), rows, layer.index, model, maxLines, 'no containers yet');
 }
 
-/** Returns the sorted service names of all known log sources. */
 export const logServiceNames = ({ follower }: LogPipeline): readonly string[] =>
   [...new Set(follower.sources.map(({ source }) => logSourceName(source)))].sort((a, b) =>
     a.localeCompare(b, 'en', { numeric: true }),

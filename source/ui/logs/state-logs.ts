@@ -80,7 +80,7 @@ export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
 }
 
 /** Returns the state after a log key. The logs feature handles its side effects. */
-export function reduceLog(state: UiState, intent: LogIntent, layout: ScreenLayout): UiState {
+export function reduceLogIntent(state: UiState, intent: LogIntent, layout: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'log-levels' || top?.kind === 'log-services') return applyToggle(state, top, intent, layout);
   const log = topLogLayer(state);
@@ -90,7 +90,7 @@ export function reduceLog(state: UiState, intent: LogIntent, layout: ScreenLayou
   const withOptions = (change: Partial<LogDisplayOptions>) => ({ ...state, logDisplay: { ...logDisplay, ...change } });
   switch (intent.ui) {
     case 'log-follow':
-      return log.cursor === null ? pauseLog(state, layout.log) : resumeFollowing(state);
+      return log.cursor === null ? pauseFollowing(state, layout.log) : resumeFollowing(state);
     case 'log-stamps':
       return withOptions({ timestamps: nextStamps[timestamps] });
     case 'log-wrap':
@@ -128,7 +128,7 @@ export const resumeFollowing = (state: UiState): UiState => ({
 });
 
 /** Leaves follow mode, keeping the current lines on screen. */
-export function pauseLog(state: UiState, layout: LogLayout | null): UiState {
+export function pauseFollowing(state: UiState, layout: LogLayout | null): UiState {
   const log = findLogLayer(state);
   const cursor = layout?.last() ?? null;
   if (log === null || log.cursor !== null || layout === null || cursor === null) return state;

@@ -4,7 +4,7 @@ import type { StackView } from '../../monitor/types.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
 import type { ContainerRow } from '../../stack/report.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
-import { fiveMinutePoints, type Pane, viewAgeMs } from '../../systems/kit/pane.ts';
+import { historyPointsPerFiveMinutes, type Pane, viewAgeMs } from '../../systems/kit/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
@@ -148,7 +148,8 @@ const columnsFor = ({ report, history }: StackView): readonly Column<Row>[] => [
   rightAlignedColumn('memory', 'MEM', 5, 70, numeric('memoryBytes', memoryCell)),
   rightAlignedColumn('spark', 'CPU 5 MIN', 11, 50, {
     grows: { by: 'room', max: 60 },
-    cell: (row, columns) => sparkline(history.series(`cpu:${containerKeyOf(row)}`), fiveMinutePoints, columns, 10),
+    cell: (row, columns) =>
+      sparkline(history.series(`cpu:${containerKeyOf(row)}`), historyPointsPerFiveMinutes, columns, 10),
   }),
   rightAlignedColumn('received', 'RX/s', 5, 45, numeric('receivedBytesPerSecond', formatBytes)),
   rightAlignedColumn('sent', 'TX/s', 5, 44, numeric('sentBytesPerSecond', formatBytes)),

@@ -6,11 +6,11 @@ import type { FrameStyle } from '../../text/box.ts';
 export type PaneSlot = { readonly pane: PaneId; readonly lines: number; readonly form: 'pane' | 'summary' };
 
 /** A horizontal band of the screen, made of columns of stacked panes. */
-export type LayoutRow = {
+export type LayoutBand = {
   readonly columns: readonly { readonly width: number; readonly slots: readonly PaneSlot[] }[];
 };
 
-export type PaneLayout = { readonly frame: FrameStyle; readonly bands: readonly LayoutRow[] };
+export type PaneLayout = { readonly frame: FrameStyle; readonly bands: readonly LayoutBand[] };
 
 export const minTerminalSize = { columns: 60, rows: 15 } as const;
 
@@ -26,7 +26,6 @@ export type LayoutOptions = {
   readonly panes: readonly PaneId[];
   readonly focused: PaneId;
   readonly zoomed: boolean;
-  /** The preferred content height of each pane, in lines. */
   readonly preferredLines: Readonly<Partial<Record<PaneId, number>>>;
 };
 
@@ -42,9 +41,9 @@ export function layOutPanes(options: LayoutOptions): PaneLayout {
   return { frame, bands: grid(options, frame) };
 }
 
-const fullWidth = (width: number, slot: PaneSlot): LayoutRow => ({ columns: [{ width, slots: [slot] }] });
+const fullWidth = (width: number, slot: PaneSlot): LayoutBand => ({ columns: [{ width, slots: [slot] }] });
 
-function summaries(columns: number, lines: number, panes: readonly PaneId[], focused: PaneId): LayoutRow[] {
+function summaries(columns: number, lines: number, panes: readonly PaneId[], focused: PaneId): LayoutBand[] {
   const rest = Math.max(1, lines - (panes.length - 1));
   return panes.map((pane) =>
     fullWidth(columns, pane === focused ? { pane, lines: rest, form: 'pane' } : { pane, lines: 1, form: 'summary' }),
@@ -63,7 +62,6 @@ const systemPaneRows = Array.from({ length: Math.ceil(systemPanes.length / 3) },
 const wideBands: readonly (readonly Group[])[] = systemPaneRows.map((three) => three.map((pane) => [pane]));
 const narrowBands = systemPaneRows.map(splitIntoTwoColumns);
 
-/** Splits panes into two columns of similar height. */
 function splitIntoTwoColumns(panes: Group): readonly Group[] {
   const cuts = panes.slice(1).map((_, before) => [panes.slice(0, before + 1), panes.slice(before + 1)]);
   const height = (groups: readonly Group[]) =>
@@ -71,7 +69,7 @@ function splitIntoTwoColumns(panes: Group): readonly Group[] {
   return cuts.sort((a, b) => height(a) - height(b))[0] ?? [panes];
 }
 
-function grid({ columns, lines, panes, focused, preferredLines }: LayoutOptions, frame: FrameStyle): LayoutRow[] {
+function grid({ columns, lines, panes, focused, preferredLines }: LayoutOptions, frame: FrameStyle): LayoutBand[] {
   const extra = frame === 'boxed' ? 2 : 1;
   const wanted = (pane: PaneId) => (preferredLines[pane] ?? 1) + extra;
   const bands = (columns >= 170 ? wideBands : narrowBands)
@@ -101,7 +99,7 @@ function grid({ columns, lines, panes, focused, preferredLines }: LayoutOptions,
 }
 
 const isNonEmpty = (items: readonly unknown[]): boolean => items.length > 0;
-const heightOf = ({ columns }: LayoutRow): number => sum((columns[0]?.slots ?? []).map(({ lines }) => lines));
+const heightOf = ({ columns }: LayoutBand): number => sum((columns[0]?.slots ?? []).map(({ lines }) => lines));
 
 /** Divides `columns` by weight into widths that add up exactly. */
 function widthsOf(weights: readonly number[], columns: number): readonly number[] {
@@ -110,7 +108,7 @@ function widthsOf(weights: readonly number[], columns: number): readonly number[
 }
 
 /** Builds a one-line band with the summaries of these panes side by side. */
-function summaryBand(panes: Group, columns: number): LayoutRow {
+function summaryBand(panes: Group, columns: number): LayoutBand {
   const widths = widthsOf(Array<number>(panes.length).fill(1), columns);
   return {
     columns: panes.map(({ id }, column) => ({
@@ -121,7 +119,12 @@ function summaryBand(panes: Group, columns: number): LayoutRow {
 }
 
 /** Builds a band of columns. Each column's height is divided among its panes according to their preferred heights. */
-function bandOf(groups: readonly Group[], columns: number, lines: number, wanted: (pane: PaneId) => number): LayoutRow {
+function bandOf(
+  groups: readonly Group[],
+  columns: number,
+  lines: number,
+  wanted: (pane: PaneId) => number,
+): LayoutBand {
   const weightOf = (group: Group) => (columns >= 100 ? Math.max(...group.map(({ weight = 1 }) => weight)) : 1);
   const widths = widthsOf(groups.map(weightOf), columns);
   return {

@@ -12,12 +12,12 @@ import { countTableLines, layOutTableRows, visibleTableRows } from '../frame/row
 import type { AreaSize, RenderedScreen, ScreenModel } from '../frame/screen.ts';
 import { emptyLayout, type ScreenLayout, selectedRowKey } from '../layers.ts';
 import { layOutPanes, type PaneSlot } from './layout.ts';
-import { type OverviewPane, paneById, presentPanes } from './panes.ts';
+import { type OverviewPane, paneById, panesInStack } from './panes.ts';
 
 /** Draws the stack's panes. They get their expected size even before the first data arrives. */
 export function drawOverview(model: ScreenModel, body: AreaSize): RenderedScreen {
   const { view, state } = model;
-  const present = presentPanes(view);
+  const present = panesInStack(view);
   const focused = present.some((pane) => pane.id === state.pane) ? state.pane : 'containers';
   const contents = new Map<PaneId, PaneContent | null>(
     present.map((pane) => [pane.id, view === null ? null : buildPaneContent(pane, model, view)]),

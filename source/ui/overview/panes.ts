@@ -15,7 +15,7 @@ const panes: readonly OverviewPane[] = [
 ];
 
 /** Returns the stack's panes. Before the first data arrives, returns the default panes. */
-export const presentPanes = (view: StackView | null): readonly OverviewPane[] =>
+export const panesInStack = (view: StackView | null): readonly OverviewPane[] =>
   panes.filter((pane) => (view === null ? !isOptionalPane(pane) : pane.present(view.report)));
 
 export function paneById(id: PaneId): OverviewPane {
@@ -25,5 +25,5 @@ export function paneById(id: PaneId): OverviewPane {
 }
 
 /** Whether a key binding targets an optional pane that this stack does not have. */
-export const targetsMissingPane = ({ isOptionalPane, intent }: KeyBinding, view: StackView | null): boolean =>
-  isOptionalPane === true && !presentPanes(view).some(({ id }) => intent.ui === 'pane' && intent.to === id);
+export const isBindingForMissingPane = ({ isOptionalPane, intent }: KeyBinding, view: StackView | null): boolean =>
+  isOptionalPane === true && !panesInStack(view).some(({ id }) => intent.ui === 'pane' && intent.to === id);

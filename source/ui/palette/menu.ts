@@ -11,7 +11,7 @@ import { drawMenu, type Menu } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import { activeTableId, closeTopLayer, type LayerOfKind, type ScreenLayout } from '../layers.ts';
 import { findLogLayer } from '../logs/state-logs.ts';
-import { paneById, targetsMissingPane } from '../overview/panes.ts';
+import { isBindingForMissingPane, paneById } from '../overview/panes.ts';
 import { sessionTabs } from '../sessions/tabs.ts';
 import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
 
@@ -33,7 +33,7 @@ function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
         scopes.includes(binding.scope) &&
         !unlisted.has(binding.intent.ui) &&
         isBindingAvailable(state, binding) &&
-        !targetsMissingPane(binding, model.view) &&
+        !isBindingForMissingPane(binding, model.view) &&
         ((!isLogBinding(binding) && binding.scope !== 'past') || isIntentEnabled(below, binding.intent)),
     )
     .map((binding) => ({

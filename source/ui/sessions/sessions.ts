@@ -54,7 +54,6 @@ const wrappedLinesCache = new WeakMap<
   { readonly columns: number; readonly lines: readonly Spans[] }
 >();
 
-/** Draws the details of one row on the full screen. */
 export function drawSessionDetails(layer: SessionDetailLayer, model: ScreenModel, body: AreaSize): RenderedScreen {
   const { view, sessionsState, key, fetched, top } = layer;
   const details = sessionTabs[view].details(sessionsState, key, fetched) ?? { title: [], facts: [] };

@@ -1,4 +1,4 @@
-import type { RowClient, RowMember, SessionsState } from '../../systems/kit/sessions.ts';
+import type { ClientRowFields, MemberRowFields, SessionsState } from '../../systems/kit/sessions.ts';
 import { applyFilter, createTextFilter } from '../../text/filter.ts';
 import {
   type Column,
@@ -34,12 +34,11 @@ type TabDefinition<Row> = Pick<SessionTab, 'title' | 'empty'> & {
   readonly rows: (response: SessionsState) => readonly Row[];
   readonly shown?: (rows: readonly Row[], options: TableOptions) => readonly Row[];
   readonly dim?: (row: Row) => boolean;
-  /** Returns the texts that the filter searches. */
   readonly searchTexts: (row: Row) => readonly string[];
   readonly details: (row: Row, response: SessionsState, more: SessionDetailLayer['fetched']) => RowDetails;
 };
 
-export function createSessionTab<Row extends RowMember>(parts: TabDefinition<Row>): SessionTab {
+export function createSessionTab<Row extends MemberRowFields>(parts: TabDefinition<Row>): SessionTab {
   const { title, empty, columns, rows, searchTexts, shown = (all) => all, dim = () => false } = parts;
   // Cache the table per response instead of rebuilding it for each frame.
   const tableCache = new WeakMap<SessionsState, { readonly key: string; readonly table: TableSection }>();
@@ -78,7 +77,6 @@ export const contentWidthColumn = <Row>(
     sort: read,
   });
 
-/** A column that takes the remaining width. */
 export const fillWidthColumn = <Row>(title: string, priority: number, read: (row: Row) => string): Column<Row> => ({
   ...contentWidthColumn(title, priority, 0, (row: Row) => read(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
   width: 16,
@@ -100,10 +98,10 @@ export const numberColumn = <Row>(
     },
   });
 
-export const memberColumn = contentWidthColumn<RowMember>(
+export const memberColumn = contentWidthColumn<MemberRowFields>(
   'MEMBER',
   5,
   16,
   (row) => `${row.member}${row.isLeader ? ' ★' : ''}`,
 );
-export const clientColumn = contentWidthColumn<RowClient>('CLIENT', 7, 24, ({ client }) => client);
+export const clientColumn = contentWidthColumn<ClientRowFields>('CLIENT', 7, 24, ({ client }) => client);

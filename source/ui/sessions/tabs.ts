@@ -10,10 +10,10 @@ import {
 import {
   type BlockingTreeSession,
   type ClientConnectionGroup,
+  type ClientRowFields,
   type LargeKey,
+  type MemberRowFields,
   type RefusalCounter,
-  type RowClient,
-  type RowMember,
   type SessionView,
   type SlowCommand,
   sessionKeyOf,
@@ -130,7 +130,7 @@ const clients = createSessionTab<ClientConnectionGroup>({
   }),
 });
 
-const slow = createSessionTab<SlowCommand & RowMember & RowClient>({
+const slow = createSessionTab<SlowCommand & MemberRowFields & ClientRowFields>({
   title: 'Slow log',
   empty: 'the Redis slow logs are empty',
   rows: (response) => response.slow ?? [],
@@ -152,7 +152,7 @@ const slow = createSessionTab<SlowCommand & RowMember & RowClient>({
   }),
 });
 
-const refusals = createSessionTab<RefusalCounter & RowMember>({
+const refusals = createSessionTab<RefusalCounter & MemberRowFields>({
   title: 'Rejections',
   empty: 'Redis reports no rejections or evictions',
   rows: (response) => response.refusals ?? [],
@@ -173,7 +173,7 @@ const refusals = createSessionTab<RefusalCounter & RowMember>({
   }),
 });
 
-const keys = createSessionTab<LargeKey & RowMember>({
+const keys = createSessionTab<LargeKey & MemberRowFields>({
   title: 'Largest keys',
   empty: 'the Redis masters have no keys',
   rows: (response) => response.keys ?? [],

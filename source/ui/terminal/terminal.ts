@@ -37,7 +37,7 @@ export type ExitPendingStore = { get(): boolean; subscribe(listener: () => void)
 /** Maximum time that an exit waits for healing. After that, the watchdog heals. */
 const healTimeoutMs = 15_000;
 
-export type GuardedTerminal = {
+export type TerminalExitHandler = {
   /** Attaches the running Ink app. The UI ends when the app exits, and the app is unmounted when the UI ends. */
   attach(app: Pick<Instance, 'unmount' | 'waitUntilExit'>): void;
   end(reason: ExitReason): void;
@@ -56,7 +56,7 @@ const terminalGoneCodes = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM
  * Handles every way the full-screen UI can exit: signals, uncaught errors and a closed terminal. The terminal is
  * restored only once, even if several of these occur.
  */
-export function guardTerminal(streams: Streams): GuardedTerminal {
+export function installExitHandlers(streams: Streams): TerminalExitHandler {
   const { stdin, stdout, stderr, exit, healOrStop, after, pacer, mouse = null } = streams;
   const modes = uiTerminalModes(mouse !== null);
   const handover =

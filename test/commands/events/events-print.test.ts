@@ -4,7 +4,7 @@ import type { EventInput } from '../../../source/base/events.ts';
 import type { PastEventsAndReports } from '../../../source/commands/events/events-backlog.ts';
 import { followEvents, formatTimelineLines, printPastEvents } from '../../../source/commands/events/events-print.ts';
 import { createTextEventFormat, jsonEventFormat } from '../../../source/commands/events/events-text.ts';
-import { openPipeOutput } from '../../../source/commands/logs/logs-output.ts';
+import { openPipeWriter } from '../../../source/commands/logs/logs-output.ts';
 import type { DiscoveredStack } from '../../../source/engine/types.ts';
 import { createMonitor } from '../../../source/monitor/monitor.ts';
 import type { Incident } from '../../../source/stack/incidents.ts';
@@ -45,7 +45,7 @@ function createTestMonitor() {
 function run(readBacklog: (until: number) => Promise<PastEventsAndReports>, stdout = new PassThrough()) {
   const { engine, monitor } = createTestMonitor();
   const interrupted = new AbortController();
-  const output = openPipeOutput(stdout);
+  const output = openPipeWriter(stdout);
   const errors: unknown[] = [];
   let text = '';
   stdout.setEncoding('utf8').on('data', (chunk: string) => {
@@ -171,7 +171,7 @@ test('without --follow only past events are printed', async () => {
     monitor,
     loadPastEvents: async () => ({ events: past, reports: [] }),
     format: createTextEventFormat({ color: false }, Date.now()),
-    output: openPipeOutput(stdout),
+    output: openPipeWriter(stdout),
   });
   expect(lines).toBe(2);
   expect(String(stdout.read())).toMatch(/^\S+ ▲ docker {3}web2 killed \(exit 137\)\n\S+ ▲ docker {3}web2 started\n$/);
@@ -185,7 +185,7 @@ test('without --follow the command does not wait for the reader to consume all o
     monitor,
     loadPastEvents: async () => ({ events: past, reports: [] }),
     format: jsonEventFormat,
-    output: openPipeOutput(stdout),
+    output: openPipeWriter(stdout),
   });
   expect(lines).toBe(1);
   expect(stdout.writableNeedDrain).toBe(true);

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { CommandDependencies } from '../../../source/commands/command-dependencies.ts';
 import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
-import { watchDrillReports } from '../../../source/commands/recording/recording-drills.ts';
+import { createDrillReportWatcher } from '../../../source/commands/recording/recording-drills.ts';
 import { printRecordedDrills } from '../../../source/commands/recording/recording-results.ts';
 import { openReplay } from '../../../source/commands/recording/replay.ts';
 import { saveDrillReport } from '../../../source/drills/report/history.ts';
@@ -14,7 +14,7 @@ import { healthySnapshotAfter, recorderAt, tempRecordingPath } from '../../monit
 async function recorded(...reports: readonly DrillReport[]): Promise<string> {
   const path = tempRecordingPath();
   const env = { XDG_STATE_HOME: tempRecordingPath('state') };
-  const { recorder, publish } = recorderAt(path, { drillReports: watchDrillReports(env, () => 'paws') });
+  const { recorder, publish } = recorderAt(path, { drillReports: createDrillReportWatcher(env, () => 'paws') });
   publish(healthySnapshotAfter(0));
   const old = new Date(Date.now() - 86_400_000).toISOString();
   await saveDrillReport(env, 'paws', { ...patroniLeaderKill, startedAt: old, endedAt: old });

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { type HealCommandOptions, healCommand, healFaultsAtStartup } from '../../../source/commands/stack/heal.ts';
-import { appendHealedRecord } from '../../../source/drills/journal/healed-log.ts';
+import { appendUndoRecord } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
@@ -112,7 +112,7 @@ test('at startup, a fault that cannot be undone is reported and does not abort t
 
 test('at startup, a fault that the watchdog has undone is reported once', async () => {
   const { env, atStart, stderrLines } = await withJournal([paused('shop')]);
-  await appendHealedRecord(env, {
+  await appendUndoRecord(env, {
     at: new Date(2020, 9, 23, 21, 4, 30).getTime(),
     project: 'shop',
     text: 'etcd1 started',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createProgress, formatStepDuration } from '../../../source/commands/stack/progress.ts';
+import { createProgressReporter, formatStepDuration } from '../../../source/commands/stack/progress.ts';
 import { createTerminalEmulator } from '../../helpers/emulator.ts';
 
 function plain(env: NodeJS.ProcessEnv = {}, isTTY = false) {
@@ -12,7 +12,7 @@ function plain(env: NodeJS.ProcessEnv = {}, isTTY = false) {
       text += part;
     },
   };
-  const progress = createProgress({ output, env, color: true, now: () => time });
+  const progress = createProgressReporter({ output, env, color: true, now: () => time });
   return {
     progress,
     at: (ms: number) => {
@@ -73,7 +73,7 @@ function live(columns: number, env: NodeJS.ProcessEnv = { LANG: 'C.UTF-8' }) {
   const written: string[] = [];
   const output = { isTTY: true, columns, write: (part: string) => written.push(part) };
   let time = 0;
-  const progress = createProgress({ output, env, color: true, now: () => time });
+  const progress = createProgressReporter({ output, env, color: true, now: () => time });
   const text = async () => {
     const data = written.splice(0).join('').replaceAll('\n', '\r\n');
     await new Promise<void>((resolve) => terminal.write(data, resolve));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
-import { createProgress } from '../../../source/commands/stack/progress.ts';
+import { createProgressReporter } from '../../../source/commands/stack/progress.ts';
 import { type UpOptions, up } from '../../../source/commands/stack/up.ts';
 import { findContainersOutsideProfile } from '../../../source/commands/stack/up-remove.ts';
 import { serviceProgressRow, waitForHealthyServices } from '../../../source/commands/stack/up-wait.ts';
@@ -385,7 +385,7 @@ function awaiting(list: Engine['list'], timeoutMs?: number, log = ''): Promise<b
     cli: async () => ({ exitCode: 0, stdout: log, stderr: '' }),
     project: { name: 'theirs' },
     services: servicesInProfile(file, 'small'),
-    progress: createProgress({ output, env: {}, color: false }),
+    progress: createProgressReporter({ output, env: {}, color: false }),
     stderr: output,
     intervalMs: 1,
   });

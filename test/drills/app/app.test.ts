@@ -5,10 +5,10 @@ import { type HealthCheckedApp, parseApps } from '../../../source/base/app.ts';
 import { formatDrillHistory } from '../../../source/commands/drill/drill-runs-text.ts';
 import { formatDrillReport } from '../../../source/commands/drill/drill-text.ts';
 import { checkApp, redactedAppName } from '../../../source/drills/app/app.ts';
-import { applyAppResults, describeAppResult } from '../../../source/drills/app/judge.ts';
-import { type AppCheckSample, measureApp } from '../../../source/drills/app/probe.ts';
+import { addAppResultsToReport, describeAppResult } from '../../../source/drills/app/judge.ts';
+import { type AppCheckSample, measureAppDowntime } from '../../../source/drills/app/probe.ts';
 import { addRemediesToReport } from '../../../source/drills/app/remedies.ts';
-import { applyDrillLimits, findExceededLimits } from '../../../source/drills/report/limits.ts';
+import { enforceDrillLimits, findExceededLimits } from '../../../source/drills/report/limits.ts';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import { describeStrandedClients } from '../../../source/stack/stranded.ts';
@@ -27,7 +27,7 @@ const answers = (
     })),
   );
 const resultOf = (all: readonly AppCheckSample[], writableAt: number | null = 5_000) =>
-  measureApp({ name: 'http://shop/', samples: () => all }, { injectedAt: 1_000, writableAt });
+  measureAppDowntime({ name: 'http://shop/', samples: () => all }, { injectedAt: 1_000, writableAt });
 
 test('an outage is the longest gap between good responses, and the part after database recovery is the application’s own', () => {
   const result = resultOf(answers([0, 1_000, null], [1_000, 8_000, 'HTTP 500'], [8_000, 12_000, null]));
@@ -49,7 +49,7 @@ test('an application that keeps responding has no outage, and one that never rec
   expect(resultOf(answers([0, 9_000, null]))).toMatchObject({ backMs: 0, outageMs: 100, ownMs: null, failed: 0 });
   const lost = resultOf(answers([0, 1_000, null], [1_000, 9_000, 'ECONNREFUSED']));
   expect(lost).toMatchObject({ backMs: null, outageMs: null, why: 'ECONNREFUSED' });
-  const report = applyAppResults(patroniLeaderKill, [lost]);
+  const report = addAppResultsToReport(patroniLeaderKill, [lost]);
   expect(report).toMatchObject({ verdict: 'failed', codes: ['drill.app-down'] });
   expect(report.why).toMatch(/^http:\/\/shop\/ .*ECONNREFUSED/);
 });
@@ -61,9 +61,12 @@ describe('an application that is failing when the drill ends', () => {
     [3_000, 48_000, null],
     [48_000, 52_000, 'HTTP 500'],
   );
-  const judged = (all: readonly AppCheckSample[], more: Partial<Parameters<typeof measureApp>[1]> = {}) =>
-    applyAppResults(patroniLeaderKill, [
-      measureApp({ name: 'http://shop/', samples: () => all }, { injectedAt: 1_000, writableAt: 2_500, ...more }),
+  const judged = (all: readonly AppCheckSample[], more: Partial<Parameters<typeof measureAppDowntime>[1]> = {}) =>
+    addAppResultsToReport(patroniLeaderKill, [
+      measureAppDowntime(
+        { name: 'http://shop/', samples: () => all },
+        { injectedAt: 1_000, writableAt: 2_500, ...more },
+      ),
     ]);
   const options = { color: false, ascii: false, width: 120 };
 
@@ -90,7 +93,7 @@ describe('an application that is failing when the drill ends', () => {
     ['database', { databaseOutages: [{ start: 47_900, end: 52_000 }] }],
     ['stopped', { isStopped: true }],
   ])('is excused, and the drill is inconclusive: %s', (excused, more) => {
-    const report = applyDrillLimits(judged(relapse, more), { app: { failedPercent: 5 } } as LimitsBySystem);
+    const report = enforceDrillLimits(judged(relapse, more), { app: { failedPercent: 5 } } as LimitsBySystem);
     expect(report).toMatchObject({
       verdict: 'inconclusive',
       codes: ['drill.app-inconclusive'],
@@ -119,7 +122,7 @@ test('reports escape user-supplied text and redact secrets', () => {
   const odd = redactedAppName({ url: 'http://me:s3cret@shop/?token=s3cret&q=%3Cb%3E\u001b[31m' });
   expect(odd).toContain('me:***@shop/?token=***');
   const app = { ...resultOf(answers([0, 1_000, null], [1_000, 9_000, '<b>&\u001b[31m'])), app: `<i>${odd}` };
-  const report = applyAppResults(patroniLeaderKill, [app]);
+  const report = addAppResultsToReport(patroniLeaderKill, [app]);
   const texts = [
     renderHtmlReport([report]),
     formatJunit([report]),
@@ -135,7 +138,7 @@ test('huge names with markup and control characters are truncated and escaped in
   const names = [redactedAppName({ url: `http://shop/${odd}` }), redactedAppName({ command: `echo ${odd}` })];
   const stranded = [{ client: odd, system: 'patroni', connections: 1, member: 'patroni1', leader: 'patroni2' }];
   const apps = names.map((app) => ({ ...resultOf(answers([0, 9_000, null])), app }));
-  const report = applyAppResults(
+  const report = addAppResultsToReport(
     { ...patroniLeaderKill, stranded, why: describeStrandedClients(stranded).join() },
     apps,
   );
@@ -159,7 +162,7 @@ test.each([
 test('remedies match the observed symptoms, and appear in every report format with their sources', async () => {
   const after = (backAt: number, why: string) =>
     addRemediesToReport(
-      applyAppResults(patroniLeaderKill, [
+      addAppResultsToReport(patroniLeaderKill, [
         resultOf(answers([0, 1_000, null], [1_000, backAt, why], [backAt, 12_000, null])),
       ]),
     );
@@ -177,14 +180,14 @@ test('remedies match the observed symptoms, and appear in every report format wi
 
 test('an application is checked against the limits in a drill file', () => {
   const limits = { app: { outageMs: 3_000, failedPercent: 5 } } as LimitsBySystem;
-  const report = applyAppResults(patroniLeaderKill, [
+  const report = addAppResultsToReport(patroniLeaderKill, [
     resultOf(answers([0, 1_000, null], [1_000, 8_000, 'x'], [8_000, 12_000, null])),
   ]);
   expect(findExceededLimits(limits, report)).toEqual([
     { code: 'drill.limit-downtime', text: expect.stringMatching(/shop.* 7\.1 s.* 3 s$/) },
     { code: 'drill.limit-failed-requests', text: expect.stringMatching(/shop.* 58\.3 %.* 5 %$/) },
   ]);
-  expect(applyDrillLimits(report, limits).apps).toMatchObject([
+  expect(enforceDrillLimits(report, limits).apps).toMatchObject([
     { brokenLimitCodes: ['drill.limit-downtime', 'drill.limit-failed-requests'] },
   ]);
   expect(findExceededLimits({ app: { outageMs: 30_000 } }, report)).toEqual([]);

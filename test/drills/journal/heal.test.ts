@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { type HealOptions, healJournals } from '../../../source/drills/journal/heal.ts';
-import { appendHealedRecord, takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
+import { appendUndoRecord, takeUndoRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { currentProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { projectStateDir } from '../../../source/engine/state-dir.ts';
@@ -230,20 +230,20 @@ test('an unreadable entry is reported while the others are undone', async () => 
 
 test('the watchdog’s undo records are returned only once', async () => {
   const env = tempStateEnv();
-  expect(await takeHealedRecords(env, 'shop')).toEqual([]);
+  expect(await takeUndoRecords(env, 'shop')).toEqual([]);
   const healed = [
     { at: 1_000, project: 'shop', text: 'patroni2 unpaused' },
     { at: 2_000, project: 'shop', text: 'redis1 started' },
   ];
-  for (const record of healed) await appendHealedRecord(env, record);
-  const results = await Promise.all([takeHealedRecords(env, 'shop'), takeHealedRecords(env, 'shop')]);
+  for (const record of healed) await appendUndoRecord(env, record);
+  const results = await Promise.all([takeUndoRecords(env, 'shop'), takeUndoRecords(env, 'shop')]);
   expect(results.flat()).toEqual(healed);
-  expect(await takeHealedRecords(env, 'shop')).toEqual([]);
+  expect(await takeUndoRecords(env, 'shop')).toEqual([]);
 });
 
 test('the watchdog’s undo log has a size limit', async () => {
   const env = tempStateEnv();
   const text = 'x'.repeat(8_000);
-  for (let at = 0; at < 20; at++) await appendHealedRecord(env, { at, project: 'shop', text });
-  expect((await takeHealedRecords(env, 'shop')).length).toBe(9);
+  for (let at = 0; at < 20; at++) await appendUndoRecord(env, { at, project: 'shop', text });
+  expect((await takeUndoRecords(env, 'shop')).length).toBe(9);
 });

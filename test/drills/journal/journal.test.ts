@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { listAllJournals, openJournal } from '../../../source/drills/journal/journal.ts';
+import { openAllJournals, openJournal } from '../../../source/drills/journal/journal.ts';
 import { hasJournalLeftovers } from '../../../source/drills/journal/leftovers.ts';
 import { projectStateDir } from '../../../source/engine/state-dir.ts';
 import type { UndoStep } from '../../../source/systems/kit/drills/types.ts';
@@ -78,12 +78,12 @@ test('an id that would escape the directory is rejected', async () => {
 test('the startup check finds any project with an entry, and nothing once the entries are gone', async () => {
   const env = tempStateEnv();
   expect(hasJournalLeftovers(env)).toBe(false);
-  expect(listAllJournals(env)).toEqual([]);
+  expect(openAllJournals(env)).toEqual([]);
   mkdirSync(projectStateDir(env, 'never-broken'), { recursive: true });
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({}));
   expect(hasJournalLeftovers(env)).toBe(true);
-  expect(listAllJournals(env).map(({ project }) => project)).toEqual(['shop']);
+  expect(openAllJournals(env).map(({ project }) => project)).toEqual(['shop']);
   await journal.remove('one');
   expect(hasJournalLeftovers(env)).toBe(false);
 });

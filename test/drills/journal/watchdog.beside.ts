@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, inject, test, vi } from 'vitest';
 import { healCommand } from '../../../source/commands/stack/heal.ts';
 import { clearNetworkFaults } from '../../../source/drills/faults/fault-network.ts';
-import { takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
+import { takeUndoRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { readProcessIdentity } from '../../../source/drills/journal/process-identity.ts';
 import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
@@ -24,8 +24,8 @@ import type { CrashScenario } from '../crashing-drill.ts';
 vi.setConfig({ maxConcurrency: 40, testTimeout: 240_000 });
 
 /** Names this file's containers, network and state directory. Leftovers of an earlier run are removed by this name. */
-const name = 'paws-doomed';
-const state = mkdtempSync(join(tmpdir(), 'paws-top-doomed-'));
+const name = 'paws-crashing';
+const state = mkdtempSync(join(tmpdir(), 'paws-top-crashing-'));
 const env = { ...process.env, XDG_STATE_HOME: state };
 const subnet = '10.213.77';
 const running = new Set<ChildProcess>();
@@ -110,14 +110,18 @@ async function startCrashScenario(called: string, fault: Fault, dies: CrashScena
   const what = `${called}-${addresses}`; // unique, so that a retry gets a new container
   const id = await container(what, dies === 'injecting' ? 5 : 1);
   const before = await inspectContainer(id);
-  const project = `doomed-${what}`;
+  const project = `crashing-${what}`;
   const target = { name: what, system: 'redis', container: `${name}-${what}`, containerId: id } as const;
   const peer = { name: 'peer', system: 'etcd', container: `${name}-peer` } as const;
   const scenario: CrashScenario = { project, target, peer, fault, dies, timeoutMs };
-  const child = spawn(process.execPath, [join(import.meta.dirname, '..', 'doomed.ts'), JSON.stringify(scenario)], {
-    env,
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
+  const child = spawn(
+    process.execPath,
+    [join(import.meta.dirname, '..', 'crashing-drill.ts'), JSON.stringify(scenario)],
+    {
+      env,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    },
+  );
   running.add(child);
   const lines = createInterface({ input: child.stdout });
   const exited = once(child, 'exit');
@@ -202,7 +206,7 @@ test.concurrent.each(cases)(
     expect(await inspectContainer(id)).toEqual(before);
     if (network.has(kind)) expect(await clearNetworkFaults(engine.control, id, project)).toBe(false);
     await waitForExit(watchdogPid);
-    const logged = (await takeHealedRecords(env, project)).map(({ text }) => text);
+    const logged = (await takeUndoRecords(env, project)).map(({ text }) => text);
     const expectedMessage = expectedMessages[kind];
     // Whether the helper had already started is a race. The checks above confirm that nothing is left.
     const byChance = dies === 'injecting' && network.has(kind) && logged.length === 0;
@@ -225,7 +229,7 @@ test.concurrent('a fault is undone only once when two heal commands race with th
   await exited;
   const both = (await Promise.all([runHeal(project), runHeal(project)])).flat();
   await waitForExit(watchdogPid);
-  const all = [...both, ...(await takeHealedRecords(env, project)).map(({ text }) => text)];
+  const all = [...both, ...(await takeUndoRecords(env, project)).map(({ text }) => text)];
   expect(all.filter((text) => text !== 'nothing to heal\n')).toEqual([
     expect.stringMatching(/^thrice-\d+ unpaused\n?$/),
   ]);

@@ -10,7 +10,7 @@ import {
   runPreflightChecks,
 } from '../../../source/engine/compose/preflight.ts';
 import { findProcessListeningOn, parseListeningInodes } from '../../../source/engine/compose/preflight-listener.ts';
-import { cidrsOverlap, parseNetworks, parseRoutes } from '../../../source/engine/compose/preflight-network.ts';
+import { cidrsOverlap, parseEngineNetworks, parseRoutes } from '../../../source/engine/compose/preflight-network.ts';
 import { containerWith } from '../containers.ts';
 import { errorWith } from '../error-with.ts';
 
@@ -149,11 +149,11 @@ test('networks are parsed from Docker and Podman output', () => {
     IPAM: { Config: [{ Subnet: '10.1.0.0/16' }] },
   };
   const podman = { name: 'b', id: 'x', network_interface: 'podman1', subnets: [{ subnet: '10.89.0.0/24' }] };
-  expect(parseNetworks(JSON.stringify([docker, podman]))).toEqual([
+  expect(parseEngineNetworks(JSON.stringify([docker, podman]))).toEqual([
     { name: 'a', project: 'p', subnets: ['10.1.0.0/16'], bridge: 'br-0123456789ab' },
     { name: 'b', project: null, subnets: ['10.89.0.0/24'], bridge: 'podman1' },
   ]);
-  expect(parseNetworks('')).toEqual([]);
+  expect(parseEngineNetworks('')).toEqual([]);
 });
 
 test("kernel routes are parsed, skipping the default route and a VPN's two /1 routes", () => {

@@ -7,7 +7,7 @@ import { StackError } from '../../../source/base/errors.ts';
 import { dockerCliEnvironment } from '../../../source/engine/client.ts';
 import { createSubprocessRunner, type RunSubprocess } from '../../../source/engine/run.ts';
 import { ensureEngine } from '../../../source/engine/setup/setup.ts';
-import { installInstructions } from '../../../source/engine/setup/setup-advice.ts';
+import { formatInstallInstructions } from '../../../source/engine/setup/setup-advice.ts';
 import { debianMirror, deriveTrixieAptSource } from '../../../source/engine/setup/setup-apt.ts';
 import { startDockerd } from '../../../source/engine/setup/setup-daemon.ts';
 import { removeStaleDaemonFiles } from '../../../source/engine/setup/setup-leftovers.ts';
@@ -168,7 +168,7 @@ test.each([
   ['Windows', { ...bookworm, platform: 'win32' as const }, ['wsl --install']],
   ['an unknown Linux', { ...bookworm, os: os('nixos', '', ''), has: { ...bookworm.has, apt: false } }, ['--host']],
 ])('%s gets the exact commands to run', (_, machine, commands) => {
-  const text = installInstructions(machine, everything);
+  const text = formatInstallInstructions(machine, everything);
   for (const command of commands) expect(text).toContain(command);
 });
 

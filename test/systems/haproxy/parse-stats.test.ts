@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { activeServersOf, parseStats } from '../../../source/systems/haproxy/parse-stats.ts';
+import { activeServersOf, parseHaproxyStats } from '../../../source/systems/haproxy/parse-stats.ts';
 
 const csv = `# pxname,svname,qcur,scur,status,bck,type,check_status,check_code,desc,
 web,FRONTEND,,3,OPEN,,0,,,,
@@ -11,7 +11,7 @@ empty,BACKEND,0,0,UP,,1,,,,
 `;
 
 test('parses which servers receive traffic and the check results of the others', () => {
-  const { routes } = parseStats(csv, { routes: {} }, 'haproxy');
+  const { routes } = parseHaproxyStats(csv, { routes: {} }, 'haproxy');
   expect(routes).toHaveLength(1);
   const [db] = routes;
   expect(db).toMatchObject({ name: 'db', sessions: 7, queued: 4 });
@@ -24,7 +24,7 @@ test('parses which servers receive traffic and the check results of the others',
 });
 
 test('a response that is not HAProxy statistics throws an error', () => {
-  expect(() => parseStats('<html>', { routes: {} }, 'haproxy')).toThrow(
+  expect(() => parseHaproxyStats('<html>', { routes: {} }, 'haproxy')).toThrow(
     expect.objectContaining({ code: 'garbage.not-stats', message: expect.stringContaining('haproxy') }),
   );
 });

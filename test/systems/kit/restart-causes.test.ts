@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findRestartCause, restartCauses } from '../../../source/systems/kit/restart-causes.ts';
+import { findCrashCause, knownCrashCauses } from '../../../source/systems/kit/restart-causes.ts';
 
 type LogSample = readonly [origin: 'observed' | 'source', cause: RegExp, ...lines: string[]];
 
@@ -61,16 +61,16 @@ const samples: readonly LogSample[] = [
 test.each(samples.map(([origin, cause, ...lines]) => ({ origin, cause, lines })))(
   '$origin: $lines',
   ({ cause, lines }) => {
-    expect(findRestartCause(['something before it', ...lines])?.cause).toMatch(cause);
+    expect(findCrashCause(['something before it', ...lines])?.cause).toMatch(cause);
   },
 );
 
 test('the samples cover every known cause', () => {
-  const found = new Set(samples.map(([, , ...lines]) => findRestartCause(lines)?.fix));
-  expect(restartCauses.map(({ fix }) => fix).filter((mend) => !found.has(mend))).toEqual([]);
+  const found = new Set(samples.map(([, , ...lines]) => findCrashCause(lines)?.fix));
+  expect(knownCrashCauses.map(({ fix }) => fix).filter((mend) => !found.has(mend))).toEqual([]);
 });
 
 test('returns null for log lines that match no known cause', () => {
-  expect(findRestartCause(['1:C * Configuration loaded', '1:M * Server initialized'])).toBeNull();
-  expect(findRestartCause([])).toBeNull();
+  expect(findCrashCause(['1:C * Configuration loaded', '1:M * Server initialized'])).toBeNull();
+  expect(findCrashCause([])).toBeNull();
 });

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { ContainerDetails, Engine, MemberAccess } from '../../../source/engine/types.ts';
 import { pgbouncerDiscovery } from '../../../source/systems/pgbouncer/discovery.ts';
-import { findPooledRoutes } from '../../../source/systems/pgbouncer/pooled-routes.ts';
+import { connectionsThroughPgbouncer } from '../../../source/systems/pgbouncer/pooled-routes.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { createProxyOperator } from '../../helpers/proxy-actions.ts';
 import { connectTo, startPgbouncer } from '../../helpers/proxy-servers.ts';
@@ -140,7 +140,10 @@ async function routeThrough({ server, access }: Awaited<ReturnType<typeof pooler
     const memberAccess = accessTo(port, 'patroni');
     return { ...memberAccess, postgres: { endpoint: memberAccess.endpoint, credentials, database: 'postgres' } };
   });
-  const [route] = await findPooledRoutes([{ engine, access, details: details as unknown as ContainerDetails }], direct);
+  const [route] = await connectionsThroughPgbouncer(
+    [{ engine, access, details: details as unknown as ContainerDetails }],
+    direct,
+  );
   return route?.postgres;
 }
 

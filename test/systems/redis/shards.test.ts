@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RedisCluster } from '../../../source/base/probe-results.ts';
+import type { RedisClusterView } from '../../../source/base/probe-results.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { matchingCode } from '../../helpers/code-matchers.ts';
@@ -9,7 +9,7 @@ test('cluster-mode nodes without assigned slots are reported as a cluster that h
   const snapshot = healthySnapshot();
   const redis = (snapshot.redis ?? []).map((node) => {
     const self = { id: node.name, address: node.name, masterId: null, failed: false, slots: 0, self: true as const };
-    const cluster: RedisCluster = { ok: false, nodes: [self] };
+    const cluster: RedisClusterView = { ok: false, nodes: [self] };
     const { value } = node.reading;
     const alone = value && { ...value, role: 'master' as const, masterAddress: null, replicas: [], replicationIds: [] };
     return { ...node, reading: { ...node.reading, value: alone && { ...alone, cluster } } };
@@ -23,7 +23,7 @@ test('cluster-mode nodes without assigned slots are reported as a cluster that h
 
 const slots = 5_461;
 /** One node's view of masters 1 to 3 and replicas 4 to 6. `taken` maps a former master to the node that replaced it. */
-const viewOf = (self: string, taken: Readonly<Record<string, string>> = {}): RedisCluster['nodes'] =>
+const viewOf = (self: string, taken: Readonly<Record<string, string>> = {}): RedisClusterView['nodes'] =>
   [1, 2, 3, 4, 5, 6].map((number) => {
     const name = `redis${number}`;
     const own = number > 3 ? `redis${number - 3}` : name;
@@ -37,7 +37,7 @@ const viewOf = (self: string, taken: Readonly<Record<string, string>> = {}): Red
       ...(name === self ? { self: true as const } : {}),
     };
   });
-const clustered = (clusterViewOf: (name: string) => RedisCluster): Snapshot => {
+const clustered = (clusterViewOf: (name: string) => RedisClusterView): Snapshot => {
   const snapshot = healthySnapshot({}, { redis: 7, sentinel: 0 });
   const redis = (snapshot.redis ?? []).map((node) => {
     const { value } = node.reading;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { findDefaultPasswords } from '../../../source/doctor/checks-containers-passwords.ts';
+import { findWeakPasswords } from '../../../source/doctor/checks-containers-passwords.ts';
 import { findUnverifiedConnections } from '../../../source/doctor/checks-tls.ts';
 import { createLogRedactor } from '../../../source/engine/compose/log-redactor.ts';
 import { thisMachine } from '../../../source/engine/machine.ts';
@@ -211,5 +211,5 @@ test("Valkey's primaryauth and primaryuser are discovered, and the password is r
     { system: 'redis', addresses: ['cache1:6379'], credentials: { username: 'copier', password: 'hidden' } },
   ]);
   expect(createLogRedactor({})(">>> 'primaryauth hidden extra'")).not.toContain('hidden');
-  expect(findDefaultPasswords(containerWith({ argv: ['valkey-server', '--primaryauth', 'changeme'] }))).toHaveLength(1);
+  expect(findWeakPasswords(containerWith({ argv: ['valkey-server', '--primaryauth', 'changeme'] }))).toHaveLength(1);
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { keyBindings } from '../../../source/keys/bindings.ts';
 import type { KeyBinding } from '../../../source/keys/types.ts';
 import { actionMenuItemsFor, toActionMenuItem } from '../../../source/ui/actions/action-menu-items.ts';
-import { confirmationText, openActionMenu } from '../../../source/ui/actions/state-actions.ts';
+import { openActionMenuOrProgress, requiredConfirmationText } from '../../../source/ui/actions/state-actions.ts';
 import { emptyLayout, initialUiState, type Layer, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { reduceUiState } from '../../../source/ui/state.ts';
 import { activeKeyScopes, isBindingAvailable, isIntentEnabled } from '../../../source/ui/state-keys.ts';
@@ -149,12 +149,12 @@ test('cluster and stack actions use the name of the cluster or stack as their ta
 
 test('action layers do not stack up', () => {
   const start: UiState = { ...initialUiState, actions: true };
-  const menu = openActionMenu(start, 'selection', subjects, null);
+  const menu = openActionMenuOrProgress(start, 'selection', subjects, null);
   const inDialog: UiState = { ...menu, layers: [...menu.layers, dialog] };
-  expect(openActionMenu(inDialog, 'profiles', [], null).layers.map(({ kind }) => kind)).toEqual(['actions']);
-  const watching = openActionMenu(inDialog, 'profiles', [], 'running');
+  expect(openActionMenuOrProgress(inDialog, 'profiles', [], null).layers.map(({ kind }) => kind)).toEqual(['actions']);
+  const watching = openActionMenuOrProgress(inDialog, 'profiles', [], 'running');
   expect(watching.layers.map(({ kind }) => kind)).toEqual(['action-progress']);
-  expect(openActionMenu(watching, 'selection', subjects, 'running').layers).toEqual([]);
+  expect(openActionMenuOrProgress(watching, 'selection', subjects, 'running').layers).toEqual([]);
 });
 
 test('in a dialog, arrows move between choices and page keys scroll; without choices both scroll', () => {
@@ -173,6 +173,6 @@ test('in a dialog, arrows move between choices and page keys scroll; without cho
 });
 
 test('confirming a destructive action on several targets requires its name and the target count', () => {
-  expect(confirmationText({ action: remove, targets: subjects })).toBe('patroni1');
-  expect(confirmationText({ action: remove, targets: [target('etcd1'), target('etcd2')] })).toBe('remove 2');
+  expect(requiredConfirmationText({ action: remove, targets: subjects })).toBe('patroni1');
+  expect(requiredConfirmationText({ action: remove, targets: [target('etcd1'), target('etcd2')] })).toBe('remove 2');
 });

@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { KeyIntent } from '../../../source/keys/types.ts';
-import { confirmDrill, formatDrillTargets, setHealDialogStage } from '../../../source/ui/drills/state-drills.ts';
+import {
+  formatDrillTargets,
+  setHealDialogStage,
+  submitDrillConfirmation,
+} from '../../../source/ui/drills/state-drills.ts';
 import { emptyLayout, initialUiState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { reduceUiState } from '../../../source/ui/state.ts';
 import { activeKeyScopes, isIntentEnabled } from '../../../source/ui/state-keys.ts';
@@ -79,7 +83,7 @@ describe('Enter in the confirmation dialog', () => {
 
   test('starts the confirmed drill with its current plan', () => {
     const now = plan({ tolerance: {} });
-    const { state, start: started } = confirmDrill(withConfirmDialog('patroni2'), now);
+    const { state, start: started } = submitDrillConfirmation(withConfirmDialog('patroni2'), now);
     expect(started).toBe(now);
     expect(kinds(state)).toEqual(['drill']);
   });
@@ -93,7 +97,7 @@ describe('Enter in the confirmation dialog', () => {
       ['patroni2', plan({ missing: ['no'] }), { plan: { missing: ['no'] } }],
       ['patroni2', undefined, { error: { kind: 'refused' } }],
     ] as const) {
-      const { state, start: started } = confirmDrill(withConfirmDialog(typed), now);
+      const { state, start: started } = submitDrillConfirmation(withConfirmDialog(typed), now);
       expect(started).toBeNull();
       expect(state.layers.at(-1)).toMatchObject({ kind: 'confirm', ...expected });
     }
@@ -105,7 +109,7 @@ describe('Enter in the confirmation dialog', () => {
       ...each,
       targets: each.targets.map((t) => ({ ...t, containerId: 'new' })),
     }));
-    expect(confirmDrill(withConfirmDialog('patroni2'), plan({ breaks: recreated })).start).toBeNull();
+    expect(submitDrillConfirmation(withConfirmDialog('patroni2'), plan({ breaks: recreated })).start).toBeNull();
   });
 });
 

@@ -10,7 +10,7 @@ import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
 import { etcdDiscovery } from '../discovery.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
-import { callEtcd } from './space.ts';
+import { callEtcdMember } from './space.ts';
 
 const callTimeoutMs = 5_000;
 /** A joining member copies the whole database (up to 8 GB) before it publishes its name. */
@@ -105,7 +105,7 @@ const existingClusterSettings = (members: string) => ({
 });
 
 const fetchMemberList = async (dependencies: ActionDependencies, at: string): Promise<readonly EtcdPeer[]> =>
-  parseEtcdMemberList(await callEtcd(dependencies, at, '/v3/cluster/member/list', {}, callTimeoutMs));
+  parseEtcdMemberList(await callEtcdMember(dependencies, at, '/v3/cluster/member/list', {}, callTimeoutMs));
 
 const isSameMember = ({ name, peerUrls }: JoinConfig, peer: EtcdPeer): boolean =>
   peer.name === name || peer.peerUrls.some((url) => peerUrls.includes(url));
@@ -115,10 +115,11 @@ async function readdMember(config: JoinConfig, { dependencies, log }: ActionRunC
   const old = (await fetchMemberList(dependencies, at)).find((peer) => isSameMember(config, peer));
   if (old !== undefined) {
     const ID = BigInt(`0x${old.memberId}`).toString();
-    await callEtcd(dependencies, at, '/v3/cluster/member/remove', { ID }, callTimeoutMs);
+    await callEtcdMember(dependencies, at, '/v3/cluster/member/remove', { ID }, callTimeoutMs);
     log(`${config.service} removed from the cluster`);
   }
-  const add = () => callEtcd(dependencies, at, '/v3/cluster/member/add', { peerURLs: config.peerUrls }, callTimeoutMs);
+  const add = () =>
+    callEtcdMember(dependencies, at, '/v3/cluster/member/add', { peerURLs: config.peerUrls }, callTimeoutMs);
   const retryIfUnhealthy = (error: unknown): null => {
     if (error instanceof StackError && /unhealthy cluster/.test(error.message)) return null;
     throw error;

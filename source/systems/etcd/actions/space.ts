@@ -20,7 +20,7 @@ const alarmTimeoutMs = 5_000;
 const base = { scope: 'cluster', system: 'etcd', acceptsMultiple: false, prompt: null } as const;
 
 /** Sends one request to a member's JSON gateway. @throws StackError */
-export async function callEtcd(
+export async function callEtcdMember(
   dependencies: ActionDependencies,
   name: string,
   path: string,
@@ -54,7 +54,7 @@ async function defragmentAll(context: ActionRunContext): Promise<number> {
     const remaining = formatList(names.slice(index));
     if (signal.aborted) throw new StackError('precondition.interrupted', `interrupted: ${remaining} not defragmented`);
     const before = dependencies.stackState() ?? stackState;
-    await callEtcd(dependencies, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
+    await callEtcdMember(dependencies, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
     const since = Date.now();
     // A NOSPACE alarm stays active until it is disarmed, which happens after all members are defragmented.
     const after = await waitUntilHealthy(context, createMemberTarget('etcd', name, before), since, before);
@@ -110,7 +110,7 @@ async function disarmAll(
   const now = dependencies.stackState() ?? stackState;
   const [at = ''] = membersLeaderLast(now);
   for (const alarm of alarmsOf(now).filter(isSelected)) {
-    await callEtcd(dependencies, at, '/v3/maintenance/alarm', { action: 'DEACTIVATE', ...alarm }, alarmTimeoutMs);
+    await callEtcdMember(dependencies, at, '/v3/maintenance/alarm', { action: 'DEACTIVATE', ...alarm }, alarmTimeoutMs);
     log(`${alarm.alarm} alarm disarmed`);
   }
   const what = 'the alarms are cleared';
@@ -174,9 +174,9 @@ export const etcdFreeSpaceAction: Action = {
   async run(context) {
     const { dependencies, stackState, log } = context;
     const [at = ''] = membersLeaderLast(dependencies.stackState() ?? stackState);
-    const { header } = await callEtcd(dependencies, at, '/v3/maintenance/status', {}, alarmTimeoutMs);
+    const { header } = await callEtcdMember(dependencies, at, '/v3/maintenance/status', {}, alarmTimeoutMs);
     const revision = stringOrEmpty(recordOrEmpty(header).revision);
-    await callEtcd(dependencies, at, '/v3/kv/compaction', { revision, physical: true }, defragmentTimeoutMs);
+    await callEtcdMember(dependencies, at, '/v3/kv/compaction', { revision, physical: true }, defragmentTimeoutMs);
     log(`history compacted up to revision ${revision}`);
     const freed = await defragmentAll(context);
     if (alarmsOf(dependencies.stackState() ?? stackState).some(isNoSpaceAlarm))

@@ -5,8 +5,8 @@ import { extractCommands, optionValue } from '../../find/command.ts';
 import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
-import { openJsonClient } from '../../kit/http.ts';
-import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
+import { openMemberHttpClient } from '../../kit/http.ts';
+import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
 import type { ExaminedMember } from '../../system.ts';
 import { openEtcdGateway } from '../probes/gateway.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
@@ -18,7 +18,7 @@ const minFsyncSamples = 100;
 export async function readEtcdFacts(
   examined: ExaminedMember,
   now: number,
-  readFailures: ReadFailures,
+  readFailures: ReadFailureCollector,
 ): Promise<EtcdFacts | null> {
   const { access, details, engine } = examined;
   const { name } = access.member;
@@ -59,7 +59,7 @@ async function readStatus(access: MemberAccess): Promise<Pick<EtcdFacts, 'cluste
 async function readMetrics({ endpoint, member, tls }: MemberAccess): Promise<string> {
   const subject = formatMemberWithAddress(member.name, endpoint);
   if (endpoint === null) throw noEndpointError(subject);
-  const client = openJsonClient(endpoint, tls, subject);
+  const client = openMemberHttpClient(endpoint, tls, subject);
   const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
   try {
     const { status, text } = await client.getText('/metrics', signal);

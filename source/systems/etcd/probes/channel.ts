@@ -3,7 +3,7 @@ import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { Channel, credentials } from '@grpc/grpc-js';
 import { isTunnel } from '../../../base/topology.ts';
 import type { Endpoint, TlsSetting } from '../../../engine/types.ts';
-import { tlsOptions } from '../../kit/tls.ts';
+import { memberTlsOptions } from '../../kit/tls.ts';
 
 export type ManagedGrpcChannel = {
   readonly channel: Channel;
@@ -73,7 +73,7 @@ function handshake(
   track: (socket: Socket) => void,
 ): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
-    const options = { socket: plain, ALPNProtocols: ['h2'], ...tlsOptions(tls, endpoint) };
+    const options = { socket: plain, ALPNProtocols: ['h2'], ...memberTlsOptions(tls, endpoint) };
     const socket = connectTls(options, () => resolve(socket));
     track(socket);
     socket.once('error', reject);
@@ -85,7 +85,7 @@ function handshake(
  * Tests the TCP connection before a channel is opened: a connect that hangs inside grpc-js cannot be cancelled, and a
  * member that is down needs no gRPC at all. Tunnels are skipped, since their listener is ours and always accepts.
  */
-export function checkTcpConnect(endpoint: Endpoint, signal: AbortSignal): Promise<void> {
+export function checkTcpReachable(endpoint: Endpoint, signal: AbortSignal): Promise<void> {
   if (isTunnel(endpoint.via)) return Promise.resolve();
   return new Promise((resolve, reject) => {
     const socket = connect({ host: endpoint.host, port: endpoint.port, signal });

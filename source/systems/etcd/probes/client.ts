@@ -17,8 +17,8 @@ import {
   toSocketError,
 } from '../../kit/failures.ts';
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
-import { checkTcpConnect, type ManagedGrpcChannel, openGrpcChannel } from './channel.ts';
-import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
+import { checkTcpReachable, type ManagedGrpcChannel, openGrpcChannel } from './channel.ts';
+import { memberListRefreshMs, parseEtcdMemberList, parseEtcdStatus } from './responses.ts';
 
 /** Token refresh interval. etcd's auth tokens expire after 5 minutes. */
 const tokenRefreshMs = 240_000;
@@ -44,7 +44,7 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
       };
       const client = await connection.ready(deadline).catch(fail);
       const status = await client.maintenance.status({ deadline }).catch(fail);
-      if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
+      if (performance.now() - memberListFetchedAt > memberListRefreshMs) {
         // Request the member list last: a learner rejects the request, and etcd3 then closes the connection.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
         const answer = await nullOnFailureOrTimeout(
@@ -79,7 +79,7 @@ function openClient(endpoint: Endpoint, { tls, credentials: { username, password
   return {
     async ready(deadline) {
       if (client === null) {
-        await checkTcpConnect(endpoint, closing.signal);
+        await checkTcpReachable(endpoint, closing.signal);
         closing.signal.throwIfAborted();
         managedChannel = openGrpcChannel(endpoint, tls);
         client = openEtcd3(endpoint, managedChannel, () => token?.text ?? null);

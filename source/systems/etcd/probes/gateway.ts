@@ -5,7 +5,7 @@ import type { MemberAccess } from '../../../engine/types.ts';
 import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, noEndpointError } from '../../kit/failures.ts';
 import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { type HttpJsonResponse, openJsonClient } from '../../kit/http.ts';
+import { type HttpJsonResponse, openMemberHttpClient } from '../../kit/http.ts';
 import { gatewayErrorText, toGatewayError } from './responses.ts';
 
 export type EtcdGateway = {
@@ -38,7 +38,7 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
   let token: Promise<string | null> | null = null;
   let currentToken: string | null = null;
   const closing = new AbortController();
-  const client = openJsonClient(endpoint, tls, subject, () => currentToken);
+  const client = openMemberHttpClient(endpoint, tls, subject, () => currentToken);
 
   async function post(path: string, body: unknown, timeoutMs: number): Promise<HttpJsonResponse> {
     const expired = new AbortController();

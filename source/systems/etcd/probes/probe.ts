@@ -2,9 +2,9 @@ import { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer, EtcdProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
-import { openJsonClient } from '../../kit/http.ts';
+import { openMemberHttpClient } from '../../kit/http.ts';
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
-import { memberListIntervalMs, parseEtcdMemberList, parseEtcdStatus, toGatewayError } from './responses.ts';
+import { memberListRefreshMs, parseEtcdMemberList, parseEtcdStatus, toGatewayError } from './responses.ts';
 
 /**
  * Polls a member's status, and its member list every 5 s. Both are local reads that work without a quorum, unlike the
@@ -55,13 +55,13 @@ function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdPr
     subject,
     endpoint: access.endpoint,
     timeoutMs,
-    open: (endpoint) => openJsonClient(endpoint, false, subject),
+    open: (endpoint) => openMemberHttpClient(endpoint, false, subject),
     async query(client) {
       const startedAt = performance.now();
       const { status, body } = await client.post('/v3/maintenance/status', {});
       if (status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
       if (status !== 200) throw toGatewayError(body, subject);
-      if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
+      if (performance.now() - memberListFetchedAt > memberListRefreshMs) {
         const remainingMs = Math.max(10, Math.floor(0.8 * timeoutMs - (performance.now() - startedAt)));
         const list = client.post('/v3/cluster/member/list', { linearizable: false }, AbortSignal.timeout(remainingMs));
         const answer = await nullOnFailureOrTimeout(list, remainingMs);

@@ -4,7 +4,7 @@ import { createProbeError, missingPasswordError } from '../../kit/failures.ts';
 import { arrayOrEmpty, isUnknownRecord, numberOrZero, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 
 /** How often the member list is refreshed. It rarely changes, so it is not requested on every poll. */
-export const memberListIntervalMs = 5000;
+export const memberListRefreshMs = 5000;
 
 /** Parses Maintenance.Status from gRPC or from JSON, which omits zero values. 64-bit integers arrive as decimal strings. */
 export function parseEtcdStatus(body: unknown, subject = 'etcd'): EtcdProbeResult {

@@ -32,7 +32,7 @@ export type RangeWatchOptions = {
  * Watches a range on one member until aborted. A watch that ends is reopened from the latest revision that any watch of
  * the range has delivered, so that no event is lost or read twice.
  */
-export async function watchRangeWithRetry(options: RangeWatchOptions): Promise<void> {
+export async function watchEtcdRangeWithRetry(options: RangeWatchOptions): Promise<void> {
   const { gateway, range, signal, maxRetryDelayMs, onEvent, onOpen, onEnd, onCompacted } = options;
   let brokenAt: number | null = null;
   let failures = 0;

@@ -13,7 +13,7 @@ type Event = NonNullable<PushNotification['event']>;
 type EventParts = Partial<Event> & Required<Pick<Event, 'code'>>;
 
 /** One member's status response; ids are hex. */
-export type EtcdLeaderResponse = { readonly memberId: string; readonly leaderId: string | null; readonly term: number };
+export type EtcdLeaderStatus = { readonly memberId: string; readonly leaderId: string | null; readonly term: number };
 
 /**
  * Polls each etcd member for its leader every 100 ms, because etcd does not push leader changes. Each member has its
@@ -110,14 +110,14 @@ function poll(gateway: EtcdGateway, name: string, read: StatusReader) {
  * `elected` when a majority of all members agree on a leader in a later term. Members that do not respond are ignored.
  */
 export function createEtcdElectionTracker(names: readonly string[], emit: (push: PushNotification) => void) {
-  const latest = new Map<string, EtcdLeaderResponse | null>();
+  const latest = new Map<string, EtcdLeaderStatus | null>();
   const nameById = new Map<string, string>();
   const needed = Math.floor(names.length / 2) + 1;
   let agreed: { readonly leaderId: string; readonly term: number } | null = null;
   let detected = false;
   const nameOf = (id: string) => nameById.get(id) ?? id;
 
-  return (name: string, answer: EtcdLeaderResponse | null, at: number): void => {
+  return (name: string, answer: EtcdLeaderStatus | null, at: number): void => {
     const before = latest.get(name) ?? null;
     latest.set(name, answer);
     if (answer !== null) nameById.set(answer.memberId, name);

@@ -29,7 +29,7 @@ export type SystemConsole = {
 export const shellExitHint = 'exit or Ctrl+D';
 
 /** Builds a command line that runs `commands` in order and then opens a shell. Without a shell, it runs only the first. */
-export function commandsThenShell(
+export function buildCommandsThenShell(
   commands: readonly string[],
   { shell }: ConsoleContext,
 ): Pick<ConsoleCommand, 'argv' | 'exitHint' | 'hasOwnExitStatus'> {

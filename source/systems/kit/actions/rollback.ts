@@ -64,7 +64,7 @@ async function hasEnded(engine: Engine, name: string, isListed: boolean): Promis
 const displayTimeoutMs = 3_000;
 
 /** Waits for a poll to show a change that is already confirmed, so that the menu offers the opposite action. */
-export async function waitForPollToShow(
+export async function waitUntilChangeIsShown(
   { dependencies, signal }: ActionRunContext,
   isDisplayed: (state: StackState) => boolean,
 ): Promise<void> {

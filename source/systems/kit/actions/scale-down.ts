@@ -31,7 +31,7 @@ export type ScaleDownRules = {
   readonly planSwitchover?: (context: ScaleDownContext) => PlannedSwitchover | string | null;
   /** Returns messages about other effects on clients and about lost redundancy. */
   readonly effects?: (state: StackState | null, sizes: MemberCountChange) => readonly string[];
-  readonly forget?: ForgetRemovedMembers;
+  readonly forget?: ForgetMembersStep;
 };
 
 export type ScaleDownContext = {
@@ -85,7 +85,7 @@ export type SwitchoverDependencies = {
 };
 
 /** The step that removes departed members from the member lists that the remaining members keep. */
-export type ForgetRemovedMembers = {
+export type ForgetMembersStep = {
   readonly kind: string;
   /** `names` are the remaining running services. Returns null if there is nothing to forget. */
   step(

@@ -20,7 +20,7 @@ const lastFaultOffsetMs = (plan: DrillPlan): number => Math.max(0, ...plan.break
  * still meet its target, and healing sooner would let the old leader win the election. If only healing can restore
  * writes, the drill does not wait for the target time, because writes would then always resume too late.
  */
-export function recoveryWaitMs(plan: TimedPlan, system: MeasuredSystem): number {
+export function maxRecoveryWaitMs(plan: TimedPlan, system: MeasuredSystem): number {
   const { hold, expects } = plan.drill;
   const { targetMs = 0, outage } = expects[system] ?? {};
   if (hold === 'none') return Math.max(recoveryTimeoutWithoutUndoMs, targetMs);
@@ -29,7 +29,7 @@ export function recoveryWaitMs(plan: TimedPlan, system: MeasuredSystem): number 
 }
 
 const longestWaitMs = (plan: TimedPlan): number =>
-  Math.max(0, ...Object.keys(plan.drill.expects).map((system) => recoveryWaitMs(plan, system)));
+  Math.max(0, ...Object.keys(plan.drill.expects).map((system) => maxRecoveryWaitMs(plan, system)));
 
 /** Maximum time that a fault stays in place, in ms. The hold can end earlier when writes resume. */
 export function maxFaultHoldMs(plan: TimedPlan): number {

@@ -61,7 +61,6 @@ export type Drill = {
   readonly hold: 'recovered' | 'none' | { readonly ms: number };
   /** The drill deliberately exceeds the cluster's fault tolerance. */
   readonly beyondTolerance: boolean;
-  /** Additional limits from a drill file. */
   readonly limits?: LimitsBySystem;
 };
 

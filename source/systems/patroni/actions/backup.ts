@@ -19,7 +19,7 @@ export function backupUnavailableReason({ report }: StackState): string | null {
   return report.patroni.leader === null ? 'Patroni has no leader' : null;
 }
 
-export const prepareLeaderDump: DumpOperations['selectSource'] = async (dependencies) => {
+export const selectLeaderAsDumpSource: DumpOperations['selectSource'] = async (dependencies) => {
   const leader = await findPostgresLeader(dependencies);
   return {
     member: leader.member,
@@ -60,7 +60,7 @@ export const backupAction: Action = {
     if (choice !== replaceChoice.id && (await checkOutputPath(path)).exists) {
       throw new StackError('precondition.file-exists', `${path} now exists; no backup was saved`);
     }
-    const { member, write } = await prepareLeaderDump(dependencies);
+    const { member, write } = await selectLeaderAsDumpSource(dependencies);
     log(`reading from ${member}`);
     return write(path, { signal });
   },

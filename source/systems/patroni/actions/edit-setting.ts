@@ -6,7 +6,7 @@ import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../../kit/types.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
-import { type PostgresParameter, readPostgresParameter, validateParameterValue } from './parameter.ts';
+import { findParameterValueProblem, type PostgresParameter, readPostgresParameter } from './parameter.ts';
 import { fetchPatroniJson, formatPatroniRequest, patroniAccessList, sendPatroniChange } from './rest.ts';
 import {
   buildSettingDiff,
@@ -59,7 +59,7 @@ async function preview({ input, stackState, dependencies }: ActionContext): Prom
   const parameter = name === null ? null : await tryReadParameter(access, name);
   if (name !== null && parameter === null) return refusedPreview(`unknown PostgreSQL setting "${name}"`);
   if (parameter !== null && parameter !== 'unknown' && setting.value !== null) {
-    const reason = validateParameterValue(parameter, setting.value);
+    const reason = findParameterValueProblem(parameter, setting.value);
     if (reason !== null) return refusedPreview(reason);
   }
   const redacted = { ...setting, value: redactSettingValue(setting.value) };

@@ -46,7 +46,7 @@ const patroniMinimums: Readonly<Record<string, readonly [minimum: number, defaul
 };
 
 /** Returns why PostgreSQL or Patroni would reject the value, or null if these checks find no problem. */
-export function validateParameterValue(
+export function findParameterValueProblem(
   { name, type, context, allowed, min, max }: PostgresParameter,
   value: unknown,
 ): string | null {

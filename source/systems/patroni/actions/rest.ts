@@ -3,16 +3,24 @@ import type { MemberAccess } from '../../../engine/types.ts';
 import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { recordOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { basicAuthorization, type HttpTextResponse, type JsonClient, openJsonClient } from '../../kit/http.ts';
+import {
+  basicAuthorization,
+  type HttpTextResponse,
+  type MemberHttpClient,
+  openMemberHttpClient,
+} from '../../kit/http.ts';
 
 const readTimeoutMs = 2_000;
 
-export async function withPatroniClient<T>(access: MemberAccess, use: (client: JsonClient) => Promise<T>): Promise<T> {
+export async function withPatroniClient<T>(
+  access: MemberAccess,
+  use: (client: MemberHttpClient) => Promise<T>,
+): Promise<T> {
   const { endpoint, credentials, tls, member } = access;
   if (endpoint === null) throw noEndpointError(member.name);
   const { username, password } = credentials;
   const secret = username === null || password === null ? null : basicAuthorization(username, password);
-  const client = openJsonClient(endpoint, tls, formatMemberWithAddress(member.name, endpoint), () => secret);
+  const client = openMemberHttpClient(endpoint, tls, formatMemberWithAddress(member.name, endpoint), () => secret);
   try {
     return await use(client);
   } finally {
@@ -77,7 +85,7 @@ export const formatPatroniRequest = (method: 'POST' | 'PATCH', path: string, bod
 export async function requestPatroniWithTimeout<T>(
   access: MemberAccess,
   timeoutMs: number,
-  send: (client: JsonClient, signal: AbortSignal) => Promise<T>,
+  send: (client: MemberHttpClient, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   const expired = AbortSignal.timeout(timeoutMs);

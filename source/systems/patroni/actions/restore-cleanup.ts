@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import { quoteSqlIdentifier } from './dump-statements.ts';
 import { temporaryRestoreNamePattern } from './restore-names.ts';
-import { queryJsonWithPsql, type RestoreServer, runPsql } from './restore-psql.ts';
+import { type PsqlTarget, queryJsonWithPsql, runPsql } from './restore-psql.ts';
 
 type Leftovers = {
   readonly sessions: number;
@@ -53,7 +53,7 @@ const maxFailures = 3;
  * Removes the sessions, databases and roles of one restore (or of all restores) until none remain. Resolves with the
  * stage that the restore had reached, or null if there was nothing to remove. @throws StackError if something remains
  */
-export async function removeRestoreLeftovers(server: RestoreServer, runId?: string) {
+export async function removeRestoreLeftovers(server: PsqlTarget, runId?: string) {
   const query = leftoversQuery(temporaryRestoreNamePattern(runId));
   let reached: 'swapped' | 'not-swapped' | null = null;
   for (let round = 0, failures = 0; ; round++) {

@@ -21,7 +21,7 @@ const pgOptions = [
 /** psql also exits with 0 when its input is truncated, so this line confirms that the whole script ran. */
 const endMark = 'paws-top: end of script';
 
-export type RestoreServer = { readonly engine: Engine; readonly leader: PostgresExecTarget };
+export type PsqlTarget = { readonly engine: Engine; readonly leader: PostgresExecTarget };
 
 type PsqlOptions = {
   readonly database?: string;
@@ -36,7 +36,7 @@ type PsqlOptions = {
  * timeout, psql runs on until its current statement ends. @throws StackError; `rejected` if psql reported an error
  */
 export async function runPsql(
-  { engine, leader }: RestoreServer,
+  { engine, leader }: PsqlTarget,
   script: string | Buffer | AsyncIterable<Buffer>,
   { database = 'postgres', applicationName = 'paws-top', timeoutMs = 120_000, signal }: PsqlOptions = {},
 ): Promise<string> {
@@ -81,6 +81,6 @@ export async function runPsql(
 }
 
 /** Runs a query that returns one JSON value. @throws StackError */
-export async function queryJsonWithPsql<T>(server: RestoreServer, query: string, signal?: AbortSignal): Promise<T> {
+export async function queryJsonWithPsql<T>(server: PsqlTarget, query: string, signal?: AbortSignal): Promise<T> {
   return JSON.parse(await runPsql(server, `${query};`, { timeoutMs: 15_000, signal })) as T;
 }

@@ -9,7 +9,7 @@ const objectComment = /^-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*); O
 const pawsTopSchema = 'paws_top';
 
 /** Re-encodes a string as latin1 text of its UTF-8 bytes, the form in which dump lines are held. */
-export const utf8AsLatin1 = (text: string): string => Buffer.from(text).toString('latin1');
+export const utf8BytesAsLatin1 = (text: string): string => Buffer.from(text).toString('latin1');
 
 /**
  * Rewrites a dump so that it only loads data into existing databases. `targets` maps each database in the dump to the
@@ -44,7 +44,7 @@ export function createDumpRewriter(targets: ReadonlyMap<string, string>) {
     if (connectsTo !== null) {
       const target = targetOf(connectsTo);
       isConnected = target !== null;
-      return target === null ? null : utf8AsLatin1(connectCommand(target));
+      return target === null ? null : utf8BytesAsLatin1(connectCommand(target));
     }
     // These commands come in pairs, and both halves must be kept.
     if (/^\\(un)?restrict /.test(text)) return text;
@@ -53,7 +53,7 @@ export function createDumpRewriter(targets: ReadonlyMap<string, string>) {
       const target = targetOf(statement.database);
       if (target === null || statement.kind !== 'other' || statement.after.includes(incompleteRestoreSetting))
         return null;
-      return statement.before + utf8AsLatin1(quoteSqlIdentifier(target)) + statement.after;
+      return statement.before + utf8BytesAsLatin1(quoteSqlIdentifier(target)) + statement.after;
     }
     // Keep a SET that follows an omitted object, because it applies to the objects after it.
     return isConnected && (!isOwnObject || text.startsWith('SET ')) ? text : null;

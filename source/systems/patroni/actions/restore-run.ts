@@ -6,7 +6,7 @@ import type { ActionDependencies } from '../../kit/types.ts';
 import { removeRestoreLeftovers } from './restore-cleanup.ts';
 import { fileFingerprint, readDumpChunks, type ScannedDump } from './restore-file.ts';
 import { newRestoreRunId, temporaryRestoreNames } from './restore-names.ts';
-import { type RestoreServer, runPsql } from './restore-psql.ts';
+import { type PsqlTarget, runPsql } from './restore-psql.ts';
 import { createDumpRewriter } from './restore-rewrite.ts';
 import { minFreeDiskBytes, readFreeDiskBytes, readRestoreServerInfo } from './restore-server.ts';
 import {
@@ -27,7 +27,7 @@ const swapAttempts = 3;
 
 type RestoreOptions = {
   readonly journalUndo: ActionDependencies['journalUndo'];
-  readonly server: RestoreServer;
+  readonly server: PsqlTarget;
   readonly systemId: string;
   readonly dump: ScannedDump;
   readonly inPlace: boolean;
@@ -116,7 +116,7 @@ async function load({ server, dump, inPlace, signal, log }: RestoreOptions, { ru
 }
 
 /** Aborts the load when disk space runs low. An in-place load continues longer, as there is no old data to keep. */
-async function stopBeforeDiskIsFull(server: RestoreServer, inPlace: boolean, stop: AbortController): Promise<void> {
+async function stopBeforeDiskIsFull(server: PsqlTarget, inPlace: boolean, stop: AbortController): Promise<void> {
   while (await sleep(spaceCheckMs, true, { signal: stop.signal }).catch(() => false)) {
     const free = await readFreeDiskBytes(server);
     if (free === null || free >= (inPlace ? minFreeDiskBytes / 2 : minFreeDiskBytes)) continue;
@@ -127,7 +127,7 @@ async function stopBeforeDiskIsFull(server: RestoreServer, inPlace: boolean, sto
 }
 
 /** Swaps the old and new databases. This cannot be interrupted, because it is brief and its outcome must be known. */
-async function swap(server: RestoreServer, plan: RestorePlan): Promise<void> {
+async function swap(server: PsqlTarget, plan: RestorePlan): Promise<void> {
   const { run } = temporaryRestoreNames(plan.runId);
   const session = { applicationName: run, database: run };
   const done = new AbortController();

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import type { DumpSummary } from './dump-summary.ts';
 import { execInPostgresContainer } from './postgres-leader.ts';
 import { temporaryRestoreNamePattern } from './restore-names.ts';
-import { queryJsonWithPsql, type RestoreServer } from './restore-psql.ts';
+import { type PsqlTarget, queryJsonWithPsql } from './restore-psql.ts';
 
 type DatabaseObject = { readonly name: string; readonly database: string };
 
@@ -60,7 +60,7 @@ const serverInfoQuery = `select json_build_object(
   'maxWalBytes', pg_size_bytes(current_setting('max_wal_size')),
   'leftoverBytes', (select coalesce(sum(pg_database_size(oid)), 0) from pg_database where datname ~ '${temporaryRestoreNamePattern()}'))`;
 
-export async function readRestoreServerInfo(server: RestoreServer, signal?: AbortSignal): Promise<RestoreServerInfo> {
+export async function readRestoreServerInfo(server: PsqlTarget, signal?: AbortSignal): Promise<RestoreServerInfo> {
   const info = await queryJsonWithPsql<RestoreServerInfo>(server, serverInfoQuery, signal);
   return { ...info, ownRoles: [...new Set([...info.ownRoles, ...server.leader.roles])] };
 }
@@ -81,7 +81,7 @@ export function estimateRestoreBytes(dump: DumpSummary, { maxWalBytes }: { reado
 const freeSpaceScript = `folder=$(psql -XAtqw -d postgres -c 'show data_directory') && df -Pk "$folder/base"`;
 
 /** Returns the free space on the member's data volume, or null if it cannot be determined. */
-export async function readFreeDiskBytes({ engine, leader }: RestoreServer): Promise<number | null> {
+export async function readFreeDiskBytes({ engine, leader }: PsqlTarget): Promise<number | null> {
   const output = await execInPostgresContainer({ engine }, leader, freeSpaceScript, [])
     .then(({ stdio }) => text(addAbortSignal(AbortSignal.timeout(5_000), stdio.end())))
     .catch(() => ''); // the container is stopped or paused

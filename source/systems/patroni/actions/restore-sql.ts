@@ -3,7 +3,7 @@
 import { parseGlobalStatementNames, quoteSqlIdentifier, quoteSqlLiteral } from './dump-statements.ts';
 import type { DumpDatabase, DumpSummary } from './dump-summary.ts';
 import { incompleteRestoreSetting, isTemporaryRestoreName, temporaryRestoreNames } from './restore-names.ts';
-import { utf8AsLatin1 } from './restore-rewrite.ts';
+import { utf8BytesAsLatin1 } from './restore-rewrite.ts';
 import type { RestoreServerInfo } from './restore-server.ts';
 
 export type RestorePlan = {
@@ -15,8 +15,8 @@ export type RestorePlan = {
 };
 
 const script = (lines: readonly string[]): Buffer => Buffer.from(lines.join('\n'), 'latin1');
-const name = (text: string): string => utf8AsLatin1(quoteSqlIdentifier(text));
-const literal = (text: string): string => utf8AsLatin1(quoteSqlLiteral(text));
+const name = (text: string): string => utf8BytesAsLatin1(quoteSqlIdentifier(text));
+const literal = (text: string): string => utf8BytesAsLatin1(quoteSqlLiteral(text));
 
 /**
  * Splits the role and tablespace statements. New objects are created `early`, because the data depends on them. Changes
@@ -49,11 +49,13 @@ export function restoreSetupSql(plan: RestorePlan): Buffer {
   const { staged } = temporaryRestoreNames(plan.runId);
   const create = (database: DumpDatabase, index: number): string => {
     const options =
-      database.createOptions ?? utf8AsLatin1(` TEMPLATE template0 ${plan.server.createOptions[database.name] ?? ''};`);
+      database.createOptions ??
+      utf8BytesAsLatin1(` TEMPLATE template0 ${plan.server.createOptions[database.name] ?? ''};`);
     return `CREATE DATABASE ${staged(index)} WITH CONNECTION LIMIT = 0${options.replace(/^ WITH /, ' ')}`;
   };
   const postgres = plan.dump.databases.findIndex((database) => database.name === 'postgres');
-  const grants = postgres < 0 ? [] : [`\\connect ${staged(postgres)}`, ...plan.server.catalogGrants.map(utf8AsLatin1)];
+  const grants =
+    postgres < 0 ? [] : [`\\connect ${staged(postgres)}`, ...plan.server.catalogGrants.map(utf8BytesAsLatin1)];
   const { early, late } = splitGlobals(plan);
   // Dry-run the late statements, so that an error in them shows up before the load.
   return script([...early, 'BEGIN;', ...late, 'ROLLBACK;', ...plan.dump.databases.map(create), ...grants]);

@@ -5,7 +5,7 @@ import type { RunUndo } from '../../system.ts';
 import { postgresExecTargets } from './postgres-leader.ts';
 import { removeRestoreLeftovers } from './restore-cleanup.ts';
 import { incompleteRestoreSetting } from './restore-names.ts';
-import { queryJsonWithPsql, type RestoreServer } from './restore-psql.ts';
+import { type PsqlTarget, queryJsonWithPsql } from './restore-psql.ts';
 
 /** `systemId` identifies the cluster later, even if the leader has changed. */
 export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => ({
@@ -17,7 +17,7 @@ export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => 
 });
 
 /** Lists the databases that an in-place restore has emptied but not finished loading. @throws StackError */
-export const listPartlyRestoredDatabases = (server: RestoreServer, runId: string): Promise<readonly string[]> =>
+export const listPartlyRestoredDatabases = (server: PsqlTarget, runId: string): Promise<readonly string[]> =>
   queryJsonWithPsql(
     server,
     `select coalesce(json_agg(datname order by datname), '[]') from pg_db_role_setting join pg_database as db on db.oid = setdatabase

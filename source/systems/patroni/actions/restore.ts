@@ -118,7 +118,7 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
     const { dependencies, stackState, input, choice, signal, log } = context;
     if (choice === cancelChoice.id) return cancelledMessage;
     const before = dependencies.stackState() ?? stackState;
-    const dump = await checkDumpRestorable(input, signal);
+    const dump = await scanRestorableDump(input, signal);
     const { server, info, obstacle } = await inspectServer(dependencies, dump, signal);
     if (obstacle !== null) throw new StackError('precondition.cannot-restore', obstacle);
     const inPlace = choice === inPlaceChoice.id;
@@ -143,7 +143,7 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
 export const restoreAction = createRestoreAction(false);
 
 /** @throws StackError `precondition` unless the file is a complete dump */
-export async function checkDumpRestorable(file: string, signal: AbortSignal): Promise<ScannedDump> {
+export async function scanRestorableDump(file: string, signal: AbortSignal): Promise<ScannedDump> {
   const dump = await scanDumpFile(resolveUserPath(file.trim()), signal);
   if (dump.problem !== null) throw new StackError('precondition.invalid-dump', `${dump.path} ${dump.problem}`);
   return dump;

@@ -24,7 +24,7 @@ type SwitchoverRequest = {
  * Requests a switchover and resolves with Patroni's message when it is done. In synchronous mode Patroni accepts only
  * the sync standby. @throws StackError `rejected`, `unauthorized` or `timeout`, with Patroni's message
  */
-export async function switchOverPatroni({ access, leader, candidate }: SwitchoverRequest): Promise<string> {
+export async function requestPatroniSwitchover({ access, leader, candidate }: SwitchoverRequest): Promise<string> {
   const nodes = await fetchNodeStatuses(access);
   const from = patroniNameOf(nodes, leader);
   const to = candidate === null ? syncStandby(nodes) : patroniNameOf(nodes, candidate);
@@ -37,19 +37,25 @@ export async function switchOverPatroni({ access, leader, candidate }: Switchove
  */
 export async function switchOverWithRetry(request: SwitchoverRequest, log: (text: string) => void): Promise<string> {
   try {
-    return await switchOverPatroni(request);
+    return await requestPatroniSwitchover(request);
   } catch (error) {
     if (!(error instanceof StackError) || !/HTTP 503, Switchover failed/.test(error.message)) throw error;
     log('Patroni abandoned the switchover; retrying');
-    return switchOverPatroni(request);
+    return requestPatroniSwitchover(request);
   }
 }
 
 /**
  * Asks Patroni to promote the candidate, even if there is no leader. If the leader is healthy, Patroni accepts only
- * a candidate that it would accept for a switchover. @throws StackError like `switchOverPatroni`
+ * a candidate that it would accept for a switchover. @throws StackError like `requestPatroniSwitchover`
  */
-export async function failOverPatroni({ access, candidate }: { access: readonly MemberAccess[]; candidate: string }) {
+export async function requestPatroniFailover({
+  access,
+  candidate,
+}: {
+  access: readonly MemberAccess[];
+  candidate: string;
+}) {
   const nodes = await fetchNodeStatuses(access);
   const leader = nodes.find(({ status }) => status !== null && isLeader(status))?.access.member.name ?? candidate;
   return send(nodes, leader, '/failover', { candidate: patroniNameOf(nodes, candidate) });

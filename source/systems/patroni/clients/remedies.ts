@@ -1,4 +1,4 @@
-import type { RuntimeRemedy } from '../../kit/sessions.ts';
+import type { RuntimeSpecificRemedy } from '../../kit/sessions.ts';
 
 const libpq = 'postgresql.org/docs/current/libpq-connect.html';
 const jdbc = 'jdbc.postgresql.org/documentation/use';
@@ -7,7 +7,7 @@ const hikari = 'github.com/brettwooldridge/HikariCP/wiki/Rapid-Recovery';
 const proxy = 'connect through a proxy that follows the leader (shipped stack: paws-top up proxy, port 5000)';
 
 /** Settings are in backticks, because test/advice/clients.long.ts extracts each one and tests it with the real client. */
-export const postgresClientRemedies: readonly RuntimeRemedy[] = [
+export const postgresClientRemedies: readonly RuntimeSpecificRemedy[] = [
   {
     of: 'stranded',
     runtimes: ['node'],

@@ -2,12 +2,12 @@ import { clip } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { nonStreamingReplicas } from '../../kit/facts-logs.ts';
-import { findRestartCause, type RestartCause } from '../../kit/restart-causes.ts';
+import { type CrashCause, findCrashCause } from '../../kit/restart-causes.ts';
 
 const postgresSource = 'postgresql.org: src/backend';
 
 /** Known reasons why a standby cannot stream, recognised by the error that it logs on each attempt. */
-const streamCauses: readonly RestartCause[] = [
+const streamCauses: readonly CrashCause[] = [
   {
     pattern: /password authentication failed for user "([^"]+)"/,
     cause: 'the leader rejects the password of user $1',
@@ -40,7 +40,7 @@ const streamCauses: readonly RestartCause[] = [
   },
 ];
 
-export const patroniStreamChecks: readonly DoctorCheck[] = [
+export const patroniReplicationChecks: readonly DoctorCheck[] = [
   {
     id: 'patroni.stream',
     area: 'patroni',
@@ -63,9 +63,9 @@ function findStreamingFailures({ stackState, lastLogLines }: DoctorFacts): reado
 export function diagnoseReplicationFromLog(
   { name, container }: { readonly name: string; readonly container: string | null },
   summary: string,
-  { lastLogLines, causes }: Pick<DoctorFacts, 'lastLogLines'> & { readonly causes: readonly RestartCause[] },
+  { lastLogLines, causes }: Pick<DoctorFacts, 'lastLogLines'> & { readonly causes: readonly CrashCause[] },
 ): readonly CheckProblem[] {
-  const found = findRestartCause(lastLogLines[container ?? ''] ?? [], causes);
+  const found = findCrashCause(lastLogLines[container ?? ''] ?? [], causes);
   if (found === null) return [];
   const { cause, fix, line } = found;
   return [{ level: 'bad', subject: name, text: `${summary}: ${cause}`, how: `log: ${clip(line.trim(), 200)}`, fix }];

@@ -2,7 +2,7 @@ import { formatBytes, formatDuration, formatList } from '../../../base/format.ts
 import type { PatroniSettings } from '../../../base/probe-results.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
-import { clientBlockingProblems, memberCountOf, probeResultsOf } from '../../kit/facts-state.ts';
+import { countSystemMembers, fixableVerdictProblems, probeResultsOf } from '../../kit/facts-state.ts';
 import { isUnknownRecord } from '../../kit/fields.ts';
 import { parsePatroniSettings } from '../probes/settings.ts';
 import type { PatroniFacts } from './examine.ts';
@@ -26,7 +26,7 @@ export const patroniChecks: readonly DoctorCheck[] = [
     why: 'Without synchronous mode, a replica that lacks the newest writes may be promoted, and those writes are lost.',
     fix: 'patronictl edit-config --set synchronous_mode=true',
     source: `${docs}/replication_modes.html (asynchronous mode durability)`,
-    find: (facts) => (memberCountOf(facts, 'patroni') < 2 ? [] : checkSettings(facts, checkAsyncReplication)),
+    find: (facts) => (countSystemMembers(facts, 'patroni') < 2 ? [] : checkSettings(facts, checkAsyncReplication)),
   },
   {
     id: 'patroni.synchronous-commit',
@@ -98,7 +98,7 @@ export const patroniChecks: readonly DoctorCheck[] = [
     why: 'Blocked clients wait without an error, so the application appears to hang.',
     fix: 'Find the blocking sessions: select pid, pg_blocking_pids(pid), state, query from pg_stat_activity',
     source: 'postgresql.org/docs/current/monitoring-stats.html (wait_event SyncRep, Lock)',
-    find: (facts) => clientBlockingProblems(facts, 'patroni'),
+    find: (facts) => fixableVerdictProblems(facts, 'patroni'),
   },
 ];
 

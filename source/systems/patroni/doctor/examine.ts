@@ -4,14 +4,14 @@ import { readMemberConfig } from '../../find/config.ts';
 import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { isUnknownRecord, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { openJsonClient } from '../../kit/http.ts';
-import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
+import { openMemberHttpClient } from '../../kit/http.ts';
+import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
 import type { ExaminedMember, SystemDoctor } from '../../system.ts';
 import { patroniDiscovery } from '../discovery.ts';
 import { parsePatroniStatus } from '../probes/probe.ts';
 import { patroniChecks } from './checks.ts';
 import { patroniSlotChecks } from './checks-slots.ts';
-import { patroniStreamChecks } from './checks-streams.ts';
+import { patroniReplicationChecks } from './checks-streams.ts';
 import { patroniWalChecks } from './checks-wal.ts';
 import { readPostgresFacts } from './examine-postgres.ts';
 
@@ -19,7 +19,7 @@ import { readPostgresFacts } from './examine-postgres.ts';
 export async function examinePatroniMember(
   examined: ExaminedMember,
   testsPatronictl: boolean,
-  failures: ReadFailures,
+  failures: ReadFailureCollector,
 ): Promise<PatroniFacts | null> {
   const { access, details, engine } = examined;
   const { name } = access.member;
@@ -49,7 +49,7 @@ type RestFacts = Pick<PatroniFacts, 'config' | 'pendingRestart' | 'timeline' | '
 async function readRest(access: MemberAccess): Promise<RestFacts> {
   const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   if (access.endpoint === null) throw noEndpointError(subject);
-  const client = openJsonClient(access.endpoint, access.tls, subject);
+  const client = openMemberHttpClient(access.endpoint, access.tls, subject);
   const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
   try {
     // `/patroni` returns 503 on any member but the primary. `/config` has no configuration to return without a DCS.
@@ -83,7 +83,7 @@ function pendingRestartReasonsOf(own: UnknownRecord): NonNullable<PatroniFacts['
 async function readUsesRewind(
   { engine, details, access }: ExaminedMember,
   config: UnknownRecord,
-  failures: ReadFailures,
+  failures: ReadFailureCollector,
 ): Promise<boolean | null> {
   const shared = recordOrEmpty(config.postgresql).use_pg_rewind;
   if (typeof shared === 'boolean') return shared;
@@ -139,7 +139,7 @@ export type PatroniFacts = {
 };
 
 export const patroniDoctor: SystemDoctor<PatroniFacts> = {
-  checks: [...patroniChecks, ...patroniStreamChecks, ...patroniWalChecks, ...patroniSlotChecks],
+  checks: [...patroniChecks, ...patroniReplicationChecks, ...patroniWalChecks, ...patroniSlotChecks],
   read: (member, { members, readFailures }) =>
     examinePatroniMember(member, isFirstOfImage(member, members), readFailures),
 };

@@ -15,7 +15,7 @@ import type { StackState } from '../../kit/drills/types.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
 import { adaptPatroniDrill } from './adapt.ts';
-import { maxLeaderDemotionMs, predictPatroniDowntime } from './predict.ts';
+import { maxDemotionDelayMs, predictPatroniDowntime } from './predict.ts';
 
 /** Network faults are held longer than the default, so that the slowdown of writes becomes visible. */
 const networkFaultMs = 20_000;
@@ -145,10 +145,10 @@ export const patroniDrills: DrillSupport = {
   blockers: findDrillObstacles,
   adapt: adaptPatroniDrill,
   preInjectionFacts: async (access) => ({
-    leaseLeftMs: await (await import('../probes/leader-key.ts')).readLeaderLeaseMs(access),
+    leaseLeftMs: await (await import('../probes/leader-key.ts')).readLeaderLeaseLeftMs(access),
   }),
   predict: predictPatroniDowntime,
-  stopsByMs: (state) => maxLeaderDemotionMs(effectivePatroniSettings(state)),
+  stopsByMs: (state) => maxDemotionDelayMs(effectivePatroniSettings(state)),
 };
 
 /** Picks a replica that no commit waits for. In quorum mode, commits need no particular replica, so the last is picked. */

@@ -148,7 +148,7 @@ const demotionMs = 2000;
  * position (retry_timeout / 3 if etcd accepts connections but has no quorum), and then retries for retry_timeout.
  * Measured: 4 to 10.3 s with retry_timeout 5 and loop_wait 2.
  */
-export const maxLeaderDemotionMs = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs: number; retryTimeoutMs: number }) =>
+export const maxDemotionDelayMs = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs: number; retryTimeoutMs: number }) =>
   loopWaitMs + retryTimeoutMs / 3 + deadEtcdConnectMs + retryTimeoutMs + demotionMs;
 
 /** Without the DCS the leader demotes itself, and reacquires the leader key when etcd is back. */
@@ -157,7 +157,7 @@ function predictEtcdOutage(settings: PredictionSettings, input: PredictionInput)
     return predictNoDowntime('with failsafe_mode, the leader stays while it can reach every member');
   return sumPredictionSteps([
     ...assumedDefaultsNote(settings),
-    note(`without etcd the leader goes read-only within ${formatSecondsRange(maxLeaderDemotionMs(settings))}`),
+    note(`without etcd the leader goes read-only within ${formatSecondsRange(maxDemotionDelayMs(settings))}`),
     healingPredictionStep(input),
     etcdReelectionStep(input.facts.etcdElectionMs ?? defaultElectionTimeoutMs),
     nextCycleStep(settings, 'that'),

@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway, toBase64 } from '../../etcd/probes/gateway.ts';
 import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { openJsonClient } from '../../kit/http.ts';
+import { openMemberHttpClient } from '../../kit/http.ts';
 
 /** The location and contents of Patroni's leader key in etcd (patroni/dcs/__init__.py). */
 export type PatroniLeaderKey = {
@@ -25,7 +25,7 @@ const gatewaysOf = (access: readonly MemberAccess[]): readonly EtcdGateway[] =>
  * Returns the time left on the leader key's lease in ms, or null if no etcd member reports it within 500 ms. etcd
  * rounds down to whole seconds, so up to 1000 ms more may be left.
  */
-export async function readLeaderLeaseMs(access: readonly MemberAccess[]): Promise<number | null> {
+export async function readLeaderLeaseLeftMs(access: readonly MemberAccess[]): Promise<number | null> {
   const gateways = gatewaysOf(access);
   const timeoutMs = 500;
   const close = () => {
@@ -58,7 +58,7 @@ export async function fetchPatroniScope(access: readonly MemberAccess[], timeout
   const members = access.filter(({ member }) => member.system === 'patroni');
   const requests = members.map(async ({ endpoint, tls, member }) => {
     if (endpoint === null) throw new StackError('unreachable', `${member.name} is unreachable`);
-    const client = openJsonClient(endpoint, tls, member.name);
+    const client = openMemberHttpClient(endpoint, tls, member.name);
     try {
       const { body } = await client.get('/patroni', AbortSignal.timeout(timeoutMs));
       const scope = stringOrEmpty(recordOrEmpty(recordOrEmpty(body).patroni).scope);

@@ -14,7 +14,7 @@ import {
   systemErrorCodeOf,
   tlsNotOfferedCode,
 } from '../../kit/failures.ts';
-import { tlsOptions } from '../../kit/tls.ts';
+import { memberTlsOptions } from '../../kit/tls.ts';
 
 type Statement = string | { readonly name: string; readonly text: string };
 
@@ -163,7 +163,7 @@ async function openPostgresSocket(
   }
   if (answer === 'N') return socket;
   if (answer !== 'S') throw new Error('not the PostgreSQL protocol');
-  const secured = connectTls({ socket, ...tlsOptions(tls, endpoint) });
+  const secured = connectTls({ socket, ...memberTlsOptions(tls, endpoint) });
   onSocket(secured);
   await once(secured, 'secureConnect');
   return secured;

@@ -3,7 +3,7 @@ import { findMemberByAddress } from '../../../base/members.ts';
 import type { DiscoveredStack, MemberAccess } from '../../../engine/types.ts';
 import { formatMemberWithAddress } from '../../kit/connection.ts';
 import { arrayOrEmpty, numberOrNull, recordOrEmpty, stringOrNull } from '../../kit/fields.ts';
-import { openJsonClient } from '../../kit/http.ts';
+import { openMemberHttpClient } from '../../kit/http.ts';
 
 const timeoutMs = 2_000;
 const retryMs = 5_000;
@@ -39,7 +39,7 @@ export async function resolvePostgresPorts(found: DiscoveredStack): Promise<Disc
 /** Returns an empty array if the member does not answer. The member's probe reports that failure. */
 async function clusterRows({ member, endpoint, tls }: MemberAccess): Promise<readonly unknown[]> {
   if (endpoint === null) return [];
-  const client = openJsonClient(endpoint, tls, formatMemberWithAddress(member.name, endpoint));
+  const client = openMemberHttpClient(endpoint, tls, formatMemberWithAddress(member.name, endpoint));
   try {
     return arrayOrEmpty(recordOrEmpty((await client.get('/cluster', AbortSignal.timeout(timeoutMs))).body).members);
   } catch (error) {

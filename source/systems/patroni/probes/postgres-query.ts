@@ -153,7 +153,7 @@ type TransactionRateState = Counters & {
   readonly perSecond: number | null;
 };
 
-export const initialTransactionRate: TransactionRateState = {
+export const initialTransactionRateState: TransactionRateState = {
   at: null,
   transactions: 0,
   sessionMs: null,

@@ -6,7 +6,7 @@ import { findSessionBlockers } from './postgres-blockers.ts';
 import { classifyPostgresError, openPostgresClient, type PostgresClient } from './postgres-client.ts';
 import {
   databaseSizeQuery,
-  initialTransactionRate,
+  initialTransactionRateState,
   type PostgresStatusRow,
   parsePostgresStatus,
   postgresStatusQuery,
@@ -70,7 +70,7 @@ function openSession(to: Endpoint, login: NonNullable<MemberAccess['postgres']>)
   const client = openPostgresClient(to, login);
   return {
     ...client,
-    transactionRate: initialTransactionRate,
+    transactionRate: initialTransactionRateState,
     isUnusable: false,
     isDead() {
       return this.isUnusable || (client.isDead?.() ?? false);

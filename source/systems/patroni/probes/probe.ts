@@ -1,7 +1,7 @@
 import { startCountdown } from '../../../base/countdown.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import type {
-  PatroniCluster,
+  PatroniClusterView,
   PatroniHistoryEntry,
   PatroniProbeResult,
   PatroniSettings,
@@ -22,7 +22,7 @@ import {
   timeOrNull,
   type UnknownRecord,
 } from '../../kit/fields.ts';
-import { openJsonClient } from '../../kit/http.ts';
+import { openMemberHttpClient } from '../../kit/http.ts';
 import { parsePatroniSettings } from './settings.ts';
 
 const slowEveryMs = 10_000;
@@ -44,7 +44,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
   let settings: PatroniSettings | null = null;
   let historyTimeline: number | null = null;
   let nextSlowAt = 0;
-  let cluster: PatroniCluster | null = null;
+  let cluster: PatroniClusterView | null = null;
   let previousStatusKey = '';
   let name = '';
   let pollCount = 0;
@@ -54,7 +54,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
     subject,
     endpoint: access.endpoint,
     timeoutMs,
-    open: (endpoint) => openJsonClient(endpoint, access.tls, subject),
+    open: (endpoint) => openMemberHttpClient(endpoint, access.tls, subject),
     async query(client) {
       const startedAt = performance.now();
       /** Makes an optional request within the remaining time. Returns the body, or null. */
@@ -136,7 +136,7 @@ const parseStream = (stream: UnknownRecord): PatroniProbeResult['streams'][numbe
 });
 
 /** Parses the body of `/cluster`. Returns null if it has no member list, as when the DCS is unreachable. */
-export function parsePatroniCluster(body: unknown): PatroniCluster | null {
+export function parsePatroniCluster(body: unknown): PatroniClusterView | null {
   if (!isUnknownRecord(body) || !Array.isArray(body.members)) return null;
   const planned = body.scheduled_switchover;
   return {
@@ -157,7 +157,7 @@ export function parsePatroniCluster(body: unknown): PatroniCluster | null {
 }
 
 /** Looks up a member's Patroni name in the cluster view; before 3.2.0 a node does not report it. Returns '' if not found. */
-export function findPatroniNameInCluster(cluster: PatroniCluster | null, member: Member): string {
+export function findPatroniNameInCluster(cluster: PatroniClusterView | null, member: Member): string {
   const rows = cluster?.members ?? [];
   const row =
     rows.find(({ name }) => findMemberByAddress([member], name)) ??

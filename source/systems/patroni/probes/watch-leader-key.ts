@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/events.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { type EtcdGateway, type EtcdRange, etcdPrefixRange, openEtcdGateway } from '../../etcd/probes/gateway.ts';
-import { etcdResponseRevision, type WatchedRange, watchRangeWithRetry } from '../../etcd/probes/stream.ts';
+import { etcdResponseRevision, type WatchedRange, watchEtcdRangeWithRetry } from '../../etcd/probes/stream.ts';
 import { errorMessageOf } from '../../kit/failures.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
 import { etcdClusterIdOf, fetchPatroniScope, type PatroniLeaderKey, readLeaderKey } from './leader-key.ts';
@@ -77,7 +77,7 @@ export function createPatroniKeyWatcher(options: PatroniKeyWatcherOptions) {
   function watchAt(name: string, entry: MemberWatch): void {
     const { gateway, closing } = entry;
     for (const range of ranges) {
-      void watchRangeWithRetry({
+      void watchEtcdRangeWithRetry({
         gateway,
         range,
         signal: closing.signal,

@@ -86,7 +86,7 @@ async function rewriteConfig(session: RedisSession): Promise<void> {
 }
 
 /** Makes the node a replica of `master` and saves that in its config file. Does not unpause clients. @throws StackError */
-export async function makeReplicaOf({ session }: RedisNodeHandle, master: RedisAddress): Promise<void> {
+export async function demoteToReplica({ session }: RedisNodeHandle, master: RedisAddress): Promise<void> {
   await session.send(['replicaof', master.ip, master.port]);
   await rewriteConfig(session);
 }
@@ -128,7 +128,7 @@ export function findNodeByAddress(nodes: readonly RedisNodeHandle[], { ip, port 
 export async function readMonitoredMasterName(sentinels: readonly RedisNodeHandle[]): Promise<string> {
   const names = await Promise.all(sentinels.map(({ session }) => readSoleMasterName(session).catch(() => null)));
   const name = mostFrequent(names)?.value;
-  if (name === undefined) throw new StackError('unreachable.no-sentinel', 'no Sentinel is responding');
+  if (name === undefined) throw new StackError('unreachable.no-sentinel', 'no Sentinel reported a single master');
   return name;
 }
 

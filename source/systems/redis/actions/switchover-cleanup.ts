@@ -3,10 +3,10 @@ import { mostFrequent } from '../../../base/members.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { pollUntil, retryOnce } from '../../kit/poll.ts';
 import {
+  demoteToReplica,
   findMonitoredRedisNodes,
   findNodeByAddress,
   isFailoverInProgress,
-  makeReplicaOf,
   openRedisNodes,
   type RedisNodeHandle,
   type RedisNodeHandles,
@@ -108,7 +108,7 @@ async function demoteSecondMasters(nodes: RedisNodeHandles, masterName: string):
   const electedMaster = findNodeByAddress(masters, { ip, port });
   if (electedMaster === null) return [];
   const staleMasters = masters.filter((node) => node !== electedMaster);
-  for (const node of staleMasters) await makeReplicaOf(node, { ip, port });
+  for (const node of staleMasters) await demoteToReplica(node, { ip, port });
   const [still] = await findRedisMasters(staleMasters);
   if (still !== undefined)
     throw new StackError('rejected.split-brain', `split brain: cannot demote ${still.member.name}`);

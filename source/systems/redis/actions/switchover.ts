@@ -2,9 +2,9 @@ import { StackError } from '../../../base/errors.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { pollUntil, retryOnce } from '../../kit/poll.ts';
 import {
+  demoteToReplica,
   findMonitoredRedisNodes,
   findNodeByAddress,
-  makeReplicaOf,
   openRedisNodes,
   type RedisAddress,
   type RedisNodeHandle,
@@ -188,7 +188,7 @@ async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogSte
     const isPromoted = async () => ((await readReplicationStatus(target)).role === 'master' ? true : null);
     await pollUntil(isPromoted, { intervalMs: 10, timeoutMs: promotionTimeoutMs, what: `${name} is promoted` });
     logStep(`${name} promoted to master`);
-    await makeReplicaOf(master, address);
+    await demoteToReplica(master, address);
     logStep(`${master.member.name} now replicates from ${name} and rejects the paused writes`);
     await releaseClients(master);
     return at;

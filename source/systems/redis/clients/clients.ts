@@ -8,7 +8,7 @@ import { openLargestKeysProbe } from './keys.ts';
 import { openRedisSessionsProbe, openSlowLogProbe } from './sessions.ts';
 
 /** Counts refusals and evictions since the server started or its statistics were reset. Error counts need Redis 6.2. */
-export const openRejectionCountersProbe: OpenProbe<readonly RefusalCounter[]> = (access, timeoutMs) => {
+export const openRefusalCountersProbe: OpenProbe<readonly RefusalCounter[]> = (access, timeoutMs) => {
   let first: readonly RefusalCounter[] | null = null;
   return createRedisCommandProbe(access, timeoutMs, async (send) => {
     const all = refusalsIn(parseInfoReply(String((await send([['info']]))[0])));
@@ -47,7 +47,7 @@ export const redisClientQueries: ClientQueries = {
   sessions: openRedisSessionsProbe,
   slow: openSlowLogProbe,
   keys: openLargestKeysProbe,
-  refusals: openRejectionCountersProbe,
+  refusals: openRefusalCountersProbe,
 
   // CLIENT LIST shows a client's last command even if it was refused. COMMAND INFO identifies the write commands.
   async writing(sessions, access) {

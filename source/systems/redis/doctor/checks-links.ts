@@ -1,13 +1,13 @@
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { nonReplicatingRedisNodes } from '../../kit/facts-logs.ts';
-import type { RestartCause } from '../../kit/restart-causes.ts';
+import type { CrashCause } from '../../kit/restart-causes.ts';
 import { diagnoseReplicationFromLog } from '../../patroni/doctor/checks-streams.ts';
 
 const replication = 'redis src/replication.c';
 
 /** Causes of a broken replication link, recognized by the message that the replica logs on each attempt. */
-const linkCauses: readonly RestartCause[] = [
+const linkCauses: readonly CrashCause[] = [
   {
     pattern: /Opening the temp file needed for MASTER <-> REPLICA synchronization: (.+)/,
     cause: 'the data from the master cannot be written to disk: $1',

@@ -2,8 +2,8 @@ import { formatList } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import {
-  clientBlockingProblems,
-  memberCountOf,
+  countSystemMembers,
+  fixableVerdictProblems,
   probeResultsOf,
   redisFactsByReplicationSet,
 } from '../../kit/facts-state.ts';
@@ -77,11 +77,11 @@ export const redisChecks: readonly DoctorCheck[] = [
     fix: 'Check the log of the master for the cause.',
     source:
       'redis.io/docs/latest/operate/oss_and_stack/management/persistence/; redis.conf (stop-writes-on-bgsave-error, min-replicas-to-write)',
-    find: (facts) => clientBlockingProblems(facts, 'redis'),
+    find: (facts) => fixableVerdictProblems(facts, 'redis'),
   },
 ];
 
-const hasAutomaticFailover = (facts: DoctorFacts): boolean => memberCountOf(facts, 'sentinel') > 0;
+const hasAutomaticFailover = (facts: DoctorFacts): boolean => countSystemMembers(facts, 'sentinel') > 0;
 
 function findMissingMasterauth(redis: readonly RedisFacts[], hasSentinels: boolean): readonly CheckProblem[] {
   const [text, how] = ['masterauth is not set, but the nodes require a password', 'CONFIG GET masterauth is empty'];

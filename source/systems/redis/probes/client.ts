@@ -8,7 +8,7 @@ import {
   type ProbeConnection,
 } from '../../kit/connection.ts';
 import { createProbeError, errorMessageOf, missingPasswordError, toSocketError } from '../../kit/failures.ts';
-import { tlsOptions } from '../../kit/tls.ts';
+import { memberTlsOptions } from '../../kit/tls.ts';
 
 export type RedisCommand = readonly [name: string, ...parameters: (string | Buffer)[]];
 
@@ -32,7 +32,7 @@ export function openRedisClient(endpoint: Endpoint, access: MemberAccess, timeou
   const redis = new Redis({
     host: endpoint.host,
     port: endpoint.port,
-    ...(tls ? { tls: tlsOptions(tls, endpoint) } : {}),
+    ...(tls ? { tls: memberTlsOptions(tls, endpoint) } : {}),
     protocol: 2,
     lazyConnect: true,
     // Slightly longer than our own timeout, so that ours fires first.

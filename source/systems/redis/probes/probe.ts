@@ -1,4 +1,4 @@
-import type { RedisCluster, RedisProbeResult } from '../../../base/probe-results.ts';
+import type { RedisClusterView, RedisProbeResult } from '../../../base/probe-results.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../kit/connection.ts';
 import { createProbeError } from '../../kit/failures.ts';
@@ -137,7 +137,7 @@ const pairsOf = (text: string) => parseKeyValuePairs(text.split(','), '=');
  * Parses CLUSTER INFO and CLUSTER NODES (redis.io/docs/latest/commands/cluster-nodes). Returns null if there is no
  * cluster data. Node lines are `ID IP:PORT@BUSPORT,HOSTNAME FLAGS MASTER PING PONG EPOCH LINK SLOT …`.
  */
-export function parseRedisCluster(info: unknown, nodes: unknown): RedisCluster | null {
+export function parseRedisCluster(info: unknown, nodes: unknown): RedisClusterView | null {
   const state = parseInfoReply(String(info)).get('cluster_state');
   if (state === undefined || nodes instanceof Error) return null;
   const lines = String(nodes).split('\n').filter(Boolean);

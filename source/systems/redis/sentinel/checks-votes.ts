@@ -5,7 +5,7 @@ import type { SentinelFacts } from './examine.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
-export const sentinelVoteChecks: readonly DoctorCheck[] = [
+export const sentinelQuorumChecks: readonly DoctorCheck[] = [
   {
     id: 'sentinel.few',
     area: 'sentinel',
@@ -59,7 +59,6 @@ export const sentinelVoteChecks: readonly DoctorCheck[] = [
 
 type MonitorView = SentinelFacts['monitors'][number] & { readonly member: string };
 
-/** Groups the Sentinels' views by the name of the monitored master. */
 function byMaster(sentinel: readonly SentinelFacts[]): readonly (readonly [string, readonly MonitorView[]])[] {
   const views = sentinel.flatMap(({ member, monitors }) => monitors.map((monitored) => ({ ...monitored, member })));
   return Object.entries(Object.groupBy(views, ({ name }) => name)).map(([name, group = []]) => [name, group] as const);

@@ -5,7 +5,7 @@ import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { probeResultsOf } from '../../kit/facts-state.ts';
 import type { SystemDoctor } from '../../system.ts';
-import { sentinelVoteChecks } from './checks-votes.ts';
+import { sentinelQuorumChecks } from './checks-votes.ts';
 import { readSentinelFacts, type SentinelFacts } from './examine.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
@@ -204,7 +204,7 @@ function findStalePeers(sentinel: readonly SentinelFacts[]): readonly CheckProbl
 }
 
 export const sentinelDoctor: SystemDoctor<SentinelFacts> = {
-  checks: [...sentinelChecks, ...sentinelVoteChecks],
+  checks: [...sentinelChecks, ...sentinelQuorumChecks],
   read: (examined, { readFailures }) =>
     readFailures.attempt(`Settings of ${examined.access.member.name}`, () => readSentinelFacts(examined, readFailures)),
 };

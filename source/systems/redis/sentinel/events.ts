@@ -19,7 +19,6 @@ export type SentinelEvent = NonNullable<PushNotification['event']>;
 type MasterGroup = {
   /** The master that each Sentinel has reported since the last master change. */
   readonly views: Map<string, string>;
-  /** Each Sentinel's configuration epoch. */
   readonly epochs: Map<string, number>;
   /** The master named in the last emitted event. */
   agreed: string | null;

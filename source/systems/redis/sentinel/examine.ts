@@ -1,6 +1,6 @@
 import type { ContainerDetails } from '../../../engine/types.ts';
 import { arrayOrEmpty, numberOrZero, stringOrEmpty, type UnknownRecord } from '../../kit/fields.ts';
-import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
+import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
 import { nullOnFailureOrTimeout } from '../../kit/timeout.ts';
 import type { ExaminedMember } from '../../system.ts';
 import { parseInfoReply } from '../probes/client.ts';
@@ -11,7 +11,10 @@ type Monitored = SentinelFacts['monitors'][number];
 type DownPeer = { readonly kind: 'replica' | 'sentinel'; readonly address: string; readonly ms: number };
 
 /** Reads a Sentinel's settings, and its config file, which is the only place that shows auth-pass. @throws StackError */
-export async function readSentinelFacts(examined: ExaminedMember, readFailures: ReadFailures): Promise<SentinelFacts> {
+export async function readSentinelFacts(
+  examined: ExaminedMember,
+  readFailures: ReadFailureCollector,
+): Promise<SentinelFacts> {
   const { access, details, engine } = examined;
   const { name } = access.member;
   const session = openRedisSession(access, doctorQueryTimeoutMs);

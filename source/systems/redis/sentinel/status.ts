@@ -1,6 +1,6 @@
 import * as format from '../../../base/format.ts';
 import type { SentinelReport, SentinelRow } from '../../../stack/report.ts';
-import { cell, rightCell } from '../../../text/plain-table.ts';
+import { cell, rightAlignedCell } from '../../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../../kit/status.ts';
 
 const masterStatusOf = ({ odown, sdown }: SentinelRow) =>
@@ -11,13 +11,13 @@ export const sentinelStatusTable: StatusTableSpec<SentinelReport> = {
     const { healthy, size, needed, majority } = report.quorum;
     return [`${healthy}/${size} agree`, `quorum ${needed}`, `majority ${majority}`, ...(report.tilt ? ['TILT'] : [])];
   },
-  columns: ['MEMBER', 'MASTER', 'STATUS', rightCell('EPOCH'), rightCell('RTT'), 'NOTE'],
+  columns: ['MEMBER', 'MASTER', 'STATUS', rightAlignedCell('EPOCH'), rightAlignedCell('RTT'), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
     cell(valueIfCurrent(row, row.masterSeen) ?? format.missingValue),
     cell(valueIfCurrent(row, masterStatusOf(row)) ?? format.missingValue),
-    rightCell(format.formatCount(valueIfCurrent(row, row.epoch))),
-    rightCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
+    rightAlignedCell(format.formatCount(valueIfCurrent(row, row.epoch))),
+    rightAlignedCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
     noteCell(row, row.tilt ? 'TILT' : ''),
   ],
 };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { validateParameterValue } from '../../../../source/systems/patroni/actions/parameter.ts';
+import { findParameterValueProblem } from '../../../../source/systems/patroni/actions/parameter.ts';
 import {
   buildSettingDiff,
   parseSettingChange,
@@ -98,7 +98,7 @@ test.each([
   [{ type: 'integer', name: 'max_connections' }, 25, null],
   [{ context: 'internal' }, 1, /read-only/],
 ])('validates a parameter %j against the value %j', (parts, value, expected) => {
-  expect(validateParameterValue({ ...parameter, ...parts }, value)).toEqual(
+  expect(findParameterValueProblem({ ...parameter, ...parts }, value)).toEqual(
     expected && expect.stringMatching(expected),
   );
 });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { MemberAccess } from '../../../../source/engine/types.ts';
 import {
-  failOverPatroni,
-  switchOverPatroni,
+  requestPatroniFailover,
+  requestPatroniSwitchover,
   switchOverWithRetry,
 } from '../../../../source/systems/patroni/actions/switchover.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
@@ -40,7 +40,7 @@ const success = { status: 200, text: 'Successfully switched over to "pg-three"' 
 
 test("asks the leader to switch over to the sync standby, using Patroni's member names", async () => {
   const { access, requests } = await cluster(success);
-  expect(await switchOverPatroni({ access, leader: 'patroni1', candidate: null })).toBe(success.text);
+  expect(await requestPatroniSwitchover({ access, leader: 'patroni1', candidate: null })).toBe(success.text);
   expect(requests).toEqual([
     {
       member: 'patroni1',
@@ -53,14 +53,14 @@ test("asks the leader to switch over to the sync standby, using Patroni's member
 
 test('lets Patroni choose the candidate if there is no sync standby', async () => {
   const { access, requests } = await cluster(success, { sync: false });
-  await switchOverPatroni({ access, leader: 'patroni1', candidate: null });
+  await requestPatroniSwitchover({ access, leader: 'patroni1', candidate: null });
   expect(requests).toMatchObject([{ body: { leader: 'pg-one' } }]);
   expect(requests).not.toMatchObject([{ body: { candidate: expect.anything() } }]);
 });
 
 test("a refusal includes Patroni's message but not the password", async () => {
   const { access } = await cluster({ status: 412, text: 'candidate name does not match with sync_standby' });
-  const refused = switchOverPatroni({ access, leader: 'patroni1', candidate: 'patroni2' });
+  const refused = requestPatroniSwitchover({ access, leader: 'patroni1', candidate: 'patroni2' });
   await expect(refused).rejects.toMatchObject({
     kind: 'rejected',
     message: expect.stringMatching(/^patroni1 .*HTTP 412, candidate name does not match with sync_standby$/),
@@ -74,14 +74,16 @@ test('keeps polling after "status unknown" and succeeds when a new leader appear
   const leader = () => (requests.length > 0 && ++polls > 4 ? 'pg-two' : 'pg-one');
   const requests: unknown[] = [];
   const { access } = await cluster(unknown, { leader, requests });
-  expect(await switchOverPatroni({ access, leader: 'patroni1', candidate: 'patroni2' })).toBe(unknown.text);
+  expect(await requestPatroniSwitchover({ access, leader: 'patroni1', candidate: 'patroni2' })).toBe(unknown.text);
   expect(requests).toHaveLength(1);
 });
 
 test('does not keep polling after a failed switchover', async () => {
   const { access } = await cluster({ status: 503, text: 'Switchover failed' });
   const startedAt = performance.now();
-  await expect(switchOverPatroni({ access, leader: 'patroni1', candidate: null })).rejects.toThrow(/Switchover failed/);
+  await expect(requestPatroniSwitchover({ access, leader: 'patroni1', candidate: null })).rejects.toThrow(
+    /Switchover failed/,
+  );
   expectWithinMs(performance.now() - startedAt, 2_000);
 });
 
@@ -103,14 +105,14 @@ test('a failover request names only the candidate and goes to any responsive mem
   const [first, ...others] = access;
   if (first === undefined) throw new Error('no members');
   const dead = { ...first, endpoint: { via: 'published', host: '127.0.0.1', port: await closedPort() } } as const;
-  await failOverPatroni({ access: [dead, ...others], candidate: 'patroni2' });
+  await requestPatroniFailover({ access: [dead, ...others], candidate: 'patroni2' });
   expect(requests).toMatchObject([{ member: 'patroni2', path: 'POST /failover', body: { candidate: 'pg-two' } }]);
 });
 
 test('fails as unreachable if no member answers', async () => {
   const endpoint = { via: 'published', host: '127.0.0.1', port: await closedPort() } as const;
   const access = threeMembersOf('patroni').map((member) => ({ ...accessTo(1, 'patroni'), member, endpoint }));
-  await expect(switchOverPatroni({ access, leader: 'patroni1', candidate: null })).rejects.toMatchObject({
+  await expect(requestPatroniSwitchover({ access, leader: 'patroni1', candidate: null })).rejects.toMatchObject({
     code: 'unreachable.no-member',
   });
 });

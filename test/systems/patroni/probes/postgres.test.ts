@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { openPostgresProbe } from '../../../../source/systems/patroni/probes/postgres.ts';
 import {
-  initialTransactionRate,
+  initialTransactionRateState,
   type PostgresStatusRow,
   parsePostgresStatus,
   updateTransactionRate,
@@ -56,11 +56,11 @@ const counters = (transactions: number, sessionMs: number | null = null, connect
 });
 
 test('the first sample gives no rate', () => {
-  expect(updateTransactionRate(initialTransactionRate, counters(5000), 0).perSecond).toBeNull();
+  expect(updateTransactionRate(initialTransactionRateState, counters(5000), 0).perSecond).toBeNull();
 });
 
 test('an idle database shows 0, although Postgres counts the polling queries late and in batches', () => {
-  let state = updateTransactionRate(initialTransactionRate, counters(5000), 0);
+  let state = updateTransactionRate(initialTransactionRateState, counters(5000), 0);
   const rates = [5000, 5002, 5002, 5002, 5005, 5006].map((transactions, index) => {
     state = updateTransactionRate(state, counters(transactions), (index + 1) * 1000);
     return state.perSecond;
@@ -69,13 +69,13 @@ test('an idle database shows 0, although Postgres counts the polling queries lat
 });
 
 test('computes the rate per second over the elapsed time, to two decimals', () => {
-  const state = updateTransactionRate(initialTransactionRate, counters(1000), 0);
+  const state = updateTransactionRate(initialTransactionRateState, counters(1000), 0);
   expect(updateTransactionRate(state, counters(1302), 1500).perSecond).toBe(200);
   expect(updateTransactionRate(state, counters(1102), 3000).perSecond).toBe(33.33);
 });
 
 test('keeps the previous rate (initially null) if polled again before the statistics can have changed', () => {
-  const first = updateTransactionRate(initialTransactionRate, counters(1000), 0);
+  const first = updateTransactionRate(initialTransactionRateState, counters(1000), 0);
   const soon = updateTransactionRate(first, counters(1000), 250);
   expect(soon.perSecond).toBeNull();
   // Three of the 103 transactions in this second are paws-top's own queries.
@@ -85,7 +85,7 @@ test('keeps the previous rate (initially null) if polled again before the statis
 });
 
 test('after a statistics reset, the rate is null for one sample', () => {
-  const state = updateTransactionRate(initialTransactionRate, counters(1000), 0);
+  const state = updateTransactionRate(initialTransactionRateState, counters(1000), 0);
   const reset = updateTransactionRate(state, counters(3), 1000);
   expect(reset.perSecond).toBeNull();
   expect(updateTransactionRate(reset, counters(15), 2000).perSecond).toBe(10);
@@ -99,7 +99,7 @@ test('ignores a delayed statistics flush when computing the rate', () => {
     [2_000, 409, 23_467],
     [3_000, 420, 24_474],
   ] as const;
-  let state = initialTransactionRate;
+  let state = initialTransactionRateState;
   const rates = samples.map(([at, transactions, sessionMs]) => {
     state = updateTransactionRate(state, counters(transactions, sessionMs), at);
     return state.perSecond;
@@ -108,7 +108,7 @@ test('ignores a delayed statistics flush when computing the rate', () => {
 });
 
 test('does not mistake a busy database with many sessions for a delayed flush', () => {
-  const state = updateTransactionRate(initialTransactionRate, counters(0, 0, 20), 0);
+  const state = updateTransactionRate(initialTransactionRateState, counters(0, 0, 20), 0);
   expect(updateTransactionRate(state, counters(3_002, 24_000, 20), 1_000).perSecond).toBe(3_000);
   // Half of the sessions have ended and flushed their last second.
   expect(updateTransactionRate(state, counters(3_002, 24_000, 10), 1_000).perSecond).toBe(3_000);

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { openFailoverWatches } from '../../../../source/drills/failover-watches.ts';
 import type { MemberAccess } from '../../../../source/engine/types.ts';
-import { readLeaderLeaseMs } from '../../../../source/systems/patroni/probes/leader-key.ts';
+import { readLeaderLeaseLeftMs } from '../../../../source/systems/patroni/probes/leader-key.ts';
 import { createEtcdStore, startEtcd, startHttp } from '../../../drills/fake-etcd.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { expectWithinMs } from '../../../helpers/time-limits.ts';
@@ -90,11 +90,11 @@ test('emits nothing and leaves no stream open after close', async () => {
 
 test('returns the remaining lease time in ms, or null if no etcd member answers', async () => {
   const first = await startEtcd();
-  expect(await readLeaderLeaseMs([...(await patroni()), etcd(first.port, 1), etcd(await closedPort(), 2)])).toBe(
+  expect(await readLeaderLeaseLeftMs([...(await patroni()), etcd(first.port, 1), etcd(await closedPort(), 2)])).toBe(
     13_000,
   );
   const startedAt = performance.now();
   const silent = await startHttp(() => null);
-  expect(await readLeaderLeaseMs([...(await patroni()), etcd(silent.port, 1)])).toBeNull();
+  expect(await readLeaderLeaseLeftMs([...(await patroni()), etcd(silent.port, 1)])).toBeNull();
   expectWithinMs(performance.now() - startedAt, 1_500);
 });
