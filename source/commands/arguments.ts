@@ -61,7 +61,7 @@ export function parseArguments(
   if (notify.some((channel) => !allowedChannels.includes(channel)))
     throw invalidValueError(`--notify must be one of: ${allowedChannels.join(', ')}`);
   if (terminalNotificationKinds.filter((notice) => notify.includes(notice)).length > 1)
-    throw conflictingFlagsError(`--notify cannot combine any two of: ${terminalNotificationKinds.join(', ')}`);
+    throw conflictingFlagsError(`--notify accepts only one of: ${terminalNotificationKinds.join(', ')}`);
   const hostFlag = flags.host?.length ? joinEngineAddresses(flags.host) : undefined;
   const conflict = 'cannot use --host with --config, because --config bypasses the container engine';
   if (flags.config !== undefined && hostFlag !== undefined) throw conflictingFlagsError(conflict);

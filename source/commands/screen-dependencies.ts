@@ -9,7 +9,7 @@ import type { Action, ActionController } from '../systems/kit/types.ts';
 import type { UiDependencies } from '../ui/dependencies.ts';
 import { terminalNotificationKinds } from './flag-table.ts';
 import type { Flags } from './flags.ts';
-import { createRecordingControls, stopRecordingOnExit } from './recording/screen-recording.ts';
+import { createRecordingControls, stopRecordingOnExit } from './recording/recording-controls.ts';
 
 export type ScreenDependenciesOptions = {
   readonly flags: Flags;

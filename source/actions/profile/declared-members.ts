@@ -3,7 +3,7 @@ import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { roleOfComposeService } from '../../systems/find/stack-discovery.ts';
-import type { DeclaredMember } from '../../systems/kit/actions/restart-requirements.ts';
+import type { DeclaredMember } from '../../systems/kit/actions/cold-start.ts';
 import { systems } from '../../systems/systems.ts';
 
 /** Returns the names of the project's volumes, by their key in the compose file. @throws StackError */

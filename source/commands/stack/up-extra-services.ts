@@ -3,7 +3,7 @@ import { listDeclaredMembers, listProjectVolumes } from '../../actions/profile/d
 import { formatList } from '../../base/format.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
-import type { RequiredMembers } from '../../systems/kit/actions/restart-requirements.ts';
+import type { RequiredMembers } from '../../systems/kit/actions/cold-start.ts';
 import { retryOnce } from '../../systems/kit/poll.ts';
 import type { UpContext } from './up-prepare.ts';
 
@@ -59,7 +59,7 @@ export async function createExtraServiceFinder(
     async before() {
       const context = await buildContext();
       const requirements = await Promise.all(
-        systemsToQuery.map(async (system) => (await system.restartRequirements?.fromStoredData?.(context)) ?? null),
+        systemsToQuery.map(async (system) => (await system.coldStartRequirements?.fromStoredData?.(context)) ?? null),
       );
       systemsToQuery = systemsToQuery.filter((_, index) => requirements[index] === null);
       return (await Promise.all(requirements.map(announceMissing))).flat();
@@ -67,8 +67,8 @@ export async function createExtraServiceFinder(
     async after() {
       const { access } = await runStackDiscovery(setup.engine, await setup.engine.list(), { project: project.name });
       const context = { ...(await buildContext()), access };
-      const all = systemsToQuery.map(async ({ restartRequirements }) =>
-        announceMissing((await restartRequirements?.fromRunningMembers(context)) ?? null),
+      const all = systemsToQuery.map(async ({ coldStartRequirements }) =>
+        announceMissing((await coldStartRequirements?.fromRunningMembers(context)) ?? null),
       );
       return (await Promise.all(all)).flat();
     },

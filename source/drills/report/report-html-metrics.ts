@@ -52,7 +52,7 @@ ${line('<i class="key failed"></i>Failed', writes.failed, old.failed)}
 ${line('<i class="key indeterminate"></i>Indeterminate', writes.indeterminate, old.indeterminate)}
 </tbody><tbody class="read">
 ${read('Data loss (RPO)', writes.lost, writes.lost === null ? 'no final read' : 'acknowledged but missing', writes.lost !== 0)}
-${read('Unexpected', writes.unexpected, 'failed or unsent, yet stored', (writes.unexpected ?? 0) > 0)}
+${read('Unexpected', writes.unexpected, 'stored, although the write failed or was never sent', (writes.unexpected ?? 0) > 0)}
 ${read('Recovered', writes.recovered, 'indeterminate but stored', false)}
 </tbody></table>`;
 }

@@ -12,7 +12,7 @@ type MemberRegistration = Pick<ContainerDetails, 'env' | 'labels'> & { readonly 
 const registrations = new Map<string, MemberRegistration>();
 
 /** Labels the unidentified containers that a system lists as members. Returns all containers, or null if none matches. */
-export async function labelRegisteredMembers(
+export async function identifyRegisteredContainers(
   all: readonly ContainerDetails[],
   access: readonly MemberAccess[],
 ): Promise<readonly ContainerDetails[] | null> {

@@ -22,7 +22,7 @@ import {
   warnOfUnknownServices,
 } from './project-config.ts';
 import { conclusiveContainerRole, recogniseContainerRole } from './recognise.ts';
-import { labelRegisteredMembers } from './registered-members.ts';
+import { identifyRegisteredContainers } from './registered-members.ts';
 import { cachePerContainerStart } from './start-cache.ts';
 
 type StackDiscoveryOptions = {
@@ -61,7 +61,7 @@ export async function runStackDiscovery(
   const expectedServices = known ? expectedServicesFrom(known, own, projectFile) : null;
   const options = { project, projectFile, expectedServices };
   const discovered = await discoverTopology(engine, details, options);
-  const labeled = await labelRegisteredMembers(own, discovered.access);
+  const labeled = await identifyRegisteredContainers(own, discovered.access);
   const found = labeled === null ? discovered : await discoverTopology(engine, labeled, options);
   const rediscoverAfterMs = isComposePending
     ? composeRetryMs

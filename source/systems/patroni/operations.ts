@@ -37,7 +37,7 @@ export const patroniOperations: SystemOperations = {
   },
   leadership: patroniLeadership,
   scaleDown: patroniScaleDown,
-  restartRequirements: patroniRestartRequirements,
+  coldStartRequirements: patroniRestartRequirements,
   isStable: isReplicationRestored,
   dump: { selectSource: selectLeaderAsDumpSource, check: scanRestorableDump, restore: createRestoreAction },
   console: psqlConsole,

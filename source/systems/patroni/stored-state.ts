@@ -9,7 +9,7 @@ import {
   noRequiredMembers,
   type RequiredMembers,
   serviceNamesOfMembers,
-} from '../kit/actions/restart-requirements.ts';
+} from '../kit/actions/cold-start.ts';
 import { arrayOrEmpty, numberOrZero, recordOrEmpty, stringOrNull } from '../kit/fields.ts';
 import { pollUntil } from '../kit/poll.ts';
 import { parseEtcdJsonValue } from './probes/patroni-keys.ts';

@@ -8,7 +8,7 @@ import {
   noRequiredMembers,
   type RequiredMembers,
   serviceNamesOfMembers,
-} from '../kit/actions/restart-requirements.ts';
+} from '../kit/actions/cold-start.ts';
 import { pollUntil } from '../kit/poll.ts';
 import { openRedisNodes, readReplicationStatus } from './actions/nodes.ts';
 

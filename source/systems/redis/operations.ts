@@ -54,7 +54,7 @@ export const redisOperations: SystemOperations = {
   dependencyLossImpact: () => 'a failed Redis master would not be replaced',
   leadership: redisLeadership,
   scaleDown: redisScaleDownRules,
-  restartRequirements: redisRestartRequirements,
+  coldStartRequirements: redisRestartRequirements,
   console: createRedisConsole(6_379),
   connections: buildRedisConnectionStrings,
 };

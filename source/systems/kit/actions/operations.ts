@@ -2,8 +2,8 @@ import { formatList } from '../../../base/format.ts';
 import type { Report } from '../../../stack/report.ts';
 import type { ConnectionStringsBuilder } from '../connection-strings.ts';
 import type { Action, ActionChoice, ActionDependencies, ActionRunContext, StackState } from '../types.ts';
+import type { ColdStartRequirements } from './cold-start.ts';
 import type { SystemConsole } from './console.ts';
-import type { ColdStartRequirements } from './restart-requirements.ts';
 import type { ScaleDownRules } from './scale-down.ts';
 
 /** Describes how a system is operated and how that affects its clients. A system omits the parts it does not support. */
@@ -20,14 +20,14 @@ export type SystemOperations = {
   readonly pauseImpact?: {
     /** The sentence shown before the pause. */
     readonly before: (state: StackState) => string;
-    /** The clause shown after the pause, without a period. */
+    /** This system's clause in the preview for resuming the stack, without a final period. */
     readonly after: string;
     /** Whether the system is still recovering from the pause. If omitted, it recovers immediately. */
     readonly isRecovering?: (report: Report) => boolean;
   };
   readonly leadership?: LeadershipOperations;
   /** Determines which members must run for the system to restart from its existing data. */
-  readonly restartRequirements?: ColdStartRequirements;
+  readonly coldStartRequirements?: ColdStartRequirements;
   /** Rules for adding and removing members permanently. */
   readonly scaleDown?: ScaleDownRules;
   /** An extra check, beyond the report, that the system has stabilised. Uses the state observed after `since` (epoch ms). */

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createRecordingControls, stopRecordingOnExit } from '../../../source/commands/recording/screen-recording.ts';
+import { createRecordingControls, stopRecordingOnExit } from '../../../source/commands/recording/recording-controls.ts';
 import { createStore } from '../../../source/monitor/store.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';
 import { viewOf } from '../../screens/screen.ts';
