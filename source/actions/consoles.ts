@@ -179,14 +179,10 @@ const preferredShells = ['bash', 'zsh', 'ash', 'sh'] as const;
 export const consoleExecArgs = (
   container: string,
   { argv, env }: Pick<ConsoleCommand, 'argv' | 'env'>,
-): readonly string[] => [
-  'exec',
-  '-it',
-  `--detach-keys=${detachKeys}`,
-  ...Object.keys(env).flatMap((name) => ['-e', name]),
-  container,
-  ...argv,
-];
+): readonly string[] => {
+  const envArgs = Object.keys(env).flatMap((name) => ['-e', name]);
+  return ['exec', '-it', `--detach-keys=${detachKeys}`, ...envArgs, container, ...argv];
+};
 const detachKeys = 'ctrl-@,ctrl-@';
 
 /** Builds the command for a shell; `shell` is `['busybox', 'sh']` if the image has no other shell. */

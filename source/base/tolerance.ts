@@ -38,13 +38,8 @@ export type PatroniFailoverInputs = {
  * mode, any candidate can be promoted; in synchronous mode, only a sync standby can. In quorum mode, a candidate needs
  * `of - needed` other voters. In strict mode, one more standby must remain to confirm commits.
  */
-export function patroniFailureTolerance({
-  mode,
-  candidates,
-  syncCandidates,
-  quorum,
-  strict,
-}: PatroniFailoverInputs): number {
+export function patroniFailureTolerance(inputs: PatroniFailoverInputs): number {
+  const { mode, candidates, syncCandidates, quorum, strict } = inputs;
   if (mode !== 'on' && mode !== 'quorum') return candidates;
   const elects = mode === 'on' ? syncCandidates : Math.min(syncCandidates, syncCandidates - quorum.of + quorum.needed);
   return Math.max(0, strict ? Math.min(elects, candidates - 1) : elects);

@@ -20,6 +20,7 @@ export type CommandSpec = {
 
 const mutatingExitCodes = { 0: 'done', 1: 'failed', 69: 'no engine', 130: 'interrupted' } as const;
 const verdictExitCodes = { 0: 'ok', 1: 'degraded', 2: 'down', 3: 'unknown' } as const;
+const logFilterFlags = ['since', 'tail', 'grep', 'context', 'level'] as const;
 
 /** All subcommands. Help, the reference page, completions and usage errors are generated from this table. */
 export const commands: Readonly<Record<string, CommandSpec>> = {
@@ -125,19 +126,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     argsUsage: '[SERVICE…]',
     maxArgs: Number.POSITIVE_INFINITY,
     completion: 'service',
-    flags: [
-      'since',
-      'tail',
-      'grep',
-      'context',
-      'level',
-      'follow',
-      'json',
-      'timestamps',
-      'archive',
-      'archiveSize',
-      'from',
-    ],
+    flags: [...logFilterFlags, 'follow', 'json', 'timestamps', 'archive', 'archiveSize', 'from'],
     flagOverrides: {
       follow: { description: 'print the existing lines and exit' },
       json: { description: 'print one JSON object per line' },

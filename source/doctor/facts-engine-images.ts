@@ -119,12 +119,8 @@ export async function findDriftedContainers(dependencies: {
   if (project.isShipped && missing.length > 0 && !existsSync(secretsFilePath(env, project.name))) {
     throw new StackError('precondition.secrets-missing', 'the stack’s generated passwords are not on this machine');
   }
-  const runCompose = createComposeRunner(run, {
-    ...compose,
-    project,
-    env,
-    profiles: listComposeProfiles(project.file),
-  });
+  const profiles = listComposeProfiles(project.file);
+  const runCompose = createComposeRunner(run, { ...compose, project, env, profiles });
   const known = new Set(project.file.services.map(({ name }) => name));
   const ours = composeContainers.flatMap(({ container: { name, service } }) =>
     service !== null && known.has(service) ? [{ container: name, service }] : [],

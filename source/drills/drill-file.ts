@@ -205,11 +205,8 @@ function parseTarget(target: string, { stack, fail }: ParseContext): TargetSelec
   const role = roleSelectors().find((selector) => selector === target.toLowerCase());
   if (role !== undefined) return role;
   if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(target))) {
-    fail(
-      ['target'],
-      `unknown role ${quoteForMessage(target)}${didYouMeanSuffix(target, roleSelectors())}`,
-      'usage.unknown-role',
-    );
+    const message = `unknown role ${quoteForMessage(target)}${didYouMeanSuffix(target, roleSelectors())}`;
+    fail(['target'], message, 'usage.unknown-role');
   }
   if (stack !== undefined && systemOfMemberName(target, stack.stackState) === null) {
     const members = systemNames.flatMap((system) => membersOf(stack.stackState.snapshot, system));

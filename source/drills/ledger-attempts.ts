@@ -30,15 +30,7 @@ export function createWriteAttemptLog(run: string, maxAttempts: number): WriteAt
       if (attempts.length >= maxAttempts) return null;
       const id = `${run}-${attempts.length + 1}`;
       const sentAt = performance.now();
-      const attempt: MutableWriteAttempt = {
-        id,
-        member,
-        sentAt,
-        endedAt: null,
-        outcome: null,
-        isToOldPrimary,
-        why: null,
-      };
+      const attempt = { id, member, sentAt, endedAt: null, outcome: null, isToOldPrimary, why: null };
       attempts.push(attempt);
       counts.attempted += 1;
       return attempt;

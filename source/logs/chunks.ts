@@ -101,11 +101,8 @@ export function createChunkedTextStore({ chunk, offset, length, seq }: LogColumn
     },
     text(slot) {
       const start = readColumnValue(offset, slot);
-      return (buffers[readColumnValue(chunk, slot)] as Buffer).toString(
-        'utf8',
-        start,
-        start + readColumnValue(length, slot),
-      );
+      const end = start + readColumnValue(length, slot);
+      return (buffers[readColumnValue(chunk, slot)] as Buffer).toString('utf8', start, end);
     },
     clear() {
       lines.fill(0);

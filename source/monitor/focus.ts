@@ -16,12 +16,8 @@ export function selectClusterInSnapshot(cluster: string | null | undefined, snap
   const others = names.length === 0 ? 'this stack has no named clusters' : `the clusters are ${formatList(names)}`;
   const message = `unknown cluster "${cluster}": ${others}`;
   const problem = { kind: 'usage', code: 'usage.unknown-cluster', message, cause: null, tookMs: null } as const;
-  return {
-    ...snapshot,
-    engine: { ...snapshot.engine, problem },
-    containers: [],
-    ...buildRecordBySystem<MembersBySystem>(() => null),
-  };
+  const noMembers = buildRecordBySystem<MembersBySystem>(() => null);
+  return { ...snapshot, engine: { ...snapshot.engine, problem }, containers: [], ...noMembers };
 }
 
 /** Drops the members of unselected clusters, because subscriptions and test writes support one cluster per system. */

@@ -47,12 +47,6 @@ function topLine({ columns, focused, title, corner }: FrameOptions, left: string
   const end = corner.length > 0 ? [span(' '), ...corner, span(' ')] : [];
   // If space is short, truncate the title rather than the corner text, and keep one border character between them.
   const titleRoom = Math.max(0, Math.min(spansWidth(title) + 1, room - spansWidth(end) - 1));
-  const rule = room - titleRoom - spansWidth(end);
-  return [
-    edge(left),
-    paintLine(title, titleRoom, theme),
-    edge('─'.repeat(Math.max(0, rule))),
-    paintLine(end, spansWidth(end), theme),
-    edge(right),
-  ].join('');
+  const rule = edge('─'.repeat(Math.max(0, room - titleRoom - spansWidth(end))));
+  return edge(left) + paintLine(title, titleRoom, theme) + rule + paintLine(end, spansWidth(end), theme) + edge(right);
 }

@@ -22,27 +22,18 @@ export function formatRepeatedRuns({ drill, runs, summary }: RepeatedDrillResult
   const verdictCounts = Object.entries(summary.verdicts).flatMap(([verdict, times]) =>
     times === 0 ? [] : [`${times} ${verdict.replace('-', ' ')}`],
   );
+  const facts = [drill, format.plural(summary.runs, 'run'), verdictCounts.join(', ')];
   const head = [
-    formatDrillVerdictLine(
-      summary.verdict,
-      [drill, format.plural(summary.runs, 'run'), verdictCounts.join(', ')],
-      opts,
-    ),
+    formatDrillVerdictLine(summary.verdict, facts, opts),
     ...runs.flatMap(({ verdict, why }, index) =>
       verdict === 'passed' ? [] : formatLabelledLines(`run ${index + 1}`, why, opts),
     ),
   ];
+  const spreadTitles = ['MIN', 'MEDIAN', 'MAX', 'MEASURED IN'].map((title) => rightAlignedCell(title));
   const systems = summary.systems.map((system) => [
     formatHeading(system.system, null, [format.plural(summary.runs, 'run')], opts),
     ...formatTable(
-      [
-        '',
-        rightAlignedCell('MIN'),
-        rightAlignedCell('MEDIAN'),
-        rightAlignedCell('MAX'),
-        rightAlignedCell('MEASURED IN'),
-        '',
-      ],
+      ['', ...spreadTitles, ''],
       drillMetricLabels.flatMap(([metric, name]) => {
         const spread = system[metric];
         if (spread === null || (metric === 'twoPrimariesMs' && spread.max === 0)) return [];

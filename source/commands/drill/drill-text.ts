@@ -140,11 +140,8 @@ function metricLines(result: SystemDrillResult, opts: TextOptions): string[] {
     row('data loss (RPO)', rightAlignedCell(formatLostWrites(writes.lost))),
     ...(twoPrimariesMs > 0 ? [row('split brain', time(twoPrimariesMs, true))] : []),
   ];
-  return formatTable(
-    ['METRIC', rightAlignedCell('MEASURED'), rightAlignedCell('PREDICTED'), rightAlignedCell('TARGET'), ''],
-    rows,
-    opts,
-  );
+  const titles = ['MEASURED', 'PREDICTED', 'TARGET'].map((title) => rightAlignedCell(title));
+  return formatTable(['METRIC', ...titles, ''], rows, opts);
 }
 
 function writeLines({ writes }: SystemDrillResult, opts: TextOptions): string[] {

@@ -15,12 +15,7 @@ export function trackDrillsOnTimeline(options: {
   const currentSnapshot = () => monitor.store.get()?.snapshot ?? null;
   const project = () => options.project ?? currentSnapshot()?.stack ?? '';
   const log = createFaultTracker(env, project);
-  startDrillEventEmitter({
-    env,
-    project,
-    log,
-    emit: (event) => monitor.addEvent(event),
-    systemOf: (member) => systemOfMember(currentSnapshot(), member),
-  });
+  const systemOf = (member: string) => systemOfMember(currentSnapshot(), member);
+  startDrillEventEmitter({ env, project, log, emit: (event) => monitor.addEvent(event), systemOf });
   return createEventAttributor(log);
 }

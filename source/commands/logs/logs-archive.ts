@@ -36,12 +36,8 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
   if (selection === undefined) return 130;
   const writing = Promise.withResolvers<never>();
   const sources = createLogSourceRegistry();
-  const writer = await openArchiveWriter({
-    dir,
-    limit: flags.archiveSize,
-    sourceOf: (number) => sources.get(number) ?? { service: 'unknown', container: 'unknown' },
-    print,
-  });
+  const sourceOf = (number: number) => sources.get(number) ?? { service: 'unknown', container: 'unknown' };
+  const writer = await openArchiveWriter({ dir, limit: flags.archiveSize, sourceOf, print });
   const archiveEnds = await readArchiveEnds(await listLogArchive(dir), interrupted);
   const numbers: number[] = [];
   let isPaused = false;

@@ -46,6 +46,8 @@ export async function down(options: DownOptions): Promise<number> {
   }).finally(() => engine?.close());
 }
 
+type Teardown = DownOptions & { readonly cli: RunSubprocess; readonly progress: ProgressReporter };
+
 async function takeDown(
   options: DownOptions,
   engine: Engine,
@@ -54,8 +56,9 @@ async function takeDown(
 ): Promise<number> {
   const { env, stderr } = options;
   const tools = createEngineCliRunners(engine, options);
+  const teardown = { ...options, cli: tools.cli, progress };
   const target = await loadComposeProject(options);
-  if (target.isShipped) await removeObservability(options, target.name, tools.cli, progress);
+  if (target.isShipped) await removeObservability(teardown, target.name);
   if (engine.swarm !== undefined) await rejectSwarmStack(tools.cli, target.name, options.volumes);
   const remaining = () => listResources(tools.cli, target.name);
   const before = await remaining();
@@ -74,26 +77,22 @@ async function takeDown(
     await moveLeadersToCoreMembers({ project, containers, mover, progress, cli: tools.cli, signal: options.signal });
   }
   progress.step('down');
-  const done = project !== null && (await removeWithCompose(options, project, tools.run, progress));
+  const done = project !== null && (await removeWithCompose(teardown, project, tools.run));
   if (!done || countResources(await remaining(), options.volumes) > 0)
-    await removeByLabels(options, tools.cli, await remaining(), progress);
+    await removeByLabels(teardown, await remaining());
   if (options.volumes) await removeSecrets(env, target.name, engine);
   progress.done(formatSummary(before, options.volumes));
   return 0;
 }
 
 /** Removes the observability containers. This must run first, because they are attached to the stack's network. */
-async function removeObservability(
-  options: DownOptions,
-  stack: string,
-  cli: RunSubprocess,
-  progress: ProgressReporter,
-): Promise<void> {
+async function removeObservability(options: Teardown, stack: string): Promise<void> {
+  const { cli, progress } = options;
   await stopMetricsProcess(options.env, stack);
   const found = await listResources(cli, observabilityProjectName(stack), `label=${observabilityProjectLabel}`);
   if (countResources(found, options.volumes) === 0) return;
   progress.step('observe');
-  await removeByLabels(options, cli, found, progress);
+  await removeByLabels(options, found);
   progress.done(formatSummary(found, options.volumes));
 }
 
@@ -139,12 +138,8 @@ function formatSummary({ containers, networks, volumes }: Resources, withVolumes
   return `removed ${plural(containers.length, 'container')}, ${plural(networks.length, 'network')}${data}`;
 }
 
-async function removeWithCompose(
-  options: DownOptions,
-  project: ComposeProject,
-  run: RunSubprocess,
-  progress: ProgressReporter,
-): Promise<boolean> {
+async function removeWithCompose(options: Teardown, project: ComposeProject, run: RunSubprocess): Promise<boolean> {
+  const { progress } = options;
   const found = await findCompose(run);
   if (found === null) return false;
   const profiles = listComposeProfiles(project.file);
@@ -158,12 +153,7 @@ async function removeWithCompose(
   return result.exitCode === 0;
 }
 
-async function removeByLabels(
-  { volumes, signal }: DownOptions,
-  cli: RunSubprocess,
-  remaining: Resources,
-  progress: ProgressReporter,
-): Promise<void> {
+async function removeByLabels({ volumes, signal, cli, progress }: Teardown, remaining: Resources): Promise<void> {
   const removals: [readonly string[], readonly string[]][] = [
     [['stop'], remaining.containers],
     [['rm', '--force'], remaining.containers],

@@ -4,12 +4,8 @@ import { formatStepDuration, type ProgressOptions, type ProgressReporter, type P
 const nameWidth = 8;
 
 /** Shows progress on a terminal. Each finished step leaves one line, and the current step is redrawn below those lines. */
-export function createLiveProgress({
-  output,
-  env,
-  color,
-  now = () => performance.now(),
-}: ProgressOptions): ProgressReporter {
+export function createLiveProgress(options: ProgressOptions): ProgressReporter {
+  const { output, env, color, now = () => performance.now() } = options;
   const glyphs = isUtf8Locale(env, process.platform) ? unicode : ascii;
   const paint = (tone: keyof typeof codes, text: string) =>
     color && !env.NO_COLOR ? `\x1b[${codes[tone]}m${text}\x1b[0m` : text;

@@ -64,11 +64,8 @@ type Images = readonly { readonly name: string; readonly id: string }[];
 
 /** Returns the images on the manager, after building any that are missing or stale. */
 async function ensureImages(options: UpOptions, { project, progress, manager }: SwarmContext): Promise<Images> {
-  const images = await checkImageFreshness({
-    project,
-    services: servicesInProfile(project.file, profile),
-    cli: manager.cli,
-  });
+  const services = servicesInProfile(project.file, profile);
+  const images = await checkImageFreshness({ project, services, cli: manager.cli });
   const outdated = images.filter(({ state }) => state !== 'current');
   if (outdated.length > 0) {
     const setup = await ensureEngine({ ...options, log: progress.note, connect: async () => manager.engine });

@@ -36,13 +36,8 @@ export const isSameProcess = (a: ProcessIdentity, b: ProcessIdentity): boolean =
 async function readStartTime(pid: number): Promise<string | null> {
   if (process.platform === 'linux') return readStartTimeFromProc(pid);
   const { createSubprocessRunner } = await import('../../engine/run.ts');
-  const listed = await createSubprocessRunner({ ...process.env, LC_ALL: 'C' })([
-    'ps',
-    '-o',
-    'stat=,lstart=',
-    '-p',
-    String(pid),
-  ]);
+  const run = createSubprocessRunner({ ...process.env, LC_ALL: 'C' });
+  const listed = await run(['ps', '-o', 'stat=,lstart=', '-p', String(pid)]);
   const [, state = '', started = ''] = /^\s*(\S+)\s+(.*?)\s*$/.exec(listed.stdout) ?? [];
   // For a process that does not exist, ps exits 1 without a message.
   if (started === '' && (listed.exitCode !== 1 || listed.stderr.trim() !== '')) {

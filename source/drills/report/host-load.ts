@@ -69,11 +69,8 @@ function pressurePercent(window: readonly LoadSample[]): number | null {
   return Math.min(100, (100 * (last.stalledMs - first.stalledMs)) / (last.at - first.at));
 }
 
-function overloadSymptoms({
-  eventLoopDelayMs,
-  cpuPressurePercent,
-  runnablePerCore,
-}: Omit<HostLoad, 'overloaded'>): string[] {
+function overloadSymptoms(load: Omit<HostLoad, 'overloaded'>): string[] {
+  const { eventLoopDelayMs, cpuPressurePercent, runnablePerCore } = load;
   const stall = `paws-top stalled for ${formatDrillDuration(eventLoopDelayMs)}`;
   return [
     ...(eventLoopDelayMs >= overload.eventLoopDelayMs ? [stall] : []),

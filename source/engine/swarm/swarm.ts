@@ -45,11 +45,8 @@ export function createSwarmEngine(engine: Engine, nodes: () => readonly Engine[]
         if ((state !== 'running' && state !== 'paused') || (slot !== undefined && !neighbours.canDial(slot)))
           return null;
         // Key the tunnel by slot name, so that the same listener reaches the replacement task.
-        return {
-          via: 'exec',
-          host: '127.0.0.1',
-          port: await ensureExecTunnel(swarm, name, port, () => dial(name, port)),
-        };
+        const tunnelPort = await ensureExecTunnel(swarm, name, port, () => dial(name, port));
+        return { via: 'exec', host: '127.0.0.1', port: tunnelPort };
       },
     },
     list: view.list,

@@ -34,15 +34,8 @@ type Options = {
 };
 
 /** Delivers each log line of a container exactly once, however often the stream ends or breaks. */
-export function createContainerLogFollower({
-  id,
-  source,
-  initialRange,
-  sink,
-  tracker,
-  throttle,
-  now,
-}: Options): ContainerLogFollower {
+export function createContainerLogFollower(options: Options): ContainerLogFollower {
+  const { id, source, initialRange, sink, tracker, throttle, now } = options;
   const position = createLogBookmark(initialRange.tail);
   /** The first line delivered, which marks the start of the tail. */
   let head: { readonly at: LogTimestamp; readonly text: Buffer } | null = null;

@@ -3,7 +3,7 @@ import { findMemberByAddress } from '../../base/members.ts';
 import type { EtcdRow } from '../../stack/report.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
-import type { Column } from '../../text/table.ts';
+import { type Column, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
   type ListPeerReports,
@@ -39,42 +39,29 @@ export const etcdPane: SystemPane = {
 
 const roleOf = (row: EtcdRow): string => (row.learner ? 'learner' : row.leader ? 'leader' : 'follower');
 
-const numeric = (field: 'term' | 'dbBytes' | 'lag' | 'raftIndex', format = formatCount) =>
-  ({ kind: 'figure', cell: (row: EtcdRow) => format(row[field]), sort: (row: EtcdRow) => row[field] }) as const;
+const numeric = (field: 'term' | 'dbBytes' | 'lag' | 'raftIndex', format = formatCount) => ({
+  cell: (row: EtcdRow) => format(row[field]),
+  sort: (row: EtcdRow) => row[field],
+});
 
 const columns: readonly Column<EtcdRow>[] = [
   memberNameColumn((row) => row.leader && row.reading === 'ok'),
-  {
-    id: 'role',
-    title: 'ROLE',
-    kind: 'identity',
-    width: 8,
-    priority: 90,
+  leftAlignedColumn('role', 'ROLE', 8, 90, {
     cell: (row) => (row.term === null ? '–' : roleOf(row)),
     sort: roleOf,
-  },
-  {
-    id: 'version',
-    title: 'VERSION',
-    kind: 'figure',
-    width: 7,
-    priority: 20,
+  }),
+  rightAlignedColumn('version', 'VERSION', 7, 20, {
     cell: (row) => sanitizeText(row.version ?? '–'),
     sort: (row) => row.version,
-  },
-  {
-    id: 'alarm',
-    title: 'ALARM',
-    kind: 'figure',
-    width: 7,
-    priority: 30,
+  }),
+  rightAlignedColumn('alarm', 'ALARM', 7, 30, {
     cell: (row) => (row.alarms.length === 0 ? span('–', 'faint') : span(sanitizeText(row.alarms.join(' ')), 'bad')),
     sort: (row) => row.alarms.join(' '),
-  },
-  { id: 'term', title: 'TERM', width: 4, priority: 25, ...numeric('term') },
-  { id: 'db', title: 'SIZE', width: 5, priority: 50, ...numeric('dbBytes', formatBytes) },
-  { id: 'lag', title: 'LAG', width: 4, priority: 60, ...numeric('lag') },
-  { id: 'raft', title: 'INDEX', width: 8, priority: 70, ...numeric('raftIndex') },
+  }),
+  rightAlignedColumn('term', 'TERM', 4, 25, numeric('term')),
+  rightAlignedColumn('db', 'SIZE', 5, 50, numeric('dbBytes', formatBytes)),
+  rightAlignedColumn('lag', 'LAG', 4, 60, numeric('lag')),
+  rightAlignedColumn('raft', 'INDEX', 8, 70, numeric('raftIndex')),
   latencyColumn(),
 ];
 

@@ -3,21 +3,15 @@ import type { EtcdReport } from '../../stack/report.ts';
 import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
+const numericTitles = ['INDEX', 'LAG', 'SIZE', 'RTT'];
+
 export const etcdStatusTable: StatusTableSpec<EtcdReport> = {
   facts: ({ quorum, leader, term }) => [
     `quorum ${quorum.healthy}/${quorum.size}, ${quorum.needed} required`,
     `leader ${leader ?? 'none'}`,
     `term ${term ?? '?'}`,
   ],
-  columns: [
-    'MEMBER',
-    'ROLE',
-    rightAlignedCell('INDEX'),
-    rightAlignedCell('LAG'),
-    rightAlignedCell('SIZE'),
-    rightAlignedCell('RTT'),
-    'NOTE',
-  ],
+  columns: ['MEMBER', 'ROLE', ...numericTitles.map((title) => rightAlignedCell(title)), 'NOTE'],
   cells: (row) => [
     nameCell(row, row.leader),
     cell(valueIfCurrent(row, row.leader ? 'leader' : row.learner ? 'learner' : 'follower') ?? format.missingValue),

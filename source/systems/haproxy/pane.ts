@@ -1,6 +1,6 @@
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
-import type { Column } from '../../text/table.ts';
+import { type Column, leftAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { countColumn, latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
 import { describeRoutes, describeWriteTargets, type HaproxyRow, noWriteTargetText } from './rules.ts';
@@ -25,16 +25,11 @@ export const haproxyPane: SystemPane = {
 
 const columns: readonly Column<HaproxyRow>[] = [
   memberNameColumn(() => false),
-  {
-    id: 'sends',
-    title: 'ROUTES',
-    kind: 'identity',
-    width: 20,
+  leftAlignedColumn('sends', 'ROUTES', 20, 90, {
     grows: { by: 'room', max: 60 },
-    priority: 90,
     cell: (row) => sanitizeText(describeRoutes(row)) || '–',
     sort: describeRoutes,
-  },
+  }),
   countColumn('sessions', 'SESSIONS', 70),
   countColumn('queued', 'QUEUE', 60),
   latencyColumn(),

@@ -3,16 +3,11 @@ import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 import { describeDisabledServer, describeRoutes, describeWriteTargets, type HaproxyReport } from './rules.ts';
 
+const numericTitles = ['SESSIONS', 'QUEUE', 'RTT'];
+
 export const haproxyStatusTable: StatusTableSpec<HaproxyReport> = {
   facts: ({ members }) => [describeWriteTargets(members)].filter((fact) => fact !== null),
-  columns: [
-    'MEMBER',
-    'ROUTES',
-    rightAlignedCell('SESSIONS'),
-    rightAlignedCell('QUEUE'),
-    rightAlignedCell('RTT'),
-    'NOTE',
-  ],
+  columns: ['MEMBER', 'ROUTES', ...numericTitles.map((title) => rightAlignedCell(title)), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
     cell(valueIfCurrent(row, describeRoutes(row)) || format.missingValue),

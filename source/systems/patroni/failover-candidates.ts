@@ -69,16 +69,10 @@ export function failureTolerance(
       return false;
     return isFailoverCandidate(node, entry, leader, maximumLagBytes);
   });
-  const confirming = candidates.filter((entry) => isSyncRole(entry.role));
+  const syncCandidates = candidates.filter((entry) => isSyncRole(entry.role)).length;
   const setting = parseSyncStandbyNames(leader.postgres.value?.synchronousStandbyNames ?? '');
   const voters = members.filter((entry) => entry.role === 'quorum_standby').length;
   const quorum =
     setting.mode === 'quorum' ? { needed: setting.needed, of: setting.names.length } : { needed: 1, of: voters };
-  return patroniFailureTolerance({
-    mode,
-    candidates: candidates.length,
-    syncCandidates: confirming.length,
-    quorum,
-    strict,
-  });
+  return patroniFailureTolerance({ mode, candidates: candidates.length, syncCandidates, quorum, strict });
 }

@@ -3,7 +3,7 @@ import type { MetricHistory } from '../../monitor/types.ts';
 import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
-import type { Column } from '../../text/table.ts';
+import { type Column, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
   formatRowNames,
@@ -81,27 +81,17 @@ const numberColumn = (
 
 const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): readonly Column<PatroniRow>[] => [
   memberNameColumn((row) => isLeader(row) && row.reading === 'ok'),
-  {
-    id: 'role',
-    title: 'ROLE',
-    kind: 'identity',
-    width: 12,
-    priority: 90,
+  leftAlignedColumn('role', 'ROLE', 12, 90, {
     cell: (row) => sanitizeText(roleDisplayName(row.role)),
     sort: (row) => row.role,
-  },
-  {
-    id: 'state',
-    title: 'STATE',
-    kind: 'identity',
-    width: 9,
-    priority: 65,
+  }),
+  leftAlignedColumn('state', 'STATE', 9, 65, {
     cell: (row) => {
       const isNormal = row.state === 'running' || row.state === 'streaming';
       return span(sanitizeText(row.state ?? '–'), isNormal ? 'plain' : 'strong');
     },
     sort: (row) => row.state,
-  },
+  }),
   {
     id: 'notes',
     title: 'NOTES',
@@ -118,15 +108,10 @@ const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): rea
     (row) => row.postgres.connections,
     formatCount,
   ),
-  {
-    id: 'lag',
-    title: 'LAG',
-    kind: 'figure',
-    width: 5,
-    priority: 70,
+  rightAlignedColumn('lag', 'LAG', 5, 70, {
     cell: (row) => (isLeader(row) ? span('–', 'faint') : formatLag(row.lagBytes)),
     sort: (row) => row.lagBytes,
-  },
+  }),
   sparklineColumn('TPS 5m', history, 'tps', 10),
   numberColumn({ id: 'tps', title: 'TPS', width: 5, priority: 68 }, (row) => row.postgres.tps, formatRate),
   latencyColumn(),

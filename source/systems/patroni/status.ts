@@ -3,6 +3,8 @@ import type { PatroniReport } from '../../stack/report.ts';
 import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
+const numericTitles = ['TL', 'LAG', 'TPS', 'CONN'];
+
 export const patroniStatusTable: StatusTableSpec<PatroniReport> = {
   facts(report) {
     const writable = report.writable === null ? 'writable unknown' : report.writable ? 'writable' : 'not writable';
@@ -10,16 +12,7 @@ export const patroniStatusTable: StatusTableSpec<PatroniReport> = {
     const paused = report.paused ? ['paused'] : [];
     return [`leader ${report.leader ?? 'none'}`, writable, `TL ${report.timeline ?? '?'}`, `sync ${sync}`, ...paused];
   },
-  columns: [
-    'MEMBER',
-    'ROLE',
-    'STATE',
-    rightAlignedCell('TL'),
-    rightAlignedCell('LAG'),
-    rightAlignedCell('TPS'),
-    rightAlignedCell('CONN'),
-    'NOTE',
-  ],
+  columns: ['MEMBER', 'ROLE', 'STATE', ...numericTitles.map((title) => rightAlignedCell(title)), 'NOTE'],
   cells(row, report) {
     const database = row.postgres.reading === 'ok' || row.postgres.reading === 'stale' ? row.postgres : null;
     const connections = database && [database.connections, database.maxConnections];

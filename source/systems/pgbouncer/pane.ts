@@ -1,7 +1,7 @@
 import { formatCount, formatDuration } from '../../base/format.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
-import type { Column } from '../../text/table.ts';
+import { type Column, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { countColumn, latencyColumn, memberNameColumn, memberTable, type SystemPane } from '../kit/pane.ts';
 import type { PgbouncerRow } from './rules.ts';
@@ -25,23 +25,20 @@ export const pgbouncerPane: SystemPane = {
 
 const columns: readonly Column<PgbouncerRow>[] = [
   memberNameColumn(() => false),
-  {
-    ...{ id: 'to', title: 'CONNECTED TO', kind: 'identity', width: 12, priority: 80 },
+  leftAlignedColumn('to', 'CONNECTED TO', 12, 80, {
     grows: { by: 'content', max: 30 },
     cell: (row) => sanitizeText(row.to.join(' ')) || '–',
     sort: (row) => row.to.join(' '),
-  },
+  }),
   countColumn('clients', 'CLIENTS', 70),
-  {
-    ...{ id: 'waiting', title: 'WAITING', kind: 'figure', width: 7, priority: 90 },
+  rightAlignedColumn('waiting', 'WAITING', 7, 90, {
     cell: ({ waiting }) => (waiting ? span(formatCount(waiting), 'warning') : formatCount(waiting)),
     sort: ({ waiting }) => waiting,
-  },
-  {
-    ...{ id: 'waited', title: 'MAXWAIT', kind: 'figure', width: 7, priority: 50 },
+  }),
+  rightAlignedColumn('waited', 'MAXWAIT', 7, 50, {
     cell: ({ waitedMs }) => (waitedMs ? formatDuration(waitedMs) : '–'),
     sort: ({ waitedMs }) => waitedMs,
-  },
+  }),
   countColumn('servers', 'SERVERS', 60),
   latencyColumn(),
 ];

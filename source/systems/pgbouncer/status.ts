@@ -3,18 +3,15 @@ import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 import type { PgbouncerReport } from './rules.ts';
 
+const numericTitles = ['CLIENTS', 'WAITING', 'SERVERS', 'RTT'];
+
 export const pgbouncerStatusTable: StatusTableSpec<PgbouncerReport> = {
   facts({ members }) {
     if (members.some(({ paused }) => paused)) return ['paused'];
     if (members.some(({ paused }) => paused === null)) return [];
     return [members.some((row) => row.isGlobalPauseUnknown) ? 'global pause unknown (before 1.19)' : 'not paused'];
   },
-  columns: [
-    'MEMBER',
-    'CONNECTED TO',
-    ...['CLIENTS', 'WAITING', 'SERVERS', 'RTT'].map((id) => rightAlignedCell(id)),
-    'NOTE',
-  ],
+  columns: ['MEMBER', 'CONNECTED TO', ...numericTitles.map((title) => rightAlignedCell(title)), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
     cell(valueIfCurrent(row, row.to.join(' ')) || format.missingValue),

@@ -4,7 +4,7 @@ import type { MetricHistory, StackView } from '../../monitor/types.ts';
 import type { Level, RedisReport, RedisRow, SentinelRow } from '../../stack/report.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
-import type { Column, TableSection } from '../../text/table.ts';
+import { type Column, leftAlignedColumn, rightAlignedColumn, type TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import {
   type ListPeerReports,
@@ -75,43 +75,28 @@ function sectionsOf(view: StackView, options: PaneOptions): readonly TableSectio
 
 const numeric = <Field extends string>(field: Field, format = formatCount) => {
   const sort = (row: Readonly<Record<Field, number | null>>) => row[field];
-  return { kind: 'figure', cell: (row: Parameters<typeof sort>[0]) => format(sort(row)), sort } as const;
+  return { cell: (row: Parameters<typeof sort>[0]) => format(sort(row)), sort };
 };
 
 const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
   { ...memberNameColumn<RedisRow>((row) => row.role === 'master' && row.reading === 'ok'), title: 'REDIS', width: 9 },
-  {
-    id: 'role',
-    title: 'ROLE',
-    kind: 'identity',
-    width: 7,
-    priority: 90,
+  leftAlignedColumn('role', 'ROLE', 7, 90, {
     cell: (row) => sanitizeText(roleDisplayName(row.role)),
     sort: (row) => row.role,
-  },
-  {
-    id: 'link',
-    title: 'LINK',
-    kind: 'identity',
-    width: 4,
-    priority: 65,
+  }),
+  leftAlignedColumn('link', 'LINK', 4, 65, {
     cell: (row) =>
       row.link === null ? span('–', 'faint') : span(sanitizeText(row.link), row.link === 'up' ? 'plain' : 'bad'),
     sort: (row) => row.link,
-  },
-  { id: 'clients', title: 'CLIENTS', width: 7, priority: 30, ...numeric('clients') },
-  { id: 'memory', title: 'MEM', width: 5, priority: 50, ...numeric('memoryBytes', formatBytes) },
-  {
-    id: 'lag',
-    title: 'LAG',
-    kind: 'figure',
-    width: 5,
-    priority: 70,
+  }),
+  rightAlignedColumn('clients', 'CLIENTS', 7, 30, numeric('clients')),
+  rightAlignedColumn('memory', 'MEM', 5, 50, numeric('memoryBytes', formatBytes)),
+  rightAlignedColumn('lag', 'LAG', 5, 70, {
     cell: (row) => (row.role === 'master' ? span('–', 'faint') : formatLag(row.lagBytes)),
     sort: (row) => row.lagBytes,
-  },
+  }),
   sparklineColumn('OPS 5m', history, 'ops', 20),
-  { id: 'ops', title: 'OPS/s', width: 6, priority: 68, ...numeric('opsPerSecond', formatRate) },
+  rightAlignedColumn('ops', 'OPS/s', 6, 68, numeric('opsPerSecond', formatRate)),
   latencyColumn(),
 ];
 
@@ -125,25 +110,15 @@ function masterStateOf(row: SentinelRow): TextSpan {
 
 const sentinelColumns: readonly Column<SentinelRow>[] = [
   { ...memberNameColumn<SentinelRow>(() => false), title: 'SENTINEL', width: 9 },
-  {
-    id: 'sees',
-    title: 'MASTER',
-    kind: 'identity',
-    width: 12,
-    priority: 90,
+  leftAlignedColumn('sees', 'MASTER', 12, 90, {
     cell: (row) => sanitizeText(row.masterSeen ?? '–'),
     sort: (row) => row.masterSeen,
-  },
-  {
-    id: 'opinion',
-    title: 'STATUS',
-    kind: 'identity',
-    width: 6,
-    priority: 80,
+  }),
+  leftAlignedColumn('opinion', 'STATUS', 6, 80, {
     cell: masterStateOf,
     sort: (row) => Number(row.odown),
-  },
-  { id: 'epoch', title: 'EPOCH', width: 5, priority: 60, ...numeric('epoch') },
+  }),
+  rightAlignedColumn('epoch', 'EPOCH', 5, 60, numeric('epoch')),
   latencyColumn(),
 ];
 

@@ -26,12 +26,8 @@ export function drawDrillMenu(layer: Menu, model: ScreenModel, body: AreaSize): 
   const all = model.drills?.plans() ?? null;
   const plans = applyFilter(createTextFilter(layer.filter), all ?? [], searchText);
   const picked = selectedDrillPlan(layer.drill, plans);
-  const table = createTableSection({
-    columns,
-    rows: plans,
-    key: ({ drill }) => drill.id,
-    dim: ({ missing }) => missing.length > 0,
-  });
+  const dim = ({ missing }: DrillPlan) => missing.length > 0;
+  const table = createTableSection({ columns, rows: plans, key: ({ drill }) => drill.id, dim });
   const drawn = drawListWithDetails(
     {
       title: titleSpans('Failure drills', ...(all === null ? [] : [plural(all.length, 'drill')])),

@@ -61,12 +61,8 @@ export function drawLayers(model: ScreenModel, body: AreaSize): RenderedScreen {
       return drawSessionDetails(top, model, body);
     case 'actions': {
       const actionMenuItems = visibleActionMenuItems(top, model);
-      const { lines, choices, choiceAt } = drawActionMenu(
-        top,
-        actionMenuItems,
-        model,
-        Math.min(maxLines, maxMenuLines),
-      );
+      const room = Math.min(maxLines, maxMenuLines);
+      const { lines, choices, choiceAt } = drawActionMenu(top, actionMenuItems, model, room);
       return over(closeTopActionLayers(model.state), lines, { lines: choices, actionMenuItems }, choiceAt);
     }
     case 'action-input':

@@ -103,12 +103,8 @@ function usageSpans({ containers, engine }: Report): Spans {
   const current = engine.state === 'connected' ? containers : [];
   const cpu = sum(current.map((row) => row.cpuPercent));
   const memory = sum(current.map((row) => row.memoryBytes));
-  return [
-    span('cpu ', 'faint'),
-    span(cpu === null ? '–' : `${formatPercent(cpu)}%`),
-    span('  mem ', 'faint'),
-    span(formatBytes(memory)),
-  ];
+  const cpuText = cpu === null ? '–' : `${formatPercent(cpu)}%`;
+  return [span('cpu ', 'faint'), span(cpuText), span('  mem ', 'faint'), span(formatBytes(memory))];
 }
 
 /** Draws up to `maxLines` reasons why the stack is not ok, worst first. The last line shows how many more there are. */

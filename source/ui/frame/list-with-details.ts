@@ -28,12 +28,8 @@ export function drawListWithDetails(list: ListWithDetails, model: ScreenModel, b
   const top = Math.min(Math.max(1, keys.length) + extra, Math.ceil(body.lines * 0.55));
 
   const inside = frameInnerSize(frame, body.columns, top);
-  const visible = visibleTableRows(
-    layOutTableRows([table], inside.columns, inside.lines),
-    selectedKey,
-    inside.lines,
-    false,
-  );
+  const tableRows = layOutTableRows([table], inside.columns, inside.lines);
+  const visible = visibleTableRows(tableRows, selectedKey, inside.lines, false);
   const painted = visible.rows.map((row) =>
     (row.key !== null && row.key === selectedKey ? paintSelectedLine : paintLine)(row.spans, inside.columns, theme),
   );

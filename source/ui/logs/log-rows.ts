@@ -122,11 +122,9 @@ export function paintLogRow({ text, runs }: LogDisplayText, row: LogTextRow, opt
     const found = marks[mark];
     const isStyled = styled !== undefined && styled.from <= at;
     const isFound = found !== undefined && found[0] <= at;
-    const end = Math.min(
-      row.to,
-      isStyled ? styled.to : (styled?.from ?? row.to),
-      isFound ? found[1] : (found?.[0] ?? row.to),
-    );
+    const styleEnd = isStyled ? styled.to : (styled?.from ?? row.to);
+    const markEnd = isFound ? found[1] : (found?.[0] ?? row.to);
+    const end = Math.min(row.to, styleEnd, markEnd);
     const part = text.slice(at, end);
     at = end;
     if (isSelected) {

@@ -110,12 +110,8 @@ function widthsOf(weights: readonly number[], columns: number): readonly number[
 /** Builds a one-line band with the summaries of these panes side by side. */
 function summaryBand(panes: Group, columns: number): LayoutBand {
   const widths = widthsOf(Array<number>(panes.length).fill(1), columns);
-  return {
-    columns: panes.map(({ id }, column) => ({
-      width: widths[column] ?? 0,
-      slots: [{ pane: id, lines: 1, form: 'summary' }],
-    })),
-  };
+  const summaryOf = (pane: PaneId) => ({ pane, lines: 1, form: 'summary' }) as const;
+  return { columns: panes.map(({ id }, column) => ({ width: widths[column] ?? 0, slots: [summaryOf(id)] })) };
 }
 
 /** Builds a band of columns. Each column's height is divided among its panes according to their preferred heights. */

@@ -75,17 +75,10 @@ export function drawOverview(model: ScreenModel, body: AreaSize): RenderedScreen
   });
 
   const content = contents.get(focused);
-  return {
-    lines,
-    layout: {
-      ...emptyLayout,
-      keys: content?.sections.flatMap((section) => section.keys) ?? [],
-      sortable: sortableOf(content),
-      page: Math.max(1, page),
-      containers,
-      mouseTargetAt: mouseTargetLookup(places),
-    },
-  };
+  const keys = content?.sections.flatMap((section) => section.keys) ?? [];
+  const sortable = sortableOf(content);
+  const mouseTargetAt = mouseTargetLookup(places);
+  return { lines, layout: { ...emptyLayout, keys, sortable, page: Math.max(1, page), containers, mouseTargetAt } };
 }
 
 /** The screen position of a drawn pane, and the row keys of the lines below its title. */

@@ -18,13 +18,10 @@ export function drawSessionsScreen(layer: SessionListLayer, model: ScreenModel, 
   const table = tab.table(response, { onlyMatches, filter, sort: state.sorts[view] });
   const selectedKey = table.keys.find((key) => key === session) ?? table.keys[0];
   const subset = view === 'sessions' && onlyMatches !== 'all' ? [`only ${onlyMatches}`] : [];
+  const failureSpans = (text: string) => [span(' ── ', 'faint'), span('? ', 'warning'), span(sanitizeText(text))];
   const title = [
     ...titleSpans(tab.title, ...(sessions === null ? [] : tab.summary(response, state.isPaused)), ...subset),
-    ...response.readFailures.flatMap((text) => [
-      span(' ── ', 'faint'),
-      span('? ', 'warning'),
-      span(sanitizeText(text)),
-    ]),
+    ...response.readFailures.flatMap(failureSpans),
   ];
   const none = response.readFailures.length > 0 ? 'no results from the members that answered' : tab.empty;
   const empty = sessions === null ? 'loading …' : filter === '' && subset.length === 0 ? none : 'no row matches';
@@ -38,13 +35,10 @@ export function drawSessionsScreen(layer: SessionListLayer, model: ScreenModel, 
   const tabs = sessionViews.map((each) =>
     each === view ? span(`[${sessionTabs[each].title}]`, 'strong') : span(` ${sessionTabs[each].title} `, 'faint'),
   );
+  const mouseTargetAt = (row: number, column: number) => layout.mouseTargetAt(row - 1, column);
   return {
     lines: [paintLine([span(' '), ...tabs], body.columns, theme), ...lines],
-    layout: {
-      ...layout,
-      sortable: table.sortable,
-      mouseTargetAt: (row, column) => layout.mouseTargetAt(row - 1, column),
-    },
+    layout: { ...layout, sortable: table.sortable, mouseTargetAt },
   };
 }
 

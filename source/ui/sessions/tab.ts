@@ -98,10 +98,6 @@ export const numberColumn = <Row>(
     },
   });
 
-export const memberColumn = contentWidthColumn<MemberRowFields>(
-  'MEMBER',
-  5,
-  16,
-  (row) => `${row.member}${row.isLeader ? ' ★' : ''}`,
-);
+const memberLabel = ({ member, isLeader }: MemberRowFields): string => `${member}${isLeader ? ' ★' : ''}`;
+export const memberColumn = contentWidthColumn('MEMBER', 5, 16, memberLabel);
 export const clientColumn = contentWidthColumn<ClientRowFields>('CLIENT', 7, 24, ({ client }) => client);

@@ -48,11 +48,8 @@ export function predictEtcdDowntime(scenario: PredictionInput): DowntimePredicti
   const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
   const { leaderFault, hasQuorum, remaining, needed } = assessEtcdFaultImpact(scenario);
   if (!hasQuorum) {
-    const loss = predictionStep(
-      0,
-      0,
-      `etcd loses its quorum (${remaining} left, ${needed} required) and rejects writes`,
-    );
+    const text = `etcd loses its quorum (${remaining} left, ${needed} required) and rejects writes`;
+    const loss = predictionStep(0, 0, text);
     return sumPredictionSteps([loss, healingPredictionStep(scenario), etcdReelectionStep(etcdElectionMs)]);
   }
   if (leaderFault?.kind === 'stop' || leaderFault?.kind === 'restart') {

@@ -70,12 +70,8 @@ export async function sendPatroniChange(
 export function patroniRejectionError({ member, endpoint }: MemberAccess, response: HttpTextResponse): StackError {
   const { status, text } = response;
   const detail = text.startsWith('<') ? '' : `, ${text.trim()}`; // omit Python's HTML error page for malformed requests
-  return createProbeError(
-    'rejected',
-    formatMemberWithAddress(member.name, endpoint),
-    undefined,
-    `HTTP ${status}${detail}`,
-  );
+  const subject = formatMemberWithAddress(member.name, endpoint);
+  return createProbeError('rejected', subject, undefined, `HTTP ${status}${detail}`);
 }
 
 /** Formats a request for display in a dialog, such as `PATCH /config {"pause":true}`. */

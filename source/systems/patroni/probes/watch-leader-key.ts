@@ -28,12 +28,9 @@ export async function watchLeaderKey(
     emit({ kind: 'note', system: 'patroni', at: performance.now(), source: 'paws-top', text, event: null });
   };
   const opened = Promise.withResolvers<true>();
-  const watch = createPatroniKeyWatcher({
-    emit,
-    rangesOf: (prefix) => [etcdPrefixRange(prefix)],
-    maxRetryDelayMs: 250,
-    onWatchOpened: () => opened.resolve(true),
-  });
+  const rangesOf = (prefix: string) => [etcdPrefixRange(prefix)];
+  const onWatchOpened = () => opened.resolve(true);
+  const watch = createPatroniKeyWatcher({ emit, rangesOf, maxRetryDelayMs: 250, onWatchOpened });
   watch.follow(access);
   try {
     await watch.find();

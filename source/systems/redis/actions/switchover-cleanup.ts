@@ -36,12 +36,8 @@ export async function createRedisSwitchoverUndo(access: readonly MemberAccess[])
 }
 
 export async function readReplicaPriorities(redis: readonly RedisNodeHandle[]): Promise<Priorities> {
-  return Promise.all(
-    redis.map(async (node) => ({
-      member: node.member.name,
-      priority: await retryOnce(() => readReplicaPriority(node)),
-    })),
-  );
+  const priorityOf = (node: RedisNodeHandle) => retryOnce(() => readReplicaPriority(node));
+  return Promise.all(redis.map(async (node) => ({ member: node.member.name, priority: await priorityOf(node) })));
 }
 
 /**
