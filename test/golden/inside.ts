@@ -77,7 +77,12 @@ export async function plansOn(
   options: { readonly json: boolean; readonly ids?: readonly string[] },
 ) {
   const stackState = { snapshot, report: assessSnapshot(snapshot) };
-  const monitor = { latest: () => stackState, until: async () => stackState, refresh: async () => {}, stop: async () => {} };
+  const monitor = {
+    latest: () => stackState,
+    until: async () => stackState,
+    refresh: async () => {},
+    stop: async () => {},
+  };
   const written: string[] = [];
   for (const id of options.ids ?? applicableDrills(stackState).map((drill) => drill.id)) {
     await runDrills({

@@ -78,7 +78,9 @@ async function queryRedis(port, query) {
 /** Connects to the master that the Sentinels report, or else to the node that reports being master. */
 async function connectToMaster() {
   const named = await Promise.any(
-    sentinelPorts.map((port) => queryRedis(port, (client) => client.call('sentinel', 'get-master-addr-by-name', 'paws'))),
+    sentinelPorts.map((port) =>
+      queryRedis(port, (client) => client.call('sentinel', 'get-master-addr-by-name', 'paws')),
+    ),
   ).catch(() => null);
   const port =
     named === null
