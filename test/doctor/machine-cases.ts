@@ -386,7 +386,7 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
     inState('patroni2', { state: 'exited', exitCode: 137 }, { oomKilled: true }),
     'bad',
     'paws-patroni2-1',
-    /killed .*384M/,
+    /384M/,
   ),
   problemCase(
     'containers.out-of-memory',

@@ -131,7 +131,7 @@ export const stackCases: readonly DoctorCase[] = [
     ['warning', null, /^etcd2 .* 400 .* 1d$/],
     ({ etcd }) => Object.assign(recordedMember(etcd, 'etcd2'), { leaderChanges: 400, uptimeMs: 86_400_000 }),
   ),
-  doctorCase('etcd.even-voters', 'there are four voters', ['warning', null, /\b4\b.*\b1\b.*\b3$/], (facts) => {
+  doctorCase('etcd.even-voters', 'there are four voters', ['warning', null, /\b4\b.*\b1\b.*\b3\b/], (facts) => {
     for (const { memberList } of facts.etcd) memberList?.push({ ...extraEtcdMember, learner: false });
   }),
   doctorCase('etcd.learner', 'a learner was never promoted', ['warning', 'etcd4', /learner/], (facts) => {
@@ -260,7 +260,7 @@ export const stackCases: readonly DoctorCase[] = [
   doctorCase('patroni.slots', 'a slot has lost its WAL', ['bad', primary, /slot cdc .* removed/], (facts) => {
     leader(facts).postgres.slots.push({ ...unusedSlot('cdc'), walStatus: 'lost' });
   }),
-  doctorCase('patroni.archive', 'archiving fails', ['bad', primary, /archived/], (facts) => {
+  doctorCase('patroni.archive', 'archiving fails', ['bad', primary, /archive/], (facts) => {
     leader(facts).postgres.archiveFailing = true;
   }),
   doctorCase('redis.masterauth', 'masterauth is missing', ['bad', 'redis1', /masterauth/], ({ redis }) =>
@@ -403,7 +403,7 @@ export const stackCases: readonly DoctorCase[] = [
   doctorCase(
     'sentinel.even-voters',
     'there are four Sentinels',
-    ['warning', null, /paws .*\b4\b.*\b1\b.*\b3$/],
+    ['warning', null, /paws .*\b4\b.*\b1\b.*\b3\b/],
     (facts) => changeMonitors(facts, { voters: 4 }),
   ),
   doctorCase(

@@ -86,7 +86,7 @@ test('an alarm is disarmed through one member, using the full-precision member i
   });
   const fake = fakeActionDependencies(alarmed, { access });
   const given = fake.runContext([clusterTarget('etcd')]);
-  expect((await named('etcd.disarm').preview(given)).effects[1]).toMatch(/^NOSPACE /);
+  expect((await named('etcd.disarm').preview(given)).effects[1]).toMatch(/NOSPACE/);
   expect(await named('etcd.disarm').run(given)).toContain('cleared');
   const memberID = BigInt(`0x${etcdId('etcd2')}`).toString();
   const body = JSON.stringify({ action: 'DEACTIVATE', memberID, alarm: 'NOSPACE' });

@@ -69,11 +69,11 @@ test('redacts free text but not numbers, sizes or on/off values', () => {
 
 test('warns about timings that the leader lease does not outlast', () => {
   expect(timingWarnings(config, parseSettingChange('retry_timeout = 10'))).toEqual([
-    expect.stringMatching(/retry_timeout .*22 s.* ttl 20 s/),
+    expect.stringMatching(/retry_timeout .*22 s.* ttl .*20 s/),
   ]);
   expect(timingWarnings(config, parseSettingChange('ttl =')), 'its default is 30').toEqual([]);
   expect(timingWarnings(config, parseSettingChange('ttl = 15'))).toContainEqual(
-    expect.stringMatching(/\b20\b.*minimum/),
+    expect.stringMatching(/ttl .*\b20, /),
   );
   expect(timingWarnings(config, parseSettingChange('work_mem = 1MB'))).toEqual([]);
   expect(timingWarnings(config, parseSettingChange('loop_wait = 3'))).toEqual([]);
