@@ -218,7 +218,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     flags: [],
     description: 'write a configuration file from what auto-discovery found',
     details: [
-      'Writes .paws-top.yaml beside the compose file, or into the current directory for the shipped stack. The file lists each discovered service with its system. Commented examples show how to set ports and passwords, and how to add members that do not run in a container. Settings in the file override auto-discovery.',
+      'Writes .paws-top.yaml beside the compose file, or into the current directory for the included stack. The file lists each discovered service with its system. Commented examples show how to set ports and passwords, and how to add members that do not run in a container. Settings in the file override auto-discovery.',
     ],
     exitCodes: { 0: 'done', 1: 'failed', 69: 'no engine' },
     examples: ['paws-top init'],

@@ -70,7 +70,7 @@ export const flagTable = {
   heartbeat: {
     type: 'boolean',
     default: false,
-    description: 'check availability with test writes (on by default only for the shipped stack)',
+    description: 'check availability with test writes (on by default only for the included stack)',
   },
   heal: { type: 'boolean', default: true, description: 'do not undo faults left by an earlier run' },
   color: { type: 'boolean', default: true, description: 'disable colours, like NO_COLOR' },

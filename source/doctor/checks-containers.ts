@@ -186,7 +186,7 @@ function findStopped(details: ContainerDetails, lastLines: readonly string[]): r
   return [{ level: 'bad', subject: name, text, how: `${how}.ExitCode`, fix: found?.fix ?? fix }];
 }
 
-/** The shipped stack's health checks pass within a minute; a custom stack's first start may take longer. */
+/** The included stack's health checks pass within a minute; a custom stack's first start may take longer. */
 const maxStartingMs = 300_000;
 
 function findUnhealthy({ container }: ContainerDetails, now: number | null): readonly CheckProblem[] {

@@ -29,7 +29,7 @@ function containerOf({ system, member }: Reason, report: Report): ContainerRow |
   return report.containers.find((row) => row.name === name || row.replica === name || row.service === name);
 }
 
-/** Recognizes the shipped stack by the images of its remaining containers. */
+/** Recognizes the included stack by the images of its remaining containers. */
 const isShippedStack = ({ containers }: Report): boolean =>
   containers.some(({ image }) => /(^|\/)paws-top\//.test(image));
 

@@ -41,7 +41,7 @@ export const membersListedByAddress = ({ stackState }: DoctorFacts): readonly Pr
 const hasStack = (facts: DoctorFacts): boolean =>
   facts.containers.length > 0 || membersListedByAddress(facts).length > 0;
 
-/** Whether the stack is not the shipped one. False if there is no stack, so that fixes for the shipped stack are shown. */
+/** Whether the stack is not the shipped one. False if there is no stack, so that fixes for the included stack are shown. */
 const isCustomStack = (facts: DoctorFacts): boolean =>
   hasStack(facts) && !facts.containers.some(({ labels }) => isShippedStackContainer(labels));
 

@@ -18,7 +18,7 @@ export type DoctorFacts = {
   readonly containers: readonly ContainerDetails[];
   readonly compose: {
     readonly file: ComposeFile;
-    /** The shell command that recreates the containers. Absent for the shipped stack. */
+    /** The shell command that recreates the containers. Absent for the included stack. */
     readonly upCommand?: string;
   } | null;
   /** Last log lines of restarting or exited containers, by container name, oldest first. Null if they could not be read. */

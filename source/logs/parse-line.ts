@@ -57,7 +57,7 @@ function parseJsonObjectLine(text: string): ParsedLogLine | null {
   return { level, message: message?.value ?? '', fields, format: 'json' };
 }
 
-// The shipped stack's log_line_prefix, `%m [%p] %q%u@%d `. Lines with other prefixes are left unchanged.
+// The included stack's log_line_prefix, `%m [%p] %q%u@%d `. Lines with other prefixes are left unchanged.
 const postgres = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d{3})? [A-Z]{1,5} \[(\d+)\] (?:(\S+)@(\S+) )?/;
 const postgresLevel = /(?:DEBUG[1-5]?|LOG|INFO|NOTICE|WARNING|ERROR|FATAL|PANIC): {2}/y;
 const postgresDetail = /(?:DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACKTRACE|STATEMENT): {2}/y;

@@ -122,7 +122,7 @@ test('a hint prefers the doctor’s finding for the same member, matched by memb
   expect(hints(member, true, withContainerFields('etcd1', { state: 'paused' }))[0]).toBe('the command (D)');
 });
 
-test('the hint for a missing container is paws-top up for the shipped stack, and docker compose up otherwise', () => {
+test('the hint for a missing container is paws-top up for the included stack, and docker compose up otherwise', () => {
   const foreign: Modifier = (snapshot) => ({
     ...snapshot,
     containers: snapshot.containers.map((each) => ({ ...each, image: 'redis' })),

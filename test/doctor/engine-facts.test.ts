@@ -132,7 +132,7 @@ test('drift is not checked if another Compose version created the containers, be
   expect(readFailures).toEqual([expect.stringMatching(/compose file: .*2\.20\.2.*2\.26\.1-4/)]);
 });
 
-test('drift of the shipped stack is not checked without its original passwords', async () => {
+test('drift of the included stack is not checked without its original passwords', async () => {
   const own = { ...project, isShipped: true, file: { ...project.file, requiredVariables: ['PAWS_REDIS_PASSWORD'] } };
   const compose = { command: ['docker', 'compose'], version: '2.26.1' };
   const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-no-secrets-')) };

@@ -118,6 +118,6 @@ test('each unreadable fact is reported once, with the reason', async () => {
   expect(await unread.attempt('The status of etcd3', async () => 7)).toBe(7);
   expect(unread.messages()).toEqual([
     'The status of etcd1: connection refused',
-    expect.stringMatching(/^The status of etcd2: .*did not answer.* 0\.2 s$/),
+    expect.stringMatching(/^The status of etcd2 did not answer.* 0\.2 s$/),
   ]);
 });

@@ -44,7 +44,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test('the doctor explains a restart loop, reports no false drift, and does not mention the shipped stack’s files', async () => {
+test('the doctor explains a restart loop, reports no false drift, and does not mention the included stack’s files', async () => {
   const { findings } = await eventually(async () => {
     const { stdout } = await runCli(['doctor', '--json', '--project', project]);
     const diagnosis = JSON.parse(stdout) as Diagnosis;

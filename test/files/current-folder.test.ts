@@ -44,7 +44,7 @@ async function discoverStack(project: string, ...all: ContainerDetails[]) {
 }
 
 describe('.paws-top.yaml in the current directory', () => {
-  test('applies to the shipped stack and overrides a file in the package', async () => {
+  test('applies to the included stack and overrides a file in the package', async () => {
     writeFileSync(otherFolder('.paws-top.yaml'), 'app: http://old/\nservices: { redis1: none, redis2: none }');
     writeFileSync(here('.paws-top.yaml'), 'services: { redis1: { password: mine } }');
     const { access } = await discoverStack('paws', shipped(), shipped('redis2'));
@@ -71,7 +71,7 @@ describe('.paws-top.yaml in the current directory', () => {
     ]);
   });
 
-  test('init writes it for the shipped stack, but never inside the package', async () => {
+  test('init writes it for the included stack, but never inside the package', async () => {
     const { topology } = await discoverStack('paws', shipped());
     const { path, text } = generateProjectFile(topology, [shipped()]);
     expect(path).toBe(here('.paws-top.yaml'));
@@ -87,7 +87,7 @@ describe('.env in the current directory', () => {
     return readShippedSettings(here(), {});
   };
 
-  test("provides the shipped stack's settings and ignores an application's variables", async () => {
+  test("provides the included stack's settings and ignores an application's variables", async () => {
     const text = 'COMPOSE_PROJECT_NAME=shop\nnot a variable\nPG=15432\nA="open\nexport PAWS_POSTGRES1_PORT=$PG\n';
     expect(await read(text)).toEqual({ PAWS_POSTGRES1_PORT: '15432' });
     expect(await read(`${text}PAWS_PROJECT=`.replaceAll('\n', '\r'))).toEqual({ PAWS_POSTGRES1_PORT: '15432' });

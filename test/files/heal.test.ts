@@ -71,7 +71,7 @@ test('heal reads the project file that the fault was injected with, from any dir
   expect([await heal(shipped), await heal({})]).toEqual(['mine', 'mine']);
 });
 
-test('if that file has become invalid, only the shipped stack is healed without it', async () => {
+test('if that file has become invalid, only the included stack is healed without it', async () => {
   enter('own', 'services: {');
   await journal().write(entry);
   expect(await heal(shipped)).toBe('found');

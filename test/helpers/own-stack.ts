@@ -3,7 +3,7 @@ import { runCli } from './cli.ts';
 import { projectArgs } from './stack.ts';
 import { stackEnvironment } from './stack-environment.ts';
 
-/** Starts a separate copy of the shipped stack for a test file that sets PAWS_PROJECT before its imports. */
+/** Starts a separate copy of the included stack for a test file that sets PAWS_PROJECT before its imports. */
 export function setUpSeparateStack(subnet: string, port: number, up: readonly string[]): void {
   const further = ['HAPROXY', 'HAPROXY_REPLICAS', 'HAPROXY_STATS', 'PGBOUNCER', 'PROMETHEUS'];
   Object.assign(

@@ -67,13 +67,12 @@ export function formatDrillHistory(
   const noteLines = notes.flatMap((note) => formatLabelledLines('note', note, opts));
   const newest = reports.at(-1);
   if (newest === undefined) return joinBlocks([[`${drill}  has no saved runs on this machine`, ...noteLines]], opts);
-  const earlier = format.plural(reports.length - 1, 'earlier run');
   const facts = [drill, newest.stack, format.plural(reports.length, 'run'), 'oldest first'];
   const head = [
     formatDrillVerdictLine(newest.verdict, facts, opts),
     ...compareWithEarlierRuns(reports).flatMap(({ system, metric, nowMs, beforeMs, description }) => {
       const name = metric === 'writableMs' ? 'writable after' : 'downtime (RTO)';
-      const before = beforeMs === null ? '' : `; median of ${earlier}: ${formatDrillDuration(beforeMs)}`;
+      const before = beforeMs === null ? '' : `; median of earlier runs: ${formatDrillDuration(beforeMs)}`;
       return formatLabelledLines(system, `${name} ${formatDrillDuration(nowMs)}, ${description}${before}`, opts);
     }),
     ...noteLines,

@@ -25,7 +25,7 @@ async function discoverMembers({ project, folder }: JournalEntry, engine: Engine
   try {
     return (await runStackDiscovery(engine, all, { project, folder: folder ?? null })).access;
   } catch (error) {
-    // Ignore an invalid project file only for the shipped stack. Other stacks may have members that only the file lists.
+    // Ignore an invalid project file only for the included stack. Other stacks may have members that only the file lists.
     const needsNoFile = all.some((each) => each.container.project === project && isShippedStackContainer(each.labels));
     if (!(error instanceof StackError) || error.kind !== 'usage' || !needsNoFile) throw error;
     const { access } = await runStackDiscovery(engine, all, { project, folder: null });

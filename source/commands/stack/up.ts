@@ -49,7 +49,7 @@ export type StackCommandOptions = {
 };
 
 export type UpOptions = StackCommandOptions & {
-  /** Null means `full` for the shipped stack, and no profile for a custom Compose file. */
+  /** Null means `full` for the included stack, and no profile for a custom Compose file. */
   readonly profile: string | null;
   /** Whether packages may be installed. */
   readonly install: boolean;
@@ -68,7 +68,7 @@ export async function up(options: UpOptions): Promise<number> {
   const project = await loadComposeProject(options);
   const profile = options.profile ?? (project.isShipped ? 'full' : null);
   if (profile !== null) requireProfile(project.file, profile);
-  const conflict = '--observe works only with the shipped stack; for your own stack, use `paws-top metrics`';
+  const conflict = '--observe works only with the included stack; for your own stack, use `paws-top metrics`';
   if (options.observe && !project.isShipped) throw conflictingFlagsError(conflict);
   const progress = createProgressReporter({ output: options.stderr, env: options.env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
@@ -164,7 +164,7 @@ async function startServices(
     requireZeroExitCode(await setup.cli(['unpause', ...ids], { signal }), 'unpause');
   }
   await moveLeadersBeforeRecreate(context, compose, names);
-  // The shipped stack's images are already built. For a custom stack, Compose builds any missing images.
+  // The included stack's images are already built. For a custom stack, Compose builds any missing images.
   const shippedStackFlags = project.isShipped ? ['--no-build', '--remove-orphans'] : [];
   // Temporary services belong to other profiles. List services by name so that the rest of those profiles stays down.
   const named = temporaryServices.length === 0 ? [] : names;

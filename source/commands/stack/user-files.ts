@@ -9,7 +9,7 @@ const toleratesInvalidConfig: readonly (string | null)[] = [null, 'status', 'hea
 const changesStack: readonly (string | null)[] = ['up', 'down', 'profile'];
 
 /**
- * Runs before every command. Rejects an invalid `--config` file; without `--config`, copies the shipped stack's
+ * Runs before every command. Rejects an invalid `--config` file; without `--config`, copies the included stack's
  * settings from `./.env` into `env`, unless the shell already sets them. @throws StackError `usage`
  */
 export async function checkConfigOrLoadDotEnv(

@@ -50,7 +50,7 @@ export async function runSwarmCommand(
   const { env, stderr, signal, color } = options;
   if (options.composeFile !== null)
     throw conflictingFlagsError(
-      '--swarm works only with the shipped stack; for your own stack, use docker stack deploy',
+      '--swarm works only with the included stack; for your own stack, use docker stack deploy',
     );
   const project = await loadComposeProject(options);
   const progress = createProgressReporter({ output: stderr, env, color });

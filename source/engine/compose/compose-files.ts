@@ -32,7 +32,7 @@ export function composeFilesFromLabels(labels: ContainerDetails['labels']): Comp
       ?.split(',')
       .map((path) => (folder === null ? path : resolve(folder, path))) ?? null;
   const [path, ...overrides] = paths('config_files') ?? [];
-  // For the shipped stack, use this installation's compose file, whichever copy created the container.
+  // For the included stack, use this installation's compose file, whichever copy created the container.
   if (isShippedStackContainer(labels)) return { ...shippedComposeFiles(shippedComposeDir()), overrides };
   if (path === undefined || !isAbsolute(path)) return null;
   return { path, overrides, folder: folder ?? dirname(path), envFiles: paths('environment_file') };

@@ -13,7 +13,7 @@ const prefix = 'PAWS_';
 const environmentOnly = /^PAWS_(NOTIFY_COMMAND|[A-Z]+_(URL|HEADER))$/;
 
 /**
- * Reads the shipped stack's settings from the `.env` in `folder`. That file usually belongs to an application, so only
+ * Reads the included stack's settings from the `.env` in `folder`. That file usually belongs to an application, so only
  * `PAWS_` variables are used. Mistakes in those cause warnings; nothing in the file causes an error.
  */
 export async function readShippedSettings(folder: string, env: ComposeVariables): Promise<Record<string, string>> {

@@ -8,7 +8,7 @@ export type ContainerGroup = {
   readonly containers: readonly { readonly details: ContainerDetails; readonly role: ContainerRole }[];
 };
 
-/** The project name of the shipped stack. It is chosen if another stack has the same number of members. */
+/** The project name of the included stack. It is chosen if another stack has the same number of members. */
 const shippedProject = 'paws';
 
 /** Chooses the stack to monitor: the requested project, or else the group of containers with the most members. */

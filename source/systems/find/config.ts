@@ -74,7 +74,7 @@ async function load(engine: Engine, details: ContainerDetails, discovery: Discov
   const config = env === null ? configured : await configFrom({ ...details.env, ...env }, details, discovery, read);
   const { container, pid, ports } = details;
   const isShipped = isShippedStackContainer(details.labels);
-  // Listing ports can require an exec in the container. Skip it if the shipped stack publishes the default port.
+  // Listing ports can require an exec in the container. Skip it if the included stack publishes the default port.
   const isShippedDefaultPort = isShipped && ports.some(({ port, hostPort }) => port === discovery.port && hostPort);
   const needsPortLookup = pid !== null && !isShippedDefaultPort && discovery.listenConfig(config)?.port === null;
   const listening = needsPortLookup
@@ -85,7 +85,7 @@ async function load(engine: Engine, details: ContainerDetails, discovery: Discov
     ...(await certificateIn('own', own, read)),
     ...(await certificateIn('postgres', postgres, read)),
   };
-  // The shipped stack has no TLS, and reading a file through the engine takes about 45 ms.
+  // The included stack has no TLS, and reading a file through the engine takes about 45 ms.
   const files = isShipped ? undefined : await discovery.serverFiles?.(config, read);
   const servers =
     files === undefined ? {} : { servers: await (await import('./server-trust.ts')).readServerTrust(files, read) };

@@ -21,7 +21,7 @@ export const composeFolderOf = (containers: readonly ContainerDetails[]): string
 export const projectFileIn = (folder: string): string | null =>
   projectFileNames.map((name) => join(folder, name)).find(existsSync) ?? null;
 
-/** Whether the project file is read from the current directory, as for the shipped stack and non-Compose containers. */
+/** Whether the project file is read from the current directory, as for the included stack and non-Compose containers. */
 export const usesProjectFileInCwd = ({ labels }: ContainerDetails): boolean =>
   isShippedStackContainer(labels) || labels[folderLabel] === undefined;
 

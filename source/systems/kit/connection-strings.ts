@@ -7,7 +7,7 @@ import type { ClientName, ConnectionString } from './console-types.ts';
 
 export type ConnectionStringInput = {
   readonly access: readonly MemberAccess[];
-  /** All containers. In the shipped stack, the application's database user is read from their environment. */
+  /** All containers. In the included stack, the application's database user is read from their environment. */
   readonly containers: readonly ContainerDetails[];
 };
 

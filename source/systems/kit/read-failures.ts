@@ -20,7 +20,8 @@ export function createReadFailureCollector(defaultTimeoutMs = doctorQueryTimeout
       try {
         return await withMemberTimeout(work(), timeoutMs + 100, what);
       } catch (error) {
-        messages.add(`${what}: ${toProblem(error).message}`);
+        const { message } = toProblem(error);
+        messages.add(message.startsWith(`${what} `) ? message : `${what}: ${message}`);
         return null;
       }
     },

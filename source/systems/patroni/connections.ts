@@ -42,7 +42,7 @@ export const postgresConnectionStrings: ConnectionStringsBuilder = (memberConnec
   };
 };
 
-/** Returns the application user of the shipped stack (created by compose/patroni/post-bootstrap), or else the superuser. */
+/** Returns the application user of the included stack (created by compose/patroni/post-bootstrap), or else the superuser. */
 function databaseUser(patroni: readonly MemberAccess[], containers: readonly ContainerDetails[]): DatabaseUser {
   const password = containers.map(({ env }) => env.PAWS_APP_PASSWORD).find((value) => value !== undefined);
   if (password !== undefined) return { username: 'paws', password, database: 'paws' };

@@ -44,7 +44,7 @@ beforeAll(async () => {
 }, 900_000);
 afterAll(() => site.end());
 
-describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
+describe('the included stack on two nodes', { timeout: 400_000 }, () => {
   test('up --swarm copies a missing image to a node and finishes when the stack is healthy', async () => {
     await b.sh('docker image rm paws-top/redis');
     const output = await sh(workstation, `paws-top up --swarm ${both} 2>&1`);

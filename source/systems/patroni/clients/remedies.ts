@@ -4,7 +4,7 @@ const libpq = 'postgresql.org/docs/current/libpq-connect.html';
 const jdbc = 'jdbc.postgresql.org/documentation/use';
 const nodePostgres = 'node-postgres.com/apis/client';
 const hikari = 'github.com/brettwooldridge/HikariCP/wiki/Rapid-Recovery';
-const proxy = 'connect through a proxy that follows the leader (shipped stack: paws-top up proxy, port 5000)';
+const proxy = 'connect through a proxy that follows the leader (included stack: paws-top up proxy, port 5000)';
 
 /** Settings are in backticks, because test/advice/clients.long.ts extracts each one and tests it with the real client. */
 export const postgresClientRemedies: readonly RuntimeSpecificRemedy[] = [

@@ -37,7 +37,7 @@ export function openPostgresLedgerStore(access: readonly MemberAccess[], run: st
   return {
     system: 'patroni',
     isMultiWriter: false,
-    // Each hung write holds a server connection even after the client disconnects, and the shipped stack allows 50.
+    // Each hung write holds a server connection even after the client disconnects, and the included stack allows 50.
     maxHungWrites: 30,
     connect: (member) => openLedgerConnection(requireLedgerMemberAccess(access, member), prefix),
     prepare: () => onAnyPrimary((client) => confirmWrite(client, 'cannot send test writes to PostgreSQL')),
