@@ -52,7 +52,7 @@ test('a drill that was not run shows the reason and no metrics', () => {
 test('a failed drill shows each failure, any missed prediction, and how to heal', () => {
   const shown = text(failed);
   expect(shown).toMatch(/^FAILED /);
-  expect(shown).toMatch(/^ {2}failed {6}patroni: .*71\.3 s[^]*\n {2}failed {6}patroni: .*patroni2/m);
+  expect(shown).toMatch(/^ {2}failed {6}patroni: .*71\.3 s[\s\S]*\n {2}failed {6}patroni: .*patroni2/m);
   expect(shown).toMatch(/^ {2}writable .*outside the prediction$/m);
   expect(shown).toMatch(/^ {2}healed +NO.*paws-top heal/m);
 });

@@ -72,9 +72,7 @@ test('warns about timings that the leader lease does not outlast', () => {
     expect.stringMatching(/retry_timeout .*22 s.* ttl .*20 s/),
   ]);
   expect(timingWarnings(config, parseSettingChange('ttl =')), 'its default is 30').toEqual([]);
-  expect(timingWarnings(config, parseSettingChange('ttl = 15'))).toContainEqual(
-    expect.stringMatching(/ttl .*\b20, /),
-  );
+  expect(timingWarnings(config, parseSettingChange('ttl = 15'))).toContainEqual(expect.stringMatching(/ttl .*\b20, /));
   expect(timingWarnings(config, parseSettingChange('work_mem = 1MB'))).toEqual([]);
   expect(timingWarnings(config, parseSettingChange('loop_wait = 3'))).toEqual([]);
 });
