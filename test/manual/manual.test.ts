@@ -14,7 +14,7 @@ const pages = readdirSync(folder)
   .map((name) => ({ name, text: readFileSync(join(folder, name), 'utf8') }));
 const blocksOf = (language: string) =>
   pages.flatMap(({ name, text }) =>
-    [...text.matchAll(new RegExp(`^\`\`\`${language}\\n([sS]*?)^\`\`\``, 'gm'))].map(([, code = '']) => ({
+    [...text.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(([, code = '']) => ({
       name,
       code,
     })),

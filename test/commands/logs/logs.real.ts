@@ -61,7 +61,9 @@ test('--json --since 1m prints the last minute of the running stack’s logs, so
     .split('\n')
     .map((line) => JSON.parse(line) as { at: string; service: string; level: string });
   expect(lines.length).toBeGreaterThan(10); // Patroni logs a line every 2 s
-  expect(lines.map(({ at }) => at)).toEqual(lines.map(({ at }) => at).sort());
+  // A STATEMENT line stays with its ERROR line, so it can come just before an older line of another service.
+  const times = lines.map(({ at }) => Date.parse(at));
+  expect(times.filter((time, index) => time < (times[index - 1] ?? 0) - 100)).toEqual([]);
   expect(Date.parse(lines[0]?.at ?? '')).toBeGreaterThan(began - 65_000);
   expect(new Set(lines.map(({ service }) => service))).toContain('patroni1');
 });

@@ -159,6 +159,6 @@ test('a drill uses the database that routes to the primary, and a login that the
 test('a pooler that routes to another server is rejected with the reason why it cannot be measured', async () => {
   await expect(routeThrough(await pooler([entry('another', other)]))).rejects.toMatchObject({
     code: 'precondition.no-pooled-route',
-    message: expect.stringMatching(/another: .*different server; postgres: .*no such database/),
+    message: expect.stringMatching(/another: .*different server.*; postgres: .*no such database/),
   });
 });
