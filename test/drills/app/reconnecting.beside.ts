@@ -21,11 +21,14 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => former.stop());
 
-/** Starts a server that writes ten times a second through a pg.Pool, which disconnects on each error. Returns its client name. */
+/**
+ * Starts a server that writes through a pg.Pool, which disconnects on each error, and returns its client name. It writes
+ * 40 times a second, because sampling sometimes misses a client that writes only ten times a second.
+ */
 function startClient(): string {
   const script = `const pool = new (require("pg").Pool)({ max: 4 });
     require("net").createServer().listen(0, "127.0.0.1");
-    setInterval(() => pool.query("create table orders()").catch(() => {}), 100);`;
+    setInterval(() => pool.query("create table orders()").catch(() => {}), 25);`;
   const env = { PGHOST: '127.0.0.1', PGPORT: String(former.port), PGUSER: 'postgres', PGPASSWORD: postgresPassword };
   const child = spawn(process.execPath, ['-e', script], { env, stdio: 'ignore' });
   onTestFinished(() => void child.kill());
