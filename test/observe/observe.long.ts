@@ -76,7 +76,7 @@ test('a verdict reason on the screen links to its graph', async () => {
 });
 
 test('down removes the observe containers and stops the metrics process', async () => {
-  const pid = Number(/as process (\d+)/.exec(upOutput)?.[1]);
+  const pid = Number(/process (\d+)/.exec(upOutput)?.[1]);
   expect(await readProcessIdentity(pid)).not.toBeNull();
   expect(await runCli(['down', ...projectArgs], { timeoutMs: 110_000 })).toMatchObject({ code: 0 });
   expect(await docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } })).toEqual([]);
