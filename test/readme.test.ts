@@ -10,7 +10,7 @@ import { checksMarkdown, drillsMarkdown, keysOfSchemaMarkdown } from './manual/t
 const root = join(import.meta.dirname, '..');
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
-/** Checks the generated blocks between `<!-- NAME:start -->` and `<!-- NAME:end -->`. `npm run readme` updates them. */
+/** Checks the generated blocks between `<!-- NAME:start -->` and `<!-- NAME:end -->`. `npm run test:unit -- readme -u` updates them. */
 test.each<[string, Record<string, () => string>]>([
   ['key-bindings', { keys: formatKeysAsMarkdown }],
   ['drills', { drills: drillsMarkdown }],

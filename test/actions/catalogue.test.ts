@@ -96,7 +96,7 @@ test('exactly the irreversible actions are marked as destructive', () => {
   ]);
 });
 
-/** These need a backup file or a database, and are tested in backup.test.ts and sessions.apart.ts. */
+/** These need a backup file or a database, and are tested in backup.test.ts and sessions.integration.test.ts. */
 const testedElsewhere = new Set(['patroni.restore', 'patroni.end-session', 'redis.end-session']);
 
 test.each(catalogue.filter(({ id }) => !testedElsewhere.has(id)).map((action) => [action.id, action] as const))(

@@ -8,7 +8,7 @@ import { quantile } from './quantile.ts';
 /**
  * Feeds days of one-second polls into the in-memory history on a simulated clock, so two days take a few minutes.
  * Prints the memory usage and the cost per poll every six simulated hours.
- * `npm run bench:history -- [DAYS] [MORE CONTAINERS]`
+ * `npm run bench -- history [DAYS] [MORE CONTAINERS]`
  */
 const [days = 2, more = 0] = process.argv.slice(2).map(Number);
 const history = createMetricHistory();

@@ -9,7 +9,7 @@ import { composeLogs, pawsTop } from './log-subjects.ts';
 
 /**
  * Measures the cost of following a log flood with paws-top and `docker compose logs -f`, as Markdown tables. The stack
- * must be up. `npm run bench:logs -- --rate 10000 --minutes 5`; `--only flood|exact|link|history` runs one part.
+ * must be up. `npm run bench -- logs --rate 10000 --minutes 5`; `--only flood|exact|link|history` runs one part.
  */
 const { values } = parseArgs({
   options: {

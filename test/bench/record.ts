@@ -17,7 +17,7 @@ import { quantile } from './quantile.ts';
 /**
  * Records an hour and a day of a 13-member stack on a simulated clock, and measures CPU, file size and seek time. The
  * stack is simulated, or loops the real recording in FILE.
- * `npm run bench:record -- [FILE]`. Exits 0 if all results are within the promised limits.
+ * `npm run bench -- record [FILE]`. Exits 0 if all results are within the promised limits.
  */
 const [file] = process.argv.slice(2);
 const limits = { corePercent: 0.5, dayMB: 50, openMs: 300, showMs: 1_000 };

@@ -1,4 +1,4 @@
-/** Compares the UI locally, over ssh, and over ssh with 200 ms latency. `npm run bench:ssh -- --minutes 10` */
+/** Compares the UI locally, over ssh, and over ssh with 200 ms latency. `npm run bench -- ssh --minutes 10` */
 import { Console } from 'node:console';
 import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

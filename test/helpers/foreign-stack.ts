@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import type { Report } from '../../source/stack/report.ts';
 import { runCli } from './cli.ts';
-import { ensureImages, eventually, status } from './stack.ts';
+import { eventually, status } from './stack.ts';
 
 /** The files of a third-party stack by name, including `compose.yaml`. */
 export type Files = Readonly<Record<string, string>>;
@@ -17,7 +17,6 @@ type Started = {
 };
 
 async function start(project: string, files: Files): Promise<Started> {
-  await ensureImages();
   const folder = mkdtempSync(join(tmpdir(), `paws-top-${project}-`));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o644 });
   const compose = (...args: readonly string[]): string =>

@@ -1,16 +1,13 @@
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import Docker from 'dockerode';
-import { expect, inject, onTestFinished } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import type { Report } from '../../source/stack/report.ts';
 import { runCli } from './cli.ts';
-import { tryAcquireTestLock } from './test-lock.ts';
 
 /** The engine client for tests. It uses DOCKER_HOST, or else Docker's default socket. */
 export const docker = new Docker();
 
-/** The project name of the stack under test. */
+/** The project name of this worker's stack (setup/worker-stack.ts). */
 export const project = process.env.PAWS_PROJECT ?? 'paws';
 
 /** Selects the test stack explicitly, because a developer's machine may run other stacks too. */
@@ -40,9 +37,6 @@ export async function okReport(stack = project): Promise<Report> {
   return report;
 }
 
-/** This file holds the ID of the test run that last started the stack. The source tree does not change during a run. */
-const startedMarkerFile = join(import.meta.dirname, `../../node_modules/.vite/up-${project}`);
-
 /** A test that kills paws-top between creating and starting a helper container leaves it, and only the next helper would remove it. */
 async function removeUnstartedHelpers(): Promise<void> {
   const filters = { label: [`paws-top.helper=${project}`], status: ['created'] };
@@ -51,38 +45,18 @@ async function removeUnstartedHelpers(): Promise<void> {
   }
 }
 
-/** Ensures that the full stack from this source tree is running and healthy, from any previous state. For `beforeAll`. */
+/** Ensures that this worker's stack is running the profile `full` and is healthy, from any previous state. For `beforeAll`. */
 export async function ensureStack(): Promise<void> {
-  const run = inject('run');
-  if ((await readFile(startedMarkerFile, 'utf8').catch(() => null)) === run) {
-    const { report } = await status();
-    if (report.verdict.level === 'ok' && report.profile === 'full') return removeUnstartedHelpers();
+  const { report } = await status();
+  if (report.verdict?.level !== 'ok' || report.profile !== 'full') {
+    const { code, stdout, stderr } = await runCli(['up', 'full', ...projectArgs], { timeoutMs: 590_000 });
+    if (code !== 0) throw new Error(`up full: exit ${code}\n${stdout}\n${stderr}`);
   }
-  const { code, stdout, stderr } = await runCli(['up', 'full', '--install', ...projectArgs], { timeoutMs: 590_000 });
-  if (code !== 0) throw new Error(`up full --install: exit ${code}\n${stdout}\n${stderr}`);
-  await mkdir(dirname(startedMarkerFile), { recursive: true });
-  await writeFile(startedMarkerFile, run);
   await removeUnstartedHelpers();
 }
 
-/**
- * Ensures that the stack's images exist, for test files that do not use the shared stack. If an image or the engine is
- * missing, waits for the holder of the stack lock to start the stack, or starts it if the lock is free. For
- * `beforeAll`.
- */
-export async function ensureImages(): Promise<void> {
-  while (!(await hasImages())) {
-    const release = await tryAcquireTestLock('stack');
-    if (release !== null) return ensureStack().finally(release);
-    await pause(200);
-  }
-}
-
-async function hasImages(): Promise<boolean> {
-  const images = ['etcd', 'patroni', 'redis', 'backend'].map((system) => docker.getImage(`paws-top/${system}:latest`));
-  const found = await Promise.allSettled(images.map((image) => image.inspect()));
-  return found.every(({ status }) => status === 'fulfilled');
-}
+/** The first two octets of the addresses in this worker's stack. */
+export const subnetPrefix = process.env.PAWS_SUBNET_PREFIX ?? '172.28';
 
 /** Labels of containers started by Compose. The project label is not enough: containers run by hand inherit it from images. */
 export const stackLabels = [`com.docker.compose.project=${project}`, 'com.docker.compose.container-number'];

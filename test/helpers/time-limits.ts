@@ -1,27 +1,24 @@
-import { spawnSync } from 'node:child_process';
-
-/** Node's startup time on the machines that the time limits were chosen for. */
-const baselineStartMs = 50;
-/** The largest allowance for a slow machine. Timings from an even slower one are meaningless. */
-const maxSlowdown = 6;
-
 /**
- * Asserts that a real operation met a time limit. The speed of shared machines varies, so on a miss the machine is
- * measured: if Node starts three times slower than normal, the limit is tripled and a note is printed. A test that
- * misses that limit too is retried once before it fails (see vitest.config.ts).
+ * Asserts a limit that belongs to the behaviour under test: a documented deadline, or proof that a timeout was not
+ * awaited. The limit must hold on a busy machine.
  */
 export function expectWithinMs(tookMs: number | null | undefined, limitMs: number): void {
-  if (typeof tookMs !== 'number') throw new Error('no duration was measured: the expected event never happened');
-  if (tookMs <= limitMs) return;
-  const startMs = Math.min(...Array.from({ length: 3 }, nodeStart));
-  const slowness = Math.min(maxSlowdown, Math.max(1, startMs / baselineStartMs));
-  const detail = `it took ${Math.round(tookMs)} ms, and Node takes ${Math.round(startMs)} ms to start here`;
-  if (tookMs > limitMs * slowness) throw new Error(`not within ${limitMs} ms: ${detail}`);
-  process.stdout.write(`slow machine: the limit is ${limitMs} ms, ${detail}\n`);
+  const ms = requireDuration(tookMs);
+  if (ms > limitMs) throw new Error(`it took ${Math.round(ms)} ms, and the limit is ${limitMs} ms`);
 }
 
-function nodeStart(): number {
-  const begun = performance.now();
-  spawnSync(process.execPath, ['-e', '0']);
-  return performance.now() - begun;
+/**
+ * Declares a speed goal, which only an idle machine can be held to. `npm run bench -- goals` runs the files that call
+ * this, one at a time, prints each measurement and fails on a miss. Other runs only require that there is a measurement.
+ */
+export function checkSpeedGoal(name: string, tookMs: number | null | undefined, goalMs: number): void {
+  const ms = requireDuration(tookMs);
+  if (process.env.PAWS_TEST_SPEED_GOALS !== '1') return;
+  process.stdout.write(`speed goal: ${name}: ${Math.round(ms)} ms (goal: ${goalMs} ms)\n`);
+  expectWithinMs(ms, goalMs);
+}
+
+function requireDuration(ms: number | null | undefined): number {
+  if (typeof ms !== 'number') throw new Error('no duration was measured: the expected event never happened');
+  return ms;
 }

@@ -1,4 +1,4 @@
-/** The source of compose/grafana/dashboards; `npm run unit -- test/observe -u` writes them. */
+/** The source of compose/grafana/dashboards; `npm run test:unit -- test/observe -u` writes them. */
 import type { Dashboard, Panel } from '@grafana/schema';
 import { dashboard, graphPanel, stateTimelinePanel, statPanel, type ValueLabels } from './panels.ts';
 

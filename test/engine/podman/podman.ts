@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { createMachine, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
-import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
+import { docker, eventually } from '../../helpers/stack.ts';
 
 const timeoutMs = 900_000;
 const packages = ['podman', 'podman-compose', 'netavark', 'aardvark-dns', 'catatonit', 'uidmap', 'nftables', 'passt'];
@@ -18,7 +18,6 @@ async function install(machine: Machine, suite: string): Promise<void> {
     install -d -o dev /run/user/dev{,/podman} /var/lib/containers/dev ~dev/.local{,/share} ~dev/.config{,/containers}
     mount --mkdir --bind /var/lib/containers/dev ~dev/.local/share/containers
     printf '[storage]\\ndriver="overlay"\\n' >~dev/.config/containers/storage.conf`);
-  await ensureImages();
   // Leave out the nettools image, so that Podman has to build one.
   const wanted = /^(paws-top\/((etcd|patroni|redis|backend):latest|base:trixie)|debian:trixie-slim)$/;
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []);

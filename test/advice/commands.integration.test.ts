@@ -6,7 +6,7 @@ import { startPostgres } from '../helpers/postgres-server.ts';
 import { folderWith, installServers, startEtcd, startRedis } from './servers.ts';
 
 // Runs the commands suggested by the doctor and the verdict against the real programs; none may cause a usage error.
-// Whether they fix the problem is tested on a live stack, in doctor/advice.long.ts.
+// Whether they fix the problem is tested on a live stack, in doctor/follow-advice.e2e.test.ts.
 
 beforeAll(installServers, 900_000);
 

@@ -3,7 +3,7 @@ import { execInService } from '../helpers/drill.ts';
 import { ensureStack, status } from '../helpers/stack.ts';
 import { runInClient, undoAfterTest, waitForFinding, waitForReason } from './advice.ts';
 
-// Checks the diagnosis of problems reported by users of such stacks. advice.long.ts also follows the advice.
+// Checks the diagnosis of problems reported by users of such stacks. follow-advice.e2e.test.ts also follows the advice.
 
 beforeAll(ensureStack);
 

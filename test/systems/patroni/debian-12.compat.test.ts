@@ -9,7 +9,7 @@ import { reinitialiseReplicaAction } from '../../../source/systems/patroni/actio
 import { withActionDependencies } from '../../helpers/action-dependencies.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';
-import { ensureImages, eventually } from '../../helpers/stack.ts';
+import { eventually } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 // Patroni 3.0.2 reports neither its name nor its streaming state. The results must match those for the newest version.
@@ -53,7 +53,6 @@ postgresql:
 `;
 
 beforeAll(async () => {
-  await ensureImages();
   await buildAlternativeImage(image, join(import.meta.dirname, 'debian-12.Dockerfile'));
   writeFileSync(join(folder, 'compose.yaml'), composeFile);
   writeFileSync(join(folder, 'patroni.yml'), patroniFile);

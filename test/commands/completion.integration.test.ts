@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, onTestFinished, test } from 'vitest';
 import { cli, openTerminal } from '../helpers/pty.ts';
-import { docker, ensureImages } from '../helpers/stack.ts';
+import { docker } from '../helpers/stack.ts';
 
 const project = 'completion';
 const services = ['shop', 'shop-db', '$(touch injected)'];
@@ -42,7 +42,6 @@ function isInstalled(path: string): boolean {
 }
 
 beforeAll(async () => {
-  await ensureImages();
   mkdirSync(bin);
   mkdirSync(join(folder, 'fish'));
   mkdirSync(join(work, 'notes'), { recursive: true });

@@ -1,12 +1,16 @@
-import { expect, test, vi } from 'vitest';
+import { beforeAll, expect, test, vi } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
-import { setUpSeparateStack } from '../helpers/own-stack.ts';
 import { injectFaultForTest, projectArgs } from '../helpers/stack.ts';
 import { queries, queriesWithoutData, query } from './prometheus.ts';
 
-vi.hoisted(() => vi.stubEnv('PAWS_PROJECT', `${process.env.PAWS_PROJECT ?? 'paws'}-observed`));
 vi.setConfig({ testTimeout: 300_000 });
-setUpSeparateStack('10.222', 22_200, ['proxy', '--observe']);
+beforeAll(async () => {
+  const { code, stderr } = await runCli(['up', 'proxy', '--observe'], {
+    env: { PAWS_GRAFANA_IMAGE: 'none' },
+    timeoutMs: 590_000,
+  });
+  expect(code, stderr).toBe(0);
+});
 
 const longPoll = { timeout: 90_000, interval: 2_000 };
 const alerts = async (expr: string): Promise<string[]> =>

@@ -1,3 +1,4 @@
+// @module-tag smoke
 import { beforeAll, test } from 'vitest';
 import { ensureStack } from '../helpers/stack.ts';
 import { runProfileSequence } from './profile-sequence.ts';

@@ -1,14 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { AlertMessage } from '../../source/alerts/message.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
-import { setUpSeparateStack } from '../helpers/own-stack.ts';
-import { eventually, injectFaultForTest, okReport, status, waitUntilHealthy } from '../helpers/stack.ts';
+import { ensureStack, eventually, injectFaultForTest, okReport, status, waitUntilHealthy } from '../helpers/stack.ts';
 import { setUpAlertReceiver } from './alerting-process.ts';
 
-vi.hoisted(() => vi.stubEnv('PAWS_PROJECT', `${process.env.PAWS_PROJECT ?? 'paws'}-notified`));
 vi.setConfig({ testTimeout: 300_000 });
-setUpSeparateStack('10.221', 22_100, ['full']);
+beforeAll(ensureStack);
 
 /** Injects a fault, waits for `meanwhile` and undoes the fault. Resolves with the expected opening message. */
 type Scenario = (begin: () => void, meanwhile: () => Promise<void>) => Promise<Partial<AlertMessage>>;

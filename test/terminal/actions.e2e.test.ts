@@ -1,4 +1,4 @@
-import { beforeAll, expect, inject, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import { ensureStack, projectArgs, status } from '../helpers/stack.ts';
 
@@ -67,17 +67,13 @@ test('restarts a replica, edits max_connections, shows the pending restart and r
   terminal.press('3');
   await setMaxConnections(terminal, before, before + 10);
   await terminal.waitFor(allPendingRestart, 20_000);
-  if (inject('thorough')) {
-    await choose(terminal, 'pending', 'Restart pending');
-    expect(await confirm(terminal, 'restart')).toMatch(/✔ Done after/);
-    await terminal.waitFor(nonePendingRestart);
-  }
+  await choose(terminal, 'pending', 'Restart pending');
+  expect(await confirm(terminal, 'restart')).toMatch(/✔ Done after/);
+  await terminal.waitFor(nonePendingRestart);
   await setMaxConnections(terminal, before + 10, before);
-  if (inject('thorough')) {
-    await terminal.waitFor(allPendingRestart, 20_000);
-    await choose(terminal, 'pending', 'Restart pending');
-    expect(await confirm(terminal, 'restart')).toMatch(/✔ Done after/);
-  }
+  await terminal.waitFor(allPendingRestart, 20_000);
+  await choose(terminal, 'pending', 'Restart pending');
+  expect(await confirm(terminal, 'restart')).toMatch(/✔ Done after/);
   await terminal.waitFor(nonePendingRestart, 20_000);
 
   terminal.press('q');

@@ -1,6 +1,6 @@
-import { beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { maxLogLineBytes } from '../../../source/logs/assemble.ts';
-import { ensureImages, eventually } from '../../helpers/stack.ts';
+import { eventually } from '../../helpers/stack.ts';
 import {
   countingScript,
   countLoggedLines,
@@ -10,8 +10,6 @@ import {
   startBreakableEngineProxy,
   startScriptContainer,
 } from '../follow-containers.ts';
-
-beforeAll(ensureImages);
 
 const timeoutMs = 10_000;
 

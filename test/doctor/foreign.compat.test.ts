@@ -6,7 +6,7 @@ import { createSubprocessRunner } from '../../source/engine/run.ts';
 import { appendSystemDirsToPath } from '../../source/engine/setup/setup-machine.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
-import { docker, ensureImages, eventually } from '../helpers/stack.ts';
+import { docker, eventually } from '../helpers/stack.ts';
 
 // A custom stack that also uses the paws-top label to declare a member's system.
 
@@ -32,7 +32,6 @@ services:
 `;
 
 beforeAll(async () => {
-  await ensureImages();
   writeFileSync(join(folder, 'cache.env'), 'TZ=UTC');
   writeFileSync(join(folder, 'compose.yaml'), composeFile);
   // Several Compose files must be checked in their merged form.

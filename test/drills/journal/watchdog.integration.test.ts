@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { afterAll, beforeAll, expect, inject, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { healCommand } from '../../../source/commands/stack/heal.ts';
 import { clearNetworkFaults } from '../../../source/drills/faults/fault-network.ts';
 import { takeUndoRecords } from '../../../source/drills/journal/healed-log.ts';
@@ -16,7 +16,7 @@ import { helperContainerLabel } from '../../../source/engine/control.ts';
 import { ensureNettoolsImage } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { Fault } from '../../../source/systems/kit/drills/types.ts';
-import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
+import { docker, eventually } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import type { CrashScenario } from '../crashing-drill.ts';
 
@@ -34,7 +34,6 @@ let addresses = 10;
 
 beforeAll(async () => {
   // The engine may not be running yet.
-  await ensureImages();
   engine = await connectEngine({ host: null, env });
   await ensureNettoolsImage({ engine, env, project: name, onStep: () => {} });
   await removeAll();
@@ -163,10 +162,7 @@ const all = [
   ...moments.flatMap((dies) => faults.map((fault) => ({ dies, fault, kind: fault.kind }))),
   ...slowFaults.map((fault) => ({ dies: 'injecting' as const, fault, kind: fault.kind })),
 ];
-/** Covers each fault and each moment once. In thorough mode, covers every combination. */
-const cases = (
-  inject('thorough') ? all : faults.map((fault, at) => ({ dies: moments[at % 3] ?? 'after', fault, kind: fault.kind }))
-).toSorted((a, b) => longestFirst(a) - longestFirst(b));
+const cases = all.toSorted((a, b) => longestFirst(a) - longestFirst(b));
 
 /** Runs the slow cases first: if there is nothing to start, healing waits in case the fault is still pending. */
 function longestFirst({ dies, kind }: { dies: CrashScenario['dies']; kind: Fault['kind'] }): number {

@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { commandLines } from '../helpers/command-lines.ts';
 import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import { containerOf, ensureStack, eventually, injectFaultForTest, projectArgs } from '../helpers/stack.ts';
@@ -6,7 +6,7 @@ import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 
-const times = inject('thorough') ? 10 : 2;
+const times = 10;
 
 /** Starts paws-top and waits until the panes show data. */
 async function startWithData(): Promise<PtyTerminal> {

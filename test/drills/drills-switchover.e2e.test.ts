@@ -1,3 +1,4 @@
+// @module-tag smoke
 import { beforeAll, expect, test } from 'vitest';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, project, waitUntilHealthy } from '../helpers/stack.ts';

@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';
-import { ensureImages, eventually } from '../../helpers/stack.ts';
+import { eventually } from '../../helpers/stack.ts';
 
 const sentinelFile = ['resolve-hostnames yes', 'monitor main one 6379 2', 'down-after-milliseconds main 2000']
   .map((line) => `sentinel ${line}\\n`)
@@ -23,8 +23,6 @@ services:
   watch2: *watch
   watch3: *watch
 `;
-
-beforeAll(ensureImages);
 
 test.each([
   ['redis7', 'redis-server', 'redis-server/bookworm redis-tools/bookworm'],

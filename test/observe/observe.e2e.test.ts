@@ -57,7 +57,7 @@ test('promtool finds no problems in the configuration, rules and metrics', async
   }
 });
 
-test('every query has data, except the proxy and drill queries, which observe.apart.ts covers', async () => {
+test('every query has data, except the proxy and drill queries, which observe-proxy.e2e.test.ts covers', async () => {
   const own = queries.filter((expr) => !/haproxy|pgbouncer|drill_last/.test(expr));
   await expect.poll(() => queriesWithoutData(own), { timeout: 90_000, interval: 2_000 }).toEqual([]);
 });

@@ -7,7 +7,7 @@ import { appendSystemDirsToPath } from '../../../source/engine/setup/setup-machi
 import type { Report } from '../../../source/stack/report.ts';
 import type { Diagnosis } from '../../../source/systems/kit/check.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { ensureImages, eventually } from '../../helpers/stack.ts';
+import { eventually } from '../../helpers/stack.ts';
 
 // A multi-file project that uses include, extends, !reset and !override. Its `.env` sets the name, files and profiles.
 
@@ -41,7 +41,6 @@ const compose = async (...args: string[]): Promise<void> => {
 };
 
 beforeAll(async () => {
-  await ensureImages();
   mkdirSync(join(folder, 'parts'));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   await compose('up', '--detach');

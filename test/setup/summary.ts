@@ -6,7 +6,7 @@ import type { Reporter, TestModule } from 'vitest/node';
 const began = Number(process.env.TESTS_BEGAN ?? 0) * 1_000 || Date.now() - performance.now();
 
 /** Prints the run's duration and one line for scripts to parse: `Tests: 120 passed, 0 failed, 0 skipped`. */
-export const tally: Reporter = {
+export const summary: Reporter = {
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const count = (state: string) => tests.filter((test) => test.result().state === state).length;

@@ -4,10 +4,8 @@ import { tallyWrites } from '../../source/drills/report/tally.ts';
 import type { MemberAccess } from '../../source/engine/types.ts';
 import type { Ledger, MeasuredSystem, WriteAttempt } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from '../helpers/markers.ts';
-import { ensureImages, eventually } from '../helpers/stack.ts';
+import { eventually } from '../helpers/stack.ts';
 import { type ThrowAwayServer, throwAwayPostgres, throwAwayRedis } from './disposable-server.ts';
-
-beforeAll(ensureImages);
 
 type WriteOptions = { readonly system?: MeasuredSystem; readonly timeoutMs: number };
 

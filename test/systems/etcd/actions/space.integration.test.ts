@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { withActions } from '../../../helpers/action-driver.ts';
 import { runCli } from '../../../helpers/cli.ts';
-import { docker, ensureImages } from '../../../helpers/stack.ts';
+import { docker } from '../../../helpers/stack.ts';
 
 const project = 'paws-space';
 
@@ -18,7 +18,6 @@ async function removeContainers(): Promise<void> {
 }
 
 beforeAll(async () => {
-  await ensureImages();
   await removeContainers(); // leftovers of an interrupted run
   const container = await docker.createContainer({
     name: `${project}-etcd-1`,

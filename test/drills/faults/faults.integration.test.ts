@@ -8,7 +8,7 @@ import { ensureNettoolsImage } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
-import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
+import { docker, eventually } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import {
   addressOf,
@@ -31,7 +31,6 @@ let ids: Awaited<ReturnType<typeof startFaultContainers>>;
 let context: FaultContext;
 
 beforeAll(async () => {
-  await ensureImages();
   engine = await connectEngine({ host: null, env: process.env });
   await ensureNettoolsImage({ engine, env: process.env, project, onStep: () => {} });
   ids = await startFaultContainers();

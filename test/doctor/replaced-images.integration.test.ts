@@ -3,13 +3,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { readStaleImages } from '../../source/doctor/facts-engine-images.ts';
 import { toContainerDetails } from '../../source/engine/details.ts';
 import type { RunSubprocess } from '../../source/engine/run.ts';
-import { ensureImages } from '../helpers/stack.ts';
 
 const docker = (...args: readonly string[]): string => execFileSync('docker', args, { encoding: 'utf8' }).trim();
 const cli: RunSubprocess = async (argv) => ({ exitCode: 0, stdout: docker(...argv), stderr: '' });
 
 test('an image counts as replaced when its tag has moved, not when the Compose label holds a different digest', async () => {
-  await ensureImages();
   const image = `replaced-${process.pid}:latest`;
   docker('tag', 'paws-top/redis', image);
   const id = docker(

@@ -3,12 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
-import { docker, ensureImages } from '../../helpers/stack.ts';
+import { docker } from '../../helpers/stack.ts';
 
 const project = 'built-here';
 
 test('up builds a missing image of a third-party stack, reports a failed build, and does not rebuild an existing image', async () => {
-  await ensureImages();
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-built-'));
   const file = join(folder, 'compose.yaml');
   const image = `${project}:${process.pid}`;

@@ -6,6 +6,7 @@ import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine } from '../../source/engine/types.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
+import { reserveAddresses, stackEnvironment } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 import {
   containerOf,
@@ -18,11 +19,10 @@ import {
   stackLabels,
   status,
 } from '../helpers/stack.ts';
-import { stackEnvironment } from '../helpers/stack-environment.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
 
 /** The environment of a second stack that runs next to the first. */
-const secondStackEnv = stackEnvironment('172.26', 26_000);
+const secondStackEnv = stackEnvironment(await reserveAddresses());
 /** Options for a third stack, which cannot start because of a port conflict. */
 const third = {
   env: { ...secondStackEnv, PAWS_SUBNET_PREFIX: '172.30', PAWS_REDIS1_PORT: '6379' },

@@ -1,11 +1,11 @@
-import { beforeAll, expect, inject, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { now, openTerminal } from '../helpers/pty.ts';
 import { containerOf, engineEvents, ensureStack, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
 
 beforeAll(ensureStack);
 
-const rounds = inject('thorough') ? 10 : 3;
+const rounds = 10;
 
 test("the median delay from the engine's kill event to the screen update is within 150 ms", async () => {
   // Event times come from the engine's clock and arrival times from this process's, so the two must not have drifted.

@@ -1,0 +1,61 @@
+/** Prepares a run that has tests beyond the unit tier: the build, the engine, the images, and a stack for each worker. */
+import { execa } from 'execa';
+import type { TestProject } from 'vitest/node';
+import { loadComposeProject } from '../../source/engine/compose/compose.ts';
+import { checkImageFreshness } from '../../source/engine/compose/images.ts';
+import { connectEngine } from '../../source/engine/connect.ts';
+import { ensureNettoolsImage } from '../../source/engine/nettools.ts';
+import { ensureEngine } from '../../source/engine/setup/setup.ts';
+import { type AddressBlock, reserveAddresses, stackEnvironment } from '../helpers/addresses.ts';
+import { runCli } from '../helpers/cli.ts';
+import { workers } from './schedule.ts';
+
+declare module 'vitest' {
+  interface ProvidedContext {
+    /** The addresses of each worker's stack. */
+    readonly stacks: readonly AddressBlock[];
+  }
+}
+
+/** Vitest loads this module anew for each project, but the preparation is shared. */
+const run = globalThis as { pawsTestStacks?: readonly AddressBlock[] };
+
+export default async function setup(project: TestProject): Promise<() => Promise<void>> {
+  const isFirst = run.pawsTestStacks === undefined;
+  const stacks = run.pawsTestStacks ?? (await prepare());
+  run.pawsTestStacks = stacks;
+  project.provide('stacks', stacks);
+  return async () => {
+    if (isFirst && process.env.PAWS_TEST_KEEP_STACKS !== '1') await Promise.all(stacks.map(removeStack));
+  };
+}
+
+async function prepare(): Promise<readonly AddressBlock[]> {
+  const { env } = process;
+  const log = (text: string): void => void process.stdout.write(`setup: ${text}\n`);
+  await execa(process.execPath, [new URL('../../.esbuild.mjs', import.meta.url).pathname], { stdio: 'inherit' });
+  const { engine, cli } = await ensureEngine({ env, host: null, install: true, log, connect: connectEngine });
+  try {
+    const stacks: AddressBlock[] = [];
+    while (stacks.length < workers) stacks.push(await reserveAddresses({ reuseStack: true }));
+    const [first] = stacks as [AddressBlock];
+    const project = await loadComposeProject({ project: first.project, composeFile: null, env });
+    const images = await checkImageFreshness({ project, services: project.file.services, cli });
+    if (images.some(({ state }) => state !== 'current')) {
+      log('building the images');
+      await runOnStack(first, 'up', 'proxy', '--install');
+      await removeStack(first);
+    }
+    await ensureNettoolsImage({ engine, env, project: first.project, onStep: () => {} });
+    return stacks;
+  } finally {
+    engine.close();
+  }
+}
+
+const removeStack = (stack: AddressBlock): Promise<void> => runOnStack(stack, 'down', '--volumes');
+
+async function runOnStack(stack: AddressBlock, ...args: readonly string[]): Promise<void> {
+  const { code, stderr } = await runCli(args, { env: stackEnvironment(stack), timeoutMs: 900_000 });
+  if (code !== 0) throw new Error(`paws-top ${args.join(' ')} exited with ${code}:\n${stderr}`);
+}
