@@ -8,7 +8,7 @@ import { forEachMetricRow, metricRowKinds, trackedMetrics } from '../../source/m
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { Report } from '../../source/stack/report.ts';
 import { healthySnapshot, silent, withChanges } from '../helpers/snapshots.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
 
 const healthy = assessSnapshot(healthySnapshot());
 const first = healthy.containers[0];
@@ -109,7 +109,7 @@ test('a system suspend of any length is a gap and is processed quickly', () => {
     const awake = 3 * minute + 7 * second + slept;
     const started = performance.now();
     for (let at = awake; at <= awake + 2 * minute; at += second) history.record(withCpu(5), at);
-    expectWithinMs(performance.now() - started, 200);
+    checkSpeedGoal('resuming after a suspend', performance.now() - started, 200);
     const { points, to } = history.graph(key, '24h');
     expect(points.at(-1)).toBe(5);
     expect(to).toBe(Math.floor((awake + 2 * minute) / minute) * minute);

@@ -7,7 +7,7 @@ import { parseChords } from '../../source/keys/chord.ts';
 import { resolveChord } from '../../source/keys/resolve.ts';
 import type { KeyBinding } from '../../source/keys/types.ts';
 import { interceptTerminalReports } from '../../source/ui/terminal/intercept-reports.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
 
 /** The bytes that a terminal sends for each key (xterm in its normal modes). */
 const sent: Record<string, string> = {
@@ -93,8 +93,8 @@ test('terminal reports are not read as keys, whether in a burst, split, or direc
   }
 });
 
-test('a lone Esc is delivered without noticeable delay', async () => {
+test('a lone Esc is delivered without waiting for another key', async () => {
   const pressed = performance.now();
   expect(await press('\x1b')).toEqual(['esc']);
-  expectWithinMs(performance.now() - pressed, 60);
+  checkSpeedGoal('a lone Esc', performance.now() - pressed, 60);
 });

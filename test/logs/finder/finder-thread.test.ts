@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createSearchThread } from '../../../source/logs/finder/finder-thread.ts';
-import { expectWithinMs } from '../../helpers/time-limits.ts';
+import { checkSpeedGoal } from '../../helpers/time-limits.ts';
 
 const expression = { source: 'x', flags: '' };
 
@@ -35,7 +35,7 @@ test('a superseded job returns before it tests the next line', async () => {
     thread.supersede();
     const begun = performance.now();
     expect(await pendingResult).toMatchObject({ kind: 'verdicts' });
-    expectWithinMs(performance.now() - begun, 250);
+    checkSpeedGoal('cancelling a search', performance.now() - begun, 250);
   } finally {
     thread.close();
   }
