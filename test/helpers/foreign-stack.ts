@@ -1,76 +1,115 @@
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
+import { setTimeout as pause } from 'node:timers/promises';
+import { execa } from 'execa';
+import { afterAll, beforeAll, onTestFinished } from 'vitest';
 import type { Report } from '../../source/stack/report.ts';
 import { runCli } from './cli.ts';
-import { eventually, status } from './stack.ts';
+import { docker } from './stack.ts';
 
 /** The files of a third-party stack by name, including `compose.yaml`. */
 export type Files = Readonly<Record<string, string>>;
 
-type Started = {
-  readonly folder: string;
-  readonly compose: (...args: readonly string[]) => string;
-  readonly end: () => void;
-};
+type ReportPredicate = (report: Report) => boolean;
 
-async function start(project: string, files: Files): Promise<Started> {
-  const folder = mkdtempSync(join(tmpdir(), `paws-top-${project}-`));
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o644 });
-  const compose = (...args: readonly string[]): string =>
-    execFileSync('docker', ['compose', '--project-name', project, ...args], {
-      cwd: folder,
-      encoding: 'utf8',
-      stdio: 'pipe',
-    });
-  const end = (): void => {
-    compose('down', '--volumes', '--timeout', '0');
-    rmSync(folder, { recursive: true });
+/** Describes a third-party stack, without starting it. `end` also cleans up after a `start` that failed. */
+export function defineForeignStack(project: string, files: Files) {
+  const folderPrefix = `paws-top-${project}-`;
+  let folder: string | null = null;
+
+  function requireFolder(): string {
+    if (folder === null) throw new Error(`the stack ${project} has not been started`);
+    return folder;
+  }
+
+  async function compose(...args: readonly string[]): Promise<string> {
+    const options = { cwd: requireFolder(), stdin: 'ignore', stripFinalNewline: false } as const;
+    return (await execa('docker', ['compose', '--project-name', project, ...args], options)).stdout;
+  }
+
+  const down = () => compose('down', '--volumes', '--remove-orphans', '--timeout', '0');
+
+  /** Whether a killed run left containers. Throws if the name belongs to a project that no test started. */
+  async function hasLeftovers(): Promise<boolean> {
+    const label = [`com.docker.compose.project=${project}`, 'com.docker.compose.project.working_dir'];
+    const containers = await docker.listContainers({ all: true, filters: { label } });
+    const folders = containers.map(({ Labels }) => Labels['com.docker.compose.project.working_dir'] ?? '');
+    const other = folders.find((path) => !path.includes(folderPrefix));
+    if (other !== undefined) throw new Error(`the test needs the project name ${project}, which ${other} uses`);
+    return containers.length > 0;
+  }
+
+  return {
+    compose,
+    folder: async (): Promise<string> => requireFolder(),
+    async start(): Promise<void> {
+      const isLeftOver = await hasLeftovers();
+      folder = mkdtempSync(join(tmpdir(), folderPrefix));
+      for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { mode: 0o644 });
+      if (isLeftOver) await down();
+      await compose('up', '--detach');
+    },
+    async end(): Promise<void> {
+      if (folder === null) return;
+      await down();
+      rmSync(folder, { recursive: true });
+    },
   };
-  compose('up', '--detach');
-  return { folder, compose, end };
 }
 
 /** Starts a third-party stack for the duration of one test. */
 export async function foreignStack(project: string, files: Files): Promise<void> {
-  const { end } = await start(project, files);
-  onTestFinished(end, 60_000);
+  const { start, end } = defineForeignStack(project, files);
+  onTestFinished(end, 120_000);
+  await start();
 }
 
 /** Starts a third-party stack for all tests of a file. */
 export function foreignStackForFile(project: string, files: Files) {
-  const started = Promise.withResolvers<Started>();
-  beforeAll(async () => started.resolve(await start(project, files)));
-  afterAll(async () => (await started.promise).end());
+  const { start, end, folder, compose } = defineForeignStack(project, files);
+  beforeAll(start);
+  afterAll(end);
+  let isStarting = true;
   return {
-    folder: async (): Promise<string> => (await started.promise).folder,
-    compose: async (...args: readonly string[]): Promise<string> => (await started.promise).compose(...args),
-    /** Polls `status` until its report satisfies the predicate. */
-    waitForReport: (
-      predicate: (report: Report) => boolean,
-      withinMs = 60_000,
-      more: readonly string[] = [],
-    ): Promise<Report> =>
-      eventually(async () => {
-        const { stdout } = await runCli(['status', '--json', '--project', project, ...more]);
-        const report = JSON.parse(stdout) as Report;
-        return predicate(report) ? report : null;
-      }, withinMs),
+    folder,
+    compose,
+    /** Runs `status` until its report satisfies the predicate. */
+    async waitForReport(predicate: ReportPredicate, withinMs = 60_000, args: readonly string[] = []): Promise<Report> {
+      const report = await waitForReport(project, predicate, { withinMs, args, isStarting });
+      isStarting = false;
+      return report;
+    },
   };
 }
 
-/** Polls `status` until the stack is healthy and returns the report. Fails with the last verdict on timeout. */
-export async function waitForHealthyReport(project: string): Promise<Report> {
-  let last: Report | null = null;
-  const found = await eventually(async () => {
-    last = (await status(project)).report;
-    return last.verdict.level === 'ok' ? last : null;
-  }, 100_000).catch(() => last as Report | null);
-  expect(found?.verdict).toEqual({ level: 'ok', reasons: [] });
-  return found as Report;
+/**
+ * Runs `status` until its report satisfies the predicate. Starting the CLI costs far more CPU than keeping it running,
+ * so while the stack is starting or unhealthy, each run waits a few seconds for it to become healthy.
+ */
+export async function waitForReport(
+  project: string,
+  predicate: ReportPredicate,
+  { withinMs = 100_000, args = [] as readonly string[], isStarting = true } = {},
+): Promise<Report> {
+  const deadline = performance.now() + withinMs;
+  const waitArgs = ['--wait', '--timeout', isStarting ? '6' : '3'];
+  for (let isFirst = true; ; isFirst = false) {
+    const wait = isFirst && !isStarting ? [] : waitArgs;
+    const { stdout, stderr } = await runCli(['status', '--json', '--project', project, ...wait, ...args]);
+    const report = stdout === '' ? null : (JSON.parse(stdout) as Report);
+    if (report !== null && predicate(report)) return report;
+    if (performance.now() >= deadline) throw new Error(`not within ${withinMs} ms; last report:\n${stdout}${stderr}`);
+    if (report === null || report.verdict.level === 'ok') await pause(1_000);
+  }
 }
+
+/** Waits until the stack is healthy. A stack can be healthy before all members have started; `isComplete` excludes that. */
+export const waitForHealthyReport = (project: string, isComplete: ReportPredicate = () => true): Promise<Report> =>
+  waitForReport(
+    project,
+    (report) => report.verdict.level === 'ok' && report.verdict.reasons.length === 0 && isComplete(report),
+  );
 
 /** Minimal etcd and Patroni configurations. */
 export const etcdService = `
@@ -83,7 +122,7 @@ scope: demo
 name: ${name}
 restapi: { connect_address: "${name}:8008"${restapi} }
 etcd3: { hosts: "etcd:2379" }
-bootstrap: { dcs: { loop_wait: 1 }, initdb: [ { encoding: UTF8 } ], pg_hba: [ host all all all md5 ] }
+bootstrap: { dcs: { loop_wait: 1 }, initdb: [ { encoding: UTF8 }, no-sync ], pg_hba: [ host all all all md5 ] }
 postgresql:
   listen: 0.0.0.0:${port}
   connect_address: ${name}:${port}
