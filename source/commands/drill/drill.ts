@@ -168,7 +168,7 @@ async function waitForFirstState(monitor: DrillMonitor, signal: AbortSignal): Pr
   return state;
 }
 
-/** Returns the drill's plan as soon as it has no blockers, or with its blockers when the timeout expires. */
+/** Returns the drill's plan as soon as it has no blockers that can clear, or with them when the timeout expires. */
 async function planWhenReady(
   { runner, monitor, stderr, signal }: RunDrillsOptions,
   { drill, limits }: Extract<DrillSequenceStep, { kind: 'drill' }>,
@@ -178,7 +178,11 @@ async function planWhenReady(
   const found = typeof drill === 'string' ? findDrill(drill, state) : drill;
   const wanted = Object.keys(limits).length === 0 ? found : { ...found, limits };
   const delays = wanted.breaks.some(({ fault }) => fault.kind === 'delay');
-  const isReady = (now: StackState) => runner.plan(wanted, now).missing.length === 0;
+  const isReady = (now: StackState): boolean => {
+    const { missing, missingCodes } = runner.plan(wanted, now);
+    // Waiting cannot replace --cluster.
+    return missing.length === 0 || (missing.length === 1 && missingCodes?.[0] === 'precondition.ambiguous-cluster');
+  };
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     const isRefreshed = await runner

@@ -20,10 +20,10 @@ const monitor: DrillMonitor = {
 };
 
 /** Runs three drills; the engine times out on the readiness checks for which `misses` returns true. */
-function drills(misses: (attempt: number) => boolean) {
+function drills(misses: (attempt: number) => boolean, missingCodes: readonly string[] = []) {
   let attempts = 0;
   const runner: DrillRunner = {
-    plan: (drill, now) => ({ ...planDrill(drill, now, emptyDrillFacts), missing: [] }),
+    plan: (drill, now) => ({ ...planDrill(drill, now, emptyDrillFacts), missing: missingCodes, missingCodes }),
     facts: () => emptyDrillFacts,
     async refresh() {
       attempts += 1;
@@ -61,4 +61,11 @@ test('an engine that stops responding ends the run, and the earlier results are 
     runs: [{}],
     stepFailures: [{ code: 'timeout', text: 'the engine did not answer' }],
   });
+});
+
+test('a drill that needs --cluster does not wait for the stack to be ready', async () => {
+  const onDone = vi.fn();
+  void drills(() => false, ['precondition.ambiguous-cluster']).then(onDone);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(onDone).toHaveBeenCalled();
 });
