@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ActionDriver, withActions } from '../helpers/action-driver.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { ensureStack } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
+import { expectSwitchoverDowntime } from '../stack/downtime.ts';
 
 // Maintenance on a stack that is in use: each action is started as the UI would, while a plain script writes.
 
@@ -84,7 +84,7 @@ test('reload succeeds, and maintenance mode can be turned on and off', async () 
   expect(patroni()?.paused).toBe(false);
 });
 
-test('a rolling restart of Patroni with a pending setting causes at most 5 s of write downtime and no data loss', async ({
+test('a rolling restart of Patroni with a pending setting causes no failover and no data loss', async ({
   annotate,
 }) => {
   const wanted = (maxConnections()[0] ?? 0) - 10;
@@ -99,7 +99,7 @@ test('a rolling restart of Patroni with a pending setting causes at most 5 s of 
     const { postgres } = await writer.stop();
     await annotate(`restarted one by one in ${ms} ms, with ${postgres.longestGap.ms} ms of downtime`);
     expect(postgres.lost).toBe(0);
-    expectWithinMs(postgres.longestGap.ms, 5_000);
+    expectSwitchoverDowntime('PostgreSQL downtime in a rolling restart', postgres.longestGap.ms);
     const restarted = acting
       .stackState()
       .report.containers.filter((row) => row.role === 'patroni' && row.startedAt !== startedAt.get(row.name));
@@ -110,7 +110,7 @@ test('a rolling restart of Patroni with a pending setting causes at most 5 s of 
   }
   // A lowered value must take effect on the leader first, so replicas restarted before it need another restart.
   if (patroni()?.members.some((row) => row.pendingRestart)) await applyMaxConnections(wanted);
-  expect(maxConnections()).toEqual([wanted, wanted, wanted]);
+  await expect.poll(maxConnections, { timeout: 10_000 }).toEqual([wanted, wanted, wanted]);
   await acting.until(({ report }) => report.verdict.level === 'ok', 'the stack is ok');
   expect(acting.timelineMessages).toEqual(expect.arrayContaining(['rolling restart patroni', `${leader} restarted`]));
 });

@@ -1,22 +1,18 @@
 import { spawn } from 'node:child_process';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { execInService, sql } from '../helpers/drill.ts';
-import { containerOf, ensureStack, eventually, status, waitUntilHealthy } from '../helpers/stack.ts';
+import { containerOf, ensureStack, eventually, status } from '../helpers/stack.ts';
+import { isHealthy, type StackWatcher, watchStack } from './watch-stack.ts';
 
 // Failures reported from real stacks: every member responds and has its role, yet no client can write.
 
-beforeAll(ensureStack);
+let watcher: StackWatcher;
 
-const reasonTimeoutMs = 15_000;
-
-/** Waits until `status` reports a reason with this code and these values. Returns its level and the overall verdict. */
-const waitForReason = (code: string, member: string, values = /./) =>
-  eventually(async () => {
-    const { verdict } = (await status()).report;
-    const reason = verdict.reasons.find((row) => row.code === code && row.member === member && values.test(row.text));
-    if (reason === undefined) throw new Error(`the reasons are ${JSON.stringify(verdict.reasons)}`);
-    return { level: reason.level, verdict: verdict.level };
-  }, reasonTimeoutMs);
+beforeAll(async () => {
+  await ensureStack();
+  watcher = watchStack();
+});
+afterAll(() => watcher?.stop());
 
 /** Opens a psql session that runs these statements and stays open until the test ends. */
 async function session(service: string, statements: string): Promise<void> {
@@ -28,42 +24,53 @@ async function session(service: string, statements: string): Promise<void> {
 }
 
 test('a lock queue behind an idle transaction is reported with its waiters, wait time and blocker', async () => {
-  const leader = (await status()).report.patroni?.leader ?? '';
+  const leader = (await watcher.waitForReport(isHealthy)).patroni?.leader ?? '';
   const end = `select pg_terminate_backend(pid) from pg_stat_activity where application_name like 'held-%'`;
   onTestFinished(async () => {
     await sql(leader, end);
-    await waitUntilHealthy(20_000);
-  }, 40_000);
+    await watcher.waitForReport(isHealthy);
+  });
   await session(leader, `set application_name = 'held-idle'; begin; select count(*) from students;`);
   await eventually(
     async () =>
       (await sql(leader, `select state from pg_stat_activity where application_name = 'held-idle'`)) ===
         'idle in transaction' || null,
-    5_000,
+    20_000,
   );
   await session(leader, `set application_name = 'held-migration'; alter table students add column held int;`);
   expect(
-    await waitForReason('patroni.lock-wait', leader, /\d+ sessions?.* \d+ s.*held-idle.*pid \d+.*idle in transaction/),
+    await watcher.waitForReason(
+      'patroni.lock-wait',
+      /\d+ sessions?.* \d+ s.*held-idle.*pid \d+.*idle in transaction/,
+      leader,
+    ),
   ).toEqual({ level: 'degraded', verdict: 'degraded' });
 }, 90_000);
 
 test('the verdict is down when commits hang on a sync standby that streams but acknowledges nothing', async () => {
-  const { patroni } = (await status()).report;
+  const { patroni } = await watcher.waitForReport(isHealthy);
   const sync = patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
   const pid = await sql(sync, 'select pid from pg_stat_wal_receiver');
   onTestFinished(async () => {
     await execInService(sync, `kill -CONT ${pid}`);
-    await waitUntilHealthy(30_000);
-  }, 50_000);
+    await watcher.waitForReport(isHealthy);
+  });
   await execInService(sync, `kill -STOP ${pid}`);
-  const stalled = () => waitForReason('patroni.sync-standby-stalled', patroni?.leader ?? '', new RegExp(sync));
-  await stalled();
-  await eventually(async () => ((await stalled()).verdict === 'down' ? true : null), reasonTimeoutMs);
-  expect((await status()).report.patroni?.writable).toBe(false);
+  // This runs `status` itself, because only its test write proves that commits hang.
+  await eventually(async () => {
+    const { report } = await status();
+    expect(report).toMatchObject({ verdict: { level: 'down' }, patroni: { writable: false } });
+    const stalled = {
+      code: 'patroni.sync-standby-stalled',
+      member: patroni?.leader,
+      text: expect.stringContaining(sync),
+    };
+    expect(report.verdict.reasons).toContainEqual(expect.objectContaining(stalled));
+  }, 30_000);
 }, 120_000);
 
 test('the verdict is down when the Redis master rejects writes because its last snapshot failed', async () => {
-  const { redis, sentinel } = (await status()).report;
+  const { redis, sentinel } = await watcher.waitForReport(isHealthy);
   const master = redis?.master ?? '';
   const cli = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli';
   // The Sentinels treat the rejected PING as a failure, and would otherwise fail over before the test could check.
@@ -74,10 +81,10 @@ test('the verdict is down when the Redis master rejects writes because its last 
   };
   onTestFinished(async () => {
     await execInService(master, `chmod u+w /data; ${cli} bgsave`);
-    await waitUntilHealthy(20_000);
+    await watcher.waitForReport(isHealthy);
     await setDownAfter(2_000);
-  }, 60_000);
+  });
   await setDownAfter(60_000);
   await execInService(master, `chmod u-w /data; ${cli} bgsave`);
-  expect(await waitForReason('redis.snapshot-failed', master)).toEqual({ level: 'down', verdict: 'down' });
+  expect(await watcher.waitForReason('redis.snapshot-failed', /./, master)).toEqual({ level: 'down', verdict: 'down' });
 }, 120_000);

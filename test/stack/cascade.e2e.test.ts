@@ -1,3 +1,4 @@
+// @module-tag slow
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,11 +11,12 @@ import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/dri
 import { openVerifiedRecording, readRecordingSoFar, startRecording } from '../helpers/recorded.ts';
 import { ensureStack, eventually, okReport } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
+import { samplingErrorMs } from './downtime.ts';
 
 beforeAll(ensureStack);
 
 /** Allowed difference in ms. The drill and the observers measure independently, each only as precisely as it polls. */
-const toleranceMs = 250;
+const pollingErrorMs = 250;
 
 // Kills every leader while all observers are running, and checks that their accounts agree.
 test('killing all leaders at once is measured, recorded, reported as incidents, confirmed by an external client and healed', async () => {
@@ -36,11 +38,13 @@ test('killing all leaders at once is measured, recorded, reported as incidents, 
   const former = after.redis?.members.find(({ name }) => name === redis.leaderBefore);
   expect(former).toMatchObject({ role: 'slave', link: 'up' });
 
+  // All observers share one machine, so the external client's stalls stand for those of the others.
+  const toleranceMs = pollingErrorMs + samplingErrorMs(acks);
   const outsiderGapMs = longestGap(acks, Date.parse(report.injectedAt ?? ''));
   process.stdout.write(
-    `downtime: reported ${patroni.outageMs} ms, measured by the external client ${outsiderGapMs} ms\n`,
+    `downtime: reported ${patroni.outageMs} ms, measured by the external client ${outsiderGapMs} ± ${toleranceMs} ms\n`,
   );
-  expectWithinMs(Math.abs(outsiderGapMs - (patroni.outageMs ?? 0)), toleranceMs);
+  expect(Math.abs(outsiderGapMs - (patroni.outageMs ?? 0))).toBeLessThanOrEqual(toleranceMs);
 
   await eventually(() => recorder.publishedViews().at(-1)?.report.verdict.level === 'ok' || null, 10_000);
   await eventually(() => {
@@ -53,7 +57,7 @@ test('killing all leaders at once is measured, recorded, reported as incidents, 
   await recorder.kill();
   const { recording } = openVerifiedRecording(recorder);
   expect(recording.drills).toEqual([report]);
-  expectIncidents(recording.incidents, report);
+  expectIncidents(recording.incidents, report, toleranceMs);
   await expectFiles(folder, report);
   expect(await findDrillLeftovers()).toEqual([]);
 }, 240_000);
@@ -80,7 +84,7 @@ function expectMeasured(report: DrillReport): void {
 }
 
 /** Expects one incident per system, in time order, with its cause and with times that match the drill's. */
-function expectIncidents(incidents: readonly Incident[], report: DrillReport): void {
+function expectIncidents(incidents: readonly Incident[], report: DrillReport, toleranceMs: number): void {
   const injectedAt = Date.parse(report.injectedAt ?? '');
   const killed = report.target.split(', ');
   expect(incidents.map(({ system }) => system).toSorted()).toEqual(['etcd', 'patroni', 'redis']);
@@ -98,8 +102,7 @@ function expectIncidents(incidents: readonly Incident[], report: DrillReport): v
     const differences = phaseDifferences(incident, phases, from - injectedAt);
     process.stdout.write(`${system}: from ${from - injectedAt} ms, ${JSON.stringify(differences)}\n`);
     for (const [phase, difference] of [...Object.entries(differences), ['from', from - injectedAt] as const]) {
-      expect(difference, `${system} ${phase}`).toBeTypeOf('number');
-      expectWithinMs(Math.abs(difference), toleranceMs);
+      expect(Math.abs(difference), `${system} ${phase}`).toBeLessThanOrEqual(toleranceMs);
     }
   }
 }

@@ -1,17 +1,20 @@
 import { expect, test } from 'vitest';
+import type { Report } from '../../source/stack/report.ts';
 import { runCli } from '../helpers/cli.ts';
 import { foreignStackForFile } from '../helpers/foreign-stack.ts';
+import { project as workerProject } from '../helpers/stack.ts';
+import { watchStack } from './watch-stack.ts';
 
 // Several clusters of each system in one project. Each has its own verdict, and a drill targets it by name.
 
-const project = 'several';
+const project = `${workerProject}-clusters`;
 const database = (name: string, scope: string) =>
   `${name}: { <<: *pg, environment: { PATRONI_SCOPE: ${scope}, PATRONI_NAME: ${name}, PATRONI_RESTAPI_CONNECT_ADDRESS: "${name}:8008", PATRONI_POSTGRESQL_CONNECT_ADDRESS: "${name}:5432" } }`;
 const cache = (name: string, follows = '') =>
   `${name}: { <<: *redis, command: redis-server --protected-mode no ${follows} }`;
 const watched = ['cart', 'jobs'].map((name) => `sentinel monitor ${name} ${name}1 6379 2`).join('\\n');
-const watcher = (name: string) =>
-  `${name}: { <<: *redis, depends_on: [cart1, jobs1], command: [bash, -c, "until redis-cli -h cart1 ping && redis-cli -h jobs1 ping; do :; done; printf 'port 26379\\nsentinel resolve-hostnames yes\\n${watched}\\nsentinel down-after-milliseconds cart 2000\\n' > /tmp/s.conf; exec redis-server /tmp/s.conf --sentinel"] }`;
+const sentinel = (name: string) =>
+  `${name}: { <<: *redis, depends_on: [cart1, jobs1], command: [bash, -c, "until redis-cli -h cart1 ping && redis-cli -h jobs1 ping; do sleep 0.2; done; printf 'port 26379\\nsentinel resolve-hostnames yes\\n${watched}\\nsentinel down-after-milliseconds cart 2000\\n' > /tmp/s.conf; exec redis-server /tmp/s.conf --sentinel"] }`;
 
 const stack = foreignStackForFile(project, {
   'compose.yaml': `
@@ -33,9 +36,9 @@ services:
   ${cache('cart2', '--replicaof cart1 6379')}
   ${cache('jobs1')}
   ${cache('jobs2', '--replicaof jobs1 6379')}
-  ${watcher('sentinel1')}
-  ${watcher('sentinel2')}
-  ${watcher('sentinel3')}
+  ${sentinel('sentinel1')}
+  ${sentinel('sentinel2')}
+  ${sentinel('sentinel3')}
 `,
   'patroni.yml': `
 restapi: { listen: "0.0.0.0:8008" }
@@ -54,11 +57,11 @@ const brief = ({ system, name, verdict }: { system: string; name: string; verdic
   `${system} ${name} ${verdict}`;
 
 test('each cluster has its own verdict and tolerance, and the first one also fills the top-level keys of the report', async () => {
-  const report = await stack.waitForReport(
-    ({ verdict, clusters = [] }) =>
-      verdict.level === 'ok' && clusters.every((cluster) => !('canLose' in cluster) || cluster.canLose === 1),
-    150_000,
-  );
+  const isRedundant = ({ verdict, clusters = [] }: Report) =>
+    verdict.level === 'ok' && clusters.every((cluster) => !('canLose' in cluster) || cluster.canLose === 1);
+  const watcher = watchStack(project);
+  await watcher.waitForReport(isRedundant, 120_000).finally(watcher.stop);
+  const report = await stack.waitForReport(isRedundant);
   expect(report.clusters?.map(brief)).toEqual(
     ['patroni shop', 'patroni users', 'redis cart', 'redis jobs', 'sentinel cart', 'sentinel jobs'].map(
       (name) => `${name} ok`,
@@ -75,7 +78,7 @@ test('each cluster has its own verdict and tolerance, and the first one also fil
 });
 
 test.each([
-  ['users', 'patroni-leader-kill', /^users\d$/],
+  ['users', 'patroni-leader-stop', /^users\d$/],
   ['cart', 'redis-master-kill', /^cart\d$/],
 ])('--cluster %s selects the target of the drill %s', async (cluster, drill, member) => {
   const argv = ['drill', drill, '--yes', '--json', '--project', project, '--cluster', cluster];

@@ -1,10 +1,11 @@
+// @module-tag slow
 import { rm } from 'node:fs/promises';
 import { get, request } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { moveLeadership } from '../../source/actions/profile/move-leadership.ts';
 import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine } from '../../source/engine/types.ts';
+import type { Report } from '../../source/stack/report.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { reserveAddresses, stackEnvironment } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -19,31 +20,24 @@ import {
   stackLabels,
   status,
 } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
+import { moveLeadersToThirdMembers } from './profile-sequence.ts';
+import { watchStack } from './watch-stack.ts';
 
-/** The environment of a second stack that runs next to the first. */
-const secondStackEnv = stackEnvironment(await reserveAddresses());
-/** Options for a third stack, which cannot start because of a port conflict. */
-const third = {
-  env: { ...secondStackEnv, PAWS_SUBNET_PREFIX: '172.30', PAWS_REDIS1_PORT: '6379' },
-  timeoutMs: 60_000,
-};
-const other = (...args: string[]) =>
-  runCli([...args, '--project', 'pawstest'], { env: secondStackEnv, timeoutMs: 300_000 });
+/** A second stack that runs next to the first. */
+const second = await reserveAddresses();
+const secondEnv = stackEnvironment(second);
+const runOnSecond = (args: readonly string[], env = secondEnv) =>
+  runCli([...args, '--project', second.project], { env, timeoutMs: 170_000 });
 
 let engine: Engine;
-const backendPort = Number(process.env.PAWS_BACKEND_PORT ?? 8080);
+const backendPort = Number(process.env.PAWS_BACKEND_PORT);
 
 beforeAll(async () => {
   await ensureStack();
   engine = await connectEngine({ host: null, env: process.env });
-  await deleteMarkers(); // clean up after an interrupted earlier run
 });
-afterAll(async () => {
-  engine.close();
-  await other('down', '--volumes');
-  await runCli(['down', '--volumes', '--project', 'pawsthird'], third);
-});
+afterAll(() => engine.close());
 
 function readJsonBody(response: import('node:http').IncomingMessage): Promise<{ id: string; name: string }> {
   return response.toArray().then((chunks) => JSON.parse(Buffer.concat(chunks).toString()));
@@ -64,23 +58,23 @@ const read = (port: number, id: string) =>
     ).once('error', reject);
   });
 
-/** Writes a marker value directly to the current PostgreSQL leader and Redis master. */
-async function write(marker: string): Promise<void> {
-  const { postgres, redis } = await leaderClients();
+/** Writes a marker value directly to the report's PostgreSQL leader and Redis master. */
+async function write(report: Report, marker: string): Promise<void> {
+  const { postgres, redis } = leaderClients(report);
   await postgres(
     `create table if not exists survivors (word text primary key); insert into survivors values ('${marker}') on conflict do nothing`,
   );
   await redis(`sadd survivors ${marker}`);
 }
 
-async function deleteMarkers(): Promise<void> {
-  const { postgres, redis } = await leaderClients();
+async function deleteMarkers(report: Report): Promise<void> {
+  const { postgres, redis } = leaderClients(report);
   await postgres('drop table if exists survivors');
   await redis('del survivors');
 }
 
-async function written(): Promise<{ readonly postgres: string[]; readonly redis: string[] }> {
-  const { postgres, redis } = await leaderClients();
+async function written(report: Report): Promise<{ readonly postgres: string[]; readonly redis: string[] }> {
+  const { postgres, redis } = leaderClients(report);
   const markers = (text: string) => text.split(/\s+/).filter(Boolean).sort();
   return {
     postgres: markers(await postgres('select word from survivors')),
@@ -88,8 +82,8 @@ async function written(): Promise<{ readonly postgres: string[]; readonly redis:
   };
 }
 
-async function leaderClients() {
-  const { leader, master } = await currentLeaders();
+function leaderClients(report: Report) {
+  const { leader, master } = leadersOf(report);
   const inside = async (service: string, script: string): Promise<string> => {
     const { exitCode, output } = await engine.control.command((await containerOf(service)).id, ['sh', '-c', script]);
     if (exitCode !== 0) throw new Error(`${service}: ${output}`);
@@ -102,15 +96,13 @@ async function leaderClients() {
   };
 }
 
-async function currentLeaders(): Promise<{
-  readonly leader: string;
-  readonly master: string;
-  readonly agreed: boolean;
-}> {
-  const { patroni, redis, sentinel } = (await status(project)).report;
-  const master = redis?.master ?? '';
-  const agreed = patroni?.writable === true && sentinel?.members.every(({ masterSeen }) => masterSeen === master);
-  return { leader: patroni?.leader ?? '', master, agreed: agreed ?? false };
+const leadersOf = ({ patroni, redis }: Report) => ({ leader: patroni?.leader ?? '', master: redis?.master ?? '' });
+
+/** Whether members outside the minimal profile accept the writes, and all Sentinels agree. */
+function hasLeadersOutsideMinimal(report: Report): boolean {
+  const { leader, master } = leadersOf(report);
+  const isAgreed = report.sentinel?.members.every(({ masterSeen }) => masterSeen === master) === true;
+  return isAgreed && report.patroni?.writable === true && /^patroni[23]$/.test(leader) && /^redis[23]$/.test(master);
 }
 
 async function upTo(profile: string): Promise<number> {
@@ -121,71 +113,46 @@ async function upTo(profile: string): Promise<number> {
 }
 
 /** Starts the minimal profile, without the last leaders, then the full one. Each must be healthy with no data loss. */
-async function expectNoDataLoss(markers: string[]): Promise<void> {
+async function expectNoDataLoss(markers: string[]): Promise<Report> {
   await upTo('minimal');
-  expect(await okReport()).toMatchObject({ profile: 'minimal' });
-  expect(await currentLeaders()).toMatchObject({ leader: 'patroni1', master: 'redis1' });
-  expect(await written()).toEqual({ postgres: markers, redis: markers });
+  const minimal = await okReport();
+  expect(minimal).toMatchObject({ profile: 'minimal', patroni: { leader: 'patroni1' }, redis: { master: 'redis1' } });
+  expect(await written(minimal)).toEqual({ postgres: markers, redis: markers });
   const more = `${markers.length}-minimal`;
-  await write(more);
-  expectWithinMs(await upTo('full'), 30_000);
-  await okReport();
+  await write(minimal, more);
+  checkSpeedGoal('up full after up minimal', await upTo('full'), 30_000);
+  const full = await okReport();
   const all = [...markers, more].sort();
-  expect(await written()).toEqual({ postgres: all, redis: all });
+  expect(await written(full)).toEqual({ postgres: all, redis: all });
+  return full;
 }
 
-test('after a crash, the minimal profile has the data written by members that are not part of it', {
-  timeout: 400_000,
-}, async () => {
-  await deleteMarkers(); // clean up in case this is a retry
-  await write('0-before');
-  const core = await Promise.all([containerOf('patroni1'), containerOf('redis1')]);
-  await Promise.all(core.map((container) => container.stop()));
-  await eventually(async () => {
-    const { leader, master, agreed } = await currentLeaders();
-    return agreed && leader !== 'patroni1' && master !== 'redis1' ? true : null;
-  }, 40_000);
-  await write('1-without');
-  const filters = { label: stackLabels };
-  await Promise.all((await docker.listContainers({ filters })).map(({ Id }) => docker.getContainer(Id).kill()));
-  await expectNoDataLoss(['0-before', '1-without']);
+const runningIds = async (): Promise<string[]> =>
+  (await docker.listContainers({ filters: { label: stackLabels } })).map(({ Id }) => Id).sort();
+
+test('up on a running stack keeps its containers', async () => {
+  const before = await runningIds();
+  checkSpeedGoal('up on a running stack', await upTo('full'), 15_000);
+  expect(await runningIds()).toEqual(before);
 });
 
-test('no data is lost by down and up when the leaders are on other members', { timeout: 400_000 }, async () => {
-  await withActionDependencies((dependencies) =>
-    moveLeadership({
-      dependencies,
-      staying: new Set(['etcd1', 'etcd2', 'etcd3', 'patroni3', 'redis3']),
-      log: () => {},
-      signal: AbortSignal.timeout(60_000),
-    }),
-  );
-  expect(await currentLeaders()).toMatchObject({ leader: 'patroni3', master: 'redis3' });
-  const student = await enrol(backendPort, 'Grace');
-  await write('2-last');
-  const before = (await written()).postgres;
-  // Simulate a stack created by another user: only its containers have the passwords.
-  await rm(secretsFilePath(process.env, project));
-  const { code, stderr } = await runCli(['down', ...projectArgs], { timeoutMs: 120_000 });
-  expect(stderr).toContain('leaders: moved 2');
-  expect(code).toBe(0);
-  expect((await status(project)).code).toBe(3);
-  await expectNoDataLoss(before);
-  expect(await eventually(() => read(backendPort, student.id), 10_000)).toMatchObject({ name: 'Grace' });
+test('a port conflict is reported before anything starts, with the variable that changes the port', async () => {
+  const port = process.env.PAWS_REDIS1_PORT ?? '';
+  const { code, stderr } = await runOnSecond(['up', 'minimal'], { ...secondEnv, PAWS_REDIS1_PORT: port });
+  expect(code).toBe(1);
+  expect(stderr).toMatch(new RegExp(`port ${port} \\(redis1\\) .*${project}-redis1-1.* PAWS_REDIS1_PORT=\\d+`));
 });
 
-test('up on a running stack takes only seconds', async () => {
-  const { code, ms } = await runCli(['up', 'full', ...projectArgs], { timeoutMs: 60_000 });
+// This runs while the next test waits for the lease of the crashed leader.
+test.concurrent('the backend profile works on its own, as a second stack next to the first', async ({
+  onTestFinished,
+}) => {
+  onTestFinished(async () => void (await runOnSecond(['down', '--volumes'])), 180_000);
+  const { code, stderr } = await runOnSecond(['up', 'backend']);
+  expect(stderr).toContain(`${second.project} (backend) is up`);
   expect(code).toBe(0);
-  expectWithinMs(ms, 15_000);
-});
-
-test('the backend profile works on its own, as a second stack next to the first', async () => {
-  const { code, stderr } = await other('up', 'backend');
-  expect(stderr).toContain('pawstest (backend) is up');
-  expect(code).toBe(0);
-  const report = await okReport('pawstest');
-  expect(report).toMatchObject({ stack: 'pawstest', profile: 'backend', sentinel: null });
+  const report = await okReport(second.project);
+  expect(report).toMatchObject({ stack: second.project, profile: 'backend', sentinel: null });
   expect(report.containers.map(({ service }) => service)).toEqual([
     'backend',
     'etcd1',
@@ -194,12 +161,40 @@ test('the backend profile works on its own, as a second stack next to the first'
     'patroni1',
     'redis1',
   ]);
-  const student = await enrol(26_000, 'Ada');
-  expect(await read(26_000, student.id)).toMatchObject({ name: 'Ada' });
+  const port = Number(secondEnv.PAWS_BACKEND_PORT);
+  const student = await enrol(port, 'Ada');
+  expect(await read(port, student.id)).toMatchObject({ name: 'Ada' });
 });
 
-test('a port conflict is reported before anything starts, with the variable that changes the port', async () => {
-  const { code, stderr } = await runCli(['up', 'minimal', '--project', 'pawsthird'], third);
-  expect(code).toBe(1);
-  expect(stderr).toMatch(/port 6379 \(redis1\) .*paws-redis1-1.* PAWS_REDIS1_PORT=\d+/);
+test.concurrent('after a crash, the minimal profile has the data written by members that are not part of it', async () => {
+  const before = await okReport();
+  await deleteMarkers(before);
+  await write(before, '0-before');
+  const core = await Promise.all([containerOf('patroni1'), containerOf('redis1')]);
+  await Promise.all(core.map((container) => container.stop()));
+  const watcher = watchStack();
+  await write(await watcher.waitForReport(hasLeadersOutsideMinimal).finally(watcher.stop), '1-without');
+  await Promise.all((await runningIds()).map((id) => docker.getContainer(id).kill()));
+  await expectNoDataLoss(['0-before', '1-without']);
+});
+
+test('no data is lost by down and up when the leaders are on other members', async () => {
+  await withActionDependencies(moveLeadersToThirdMembers);
+  const { report } = await status();
+  expect(leadersOf(report)).toEqual({ leader: 'patroni3', master: 'redis3' });
+  const student = await eventually(async () => {
+    const enrolled = await enrol(backendPort, 'Grace');
+    return enrolled.id === undefined ? null : enrolled; // the backend may still be reconnecting
+  }, 10_000);
+  await write(report, '2-last');
+  const before = (await written(report)).postgres;
+  // Simulate a stack created by another user: only its containers have the passwords.
+  await rm(secretsFilePath(process.env, project));
+  const { code, stderr } = await runCli(['down', ...projectArgs], { timeoutMs: 120_000 });
+  expect(stderr).toContain('leaders: moved 2');
+  expect(code).toBe(0);
+  expect((await status()).code).toBe(3);
+  const after = await expectNoDataLoss(before);
+  expect(await eventually(() => read(backendPort, student.id), 10_000)).toMatchObject({ name: 'Grace' });
+  await deleteMarkers(after);
 });

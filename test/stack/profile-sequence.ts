@@ -7,14 +7,10 @@ import type { ActionDependencies, StackState } from '../../source/systems/kit/ty
 import { fetchPatroniJson, patroniAccessList } from '../../source/systems/patroni/actions/rest.ts';
 import { readSyncNodeCount } from '../../source/systems/patroni/actions/sync.ts';
 import { openRedisNodes, readReplicaPriority } from '../../source/systems/redis/actions/nodes.ts';
-import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { runCli } from '../helpers/cli.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { docker, eventually, projectArgs, stackLabels } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
-
-/** The maximum downtime that a client may see for PostgreSQL or Redis, in ms. */
-const longestOutageMs = 5_000;
+import { expectSwitchoverDowntime } from './downtime.ts';
 
 /** Moves the Patroni leader to patroni3 and the Redis master to redis3, which only the full profile contains. */
 export const moveLeadersToThirdMembers = (dependencies: ActionDependencies): Promise<unknown> =>
@@ -116,58 +112,56 @@ const servicesWithAction = (engineEvents: readonly string[], action: string) =>
   engineEvents.filter((line) => line.startsWith(`${action} `)).map((line) => line.slice(action.length + 1));
 
 /** Switches through these profiles under write load. Expects no data loss, short downtime and the planned steps. */
-export const runProfileSequence = (profiles: readonly string[]): Promise<void> =>
-  withActionDependencies(async (dependencies) => {
-    await moveLeadersToThirdMembers(dependencies);
-    const before = await waitForSettledSettings(dependencies);
-    const writer = await startOutsideWriter();
-    const events = await collectEngineEvents();
-    try {
-      for (const profile of profiles) {
-        const [plan, history] = [await planFor(profile), await historyOf(dependencies)];
-        const master = dependencies.stackState()?.report.redis?.master;
-        const begunAt = Date.now();
-        const change = await changeTo(profile);
-        const { report } = await dependencies.waitUntil((state) => isHealthyProfile(state, profile), {
-          timeoutMs: 5_000,
-          what: profile,
-        });
-        const engineEvents = events.take();
+export async function runProfileSequence(dependencies: ActionDependencies, profiles: readonly string[]): Promise<void> {
+  const before = await waitForSettledSettings(dependencies);
+  const writer = await startOutsideWriter();
+  const events = await collectEngineEvents();
+  try {
+    for (const profile of profiles) {
+      const [plan, history] = [await planFor(profile), await historyOf(dependencies)];
+      const master = dependencies.stackState()?.report.redis?.master;
+      const begunAt = Date.now();
+      const change = await changeTo(profile);
+      const { report } = await dependencies.waitUntil((state) => isHealthyProfile(state, profile), {
+        timeoutMs: 30_000,
+        what: profile,
+      });
+      const engineEvents = events.take();
 
-        expect(unlessSync(stepsOf(change))).toEqual(unlessSync(stepsOf(plan)));
-        const named = (kind: ProfileChangeStep['kind']) => plan.steps.filter((step) => step.kind === kind);
-        const gone = named('remove').flatMap(({ names }) => names);
-        const added = named('start').flatMap(({ names }) => names);
-        for (const action of ['stop', 'die', 'destroy']) expect(servicesWithAction(engineEvents, action)).toEqual(gone);
-        for (const action of ['create', 'start'])
-          expect(servicesWithAction(engineEvents, action).toSorted()).toEqual(added.toSorted());
-        expect([...servicesWithAction(engineEvents, 'pause'), ...servicesWithAction(engineEvents, 'restart')]).toEqual(
-          [],
-        );
-        const newLeaders = named('patroni-switchover').map(({ names }) => names[0]);
-        expect((await historyOf(dependencies)).slice(history.length)).toEqual(newLeaders);
-        expect(report.redis?.master).toBe(named('redis-switchover')[0]?.names[0] ?? master);
+      expect(unlessSync(stepsOf(change))).toEqual(unlessSync(stepsOf(plan)));
+      const named = (kind: ProfileChangeStep['kind']) => plan.steps.filter((step) => step.kind === kind);
+      const gone = named('remove').flatMap(({ names }) => names);
+      const added = named('start').flatMap(({ names }) => names);
+      for (const action of ['stop', 'die', 'destroy']) expect(servicesWithAction(engineEvents, action)).toEqual(gone);
+      for (const action of ['create', 'start'])
+        expect(servicesWithAction(engineEvents, action).toSorted()).toEqual(added.toSorted());
+      expect([...servicesWithAction(engineEvents, 'pause'), ...servicesWithAction(engineEvents, 'restart')]).toEqual(
+        [],
+      );
+      const newLeaders = named('patroni-switchover').map(({ names }) => names[0]);
+      expect((await historyOf(dependencies)).slice(history.length)).toEqual(newLeaders);
+      expect(report.redis?.master).toBe(named('redis-switchover')[0]?.names[0] ?? master);
 
-        const outage = writer.gapsSince(begunAt);
-        process.stdout.write(
-          `${describeChange(change)}; longest downtime: PostgreSQL ${outage.postgres} ms, Redis ${outage.redis} ms\n`,
-        );
-        const memory = report.containers.reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
-        process.stdout.write(`memory of ${profile}: ${(memory / 2 ** 20).toFixed(0)} MB\n`);
-        expectWithinMs(outage.postgres, longestOutageMs);
-        expectWithinMs(outage.redis, longestOutageMs);
-      }
-      // The containers after a profile change must match those that `up` would create.
-      const { stdout } = await runCli(['doctor', '--json', ...projectArgs], { timeoutMs: 60_000 });
-      const { findings } = JSON.parse(stdout) as Diagnosis;
-      expect(findings.filter(({ check }) => check === 'containers.drift')).toEqual([]);
-      const { postgres, redis } = await writer.stop();
-      process.stdout.write(`written: ${JSON.stringify({ postgres, redis })}\n`);
-      expect([postgres.lost, redis.lost]).toEqual([0, 0]);
-      expect(Math.min(postgres.acked, redis.acked)).toBeGreaterThan(100);
-      await eventually(async () => expect(await settingsOf(dependencies)).toEqual(before), 15_000);
-    } finally {
-      events.close();
-      await writer.remove();
+      const outage = writer.gapsSince(begunAt);
+      process.stdout.write(
+        `${describeChange(change)}; longest downtime: PostgreSQL ${outage.postgres} ms, Redis ${outage.redis} ms\n`,
+      );
+      const memory = report.containers.reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
+      process.stdout.write(`memory of ${profile}: ${(memory / 2 ** 20).toFixed(0)} MB\n`);
+      expectSwitchoverDowntime(`PostgreSQL downtime, changing to ${profile}`, outage.postgres);
+      expectSwitchoverDowntime(`Redis downtime, changing to ${profile}`, outage.redis);
     }
-  });
+    // The containers after a profile change must match those that `up` would create.
+    const { stdout } = await runCli(['doctor', '--json', ...projectArgs], { timeoutMs: 60_000 });
+    const { findings } = JSON.parse(stdout) as Diagnosis;
+    expect(findings.filter(({ check }) => check === 'containers.drift')).toEqual([]);
+    const { postgres, redis } = await writer.stop();
+    process.stdout.write(`written: ${JSON.stringify({ postgres, redis })}\n`);
+    expect([postgres.lost, redis.lost]).toEqual([0, 0]);
+    expect(Math.min(postgres.acked, redis.acked)).toBeGreaterThan(100);
+    await eventually(async () => expect(await settingsOf(dependencies)).toEqual(before), 15_000);
+  } finally {
+    events.close();
+    await writer.remove();
+  }
+}

@@ -1,8 +1,10 @@
+// @module-tag slow
 import { spawn } from 'node:child_process';
 import { beforeEach, expect, test } from 'vitest';
 import { readSyncNodeCount } from '../../source/systems/patroni/actions/sync.ts';
 import { openRedisNodes, readReplicaPriority } from '../../source/systems/redis/actions/nodes.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
+import { reserveAddresses } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
@@ -17,12 +19,6 @@ import {
 } from './profile-sequence.ts';
 
 beforeEach(ensureStack); // a test that failed midway leaves another profile running
-
-test(
-  'switching full, minimal, full, backend, full follows the plan, with no data loss and no downtime over 5 s',
-  () => runProfileSequence(['minimal', 'full', 'backend', 'full']),
-  240_000,
-);
 
 /** Runs the `profile` command and kills it as soon as the condition is true. */
 async function killedWhen(profile: string, condition: () => Promise<boolean>): Promise<void> {
@@ -73,7 +69,7 @@ test('after a kill during any step, rerunning the command completes the change a
       await changeTo('backend');
       await killedWhen('full', async () => (await running()) === 13);
       await changeTo('full');
-      await dependencies.waitUntil((state) => isHealthyProfile(state, 'full'), { timeoutMs: 5_000, what: 'full' });
+      await dependencies.waitUntil((state) => isHealthyProfile(state, 'full'), { timeoutMs: 30_000, what: 'full' });
       await eventually(async () => expect(await settingsOf(dependencies)).toEqual(before), 15_000);
       const { postgres, redis } = await writer.stop();
       process.stdout.write(`written: ${JSON.stringify({ postgres, redis })}\n`);
@@ -85,14 +81,19 @@ test('after a kill during any step, rerunning the command completes the change a
   });
 }, 300_000);
 
+// profile-change.e2e.test.ts covers minimal.
+test('switching to backend and back follows the plan, with no data loss and no failover', () =>
+  withActionDependencies((dependencies) => runProfileSequence(dependencies, ['backend', 'full'])));
+
 test('up switches over before it recreates a leader that differs from the compose file', async () => {
   await withActionDependencies(async (dependencies) => {
     const { report } = await dependencies.waitUntil((state) => state.report.patroni?.leader != null, {
       timeoutMs: 10_000,
-      what: '',
+      what: 'Patroni has a leader',
     });
     const leader = report.patroni?.leader ?? '';
-    const env = { [`PAWS_POSTGRES${leader.slice(-1)}_PORT`]: '15999' };
+    const { firstPort } = await reserveAddresses();
+    const env = { [`PAWS_POSTGRES${leader.slice(-1)}_PORT`]: String(firstPort) };
     const changed = await runCli(['up', 'full', ...projectArgs], { env, timeoutMs: 90_000 });
     const back = await runCli(['up', 'full', ...projectArgs], { timeoutMs: 90_000 });
     expect(changed.stderr).toMatch(

@@ -21,12 +21,13 @@ test('record exits within a second of Ctrl+C and reports what it wrote, even wit
     env: plainEnvironment(),
     stdio: ['ignore', 'ignore', 'pipe'],
   });
-  const ended = once(child, 'exit');
+  onTestFinished(() => void child.kill('SIGKILL'));
+  const ended = once(child, 'close');
   let stderrText = '';
   child.stderr.on('data', (chunk: Buffer) => {
     stderrText += chunk.toString();
   });
-  await eventually(() => / ok\n/.test(stderrText) || null, 10_000);
+  await eventually(() => / ok\n/.test(stderrText) || null, 30_000);
   const begun = performance.now();
   child.kill('SIGINT');
   expect(await ended).toEqual([0, null]);

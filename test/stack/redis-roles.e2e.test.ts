@@ -1,16 +1,15 @@
 import { Redis } from 'ioredis';
-import { beforeAll, expect, test } from 'vitest';
-import {
-  containerOf,
-  docker,
-  ensureStack,
-  eventually,
-  injectFaultForTest,
-  status,
-  waitUntilHealthy,
-} from '../helpers/stack.ts';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { containerOf, ensureStack, eventually } from '../helpers/stack.ts';
+import { isHealthy, type StackWatcher, watchStack } from './watch-stack.ts';
 
-beforeAll(ensureStack);
+let watcher: StackWatcher;
+
+beforeAll(async () => {
+  await ensureStack();
+  watcher = watchStack();
+});
+afterAll(() => watcher?.stop());
 
 /** Polls a Redis through its published port until `until` is met, and returns every role that it reported. */
 async function rolesOf(service: string, until: (info: string) => boolean): Promise<string[]> {
@@ -33,28 +32,25 @@ async function rolesOf(service: string, until: (info: string) => boolean): Promi
   return roles;
 }
 
-const currentMasters = async () => {
-  const { redis, sentinel } = (await status()).report;
+const mastersOnceHealthy = async () => {
+  const { redis, sentinel } = await watcher.waitForReport(isHealthy);
   return { master: redis?.master, sentinelViews: sentinel?.members.map(({ masterSeen }) => masterSeen) };
 };
 
 test('a killed master comes back as a replica, never as a second master', async () => {
-  const { master: old } = await currentMasters();
-  const undo = await injectFaultForTest('kill', old ?? '');
-  const master = await eventually(async () => {
-    const { master: now } = await currentMasters();
-    return now && now !== old ? now : null;
-  }, 20_000);
-  await undo();
-  const roles = await rolesOf(old ?? '', (info) => info.includes('master_link_status:up'));
+  const old = (await mastersOnceHealthy()).master ?? '';
+  const container = await containerOf(old);
+  await container.kill();
+  const { redis } = await watcher
+    .waitForReport((report) => (report.redis?.master ?? old) !== old)
+    .finally(() => container.start());
+  const roles = await rolesOf(old, (info) => info.includes('master_link_status:up'));
   expect(new Set(roles)).toEqual(new Set(['slave']));
-  await waitUntilHealthy();
-  expect((await currentMasters()).master).toBe(master);
+  expect((await mastersOnceHealthy()).master).toBe(redis?.master);
 });
 
 test('a restarted Sentinel follows the current master', async () => {
-  const { master } = await currentMasters();
-  await docker.getContainer((await containerOf('sentinel1')).id).restart({ t: 2 });
-  await waitUntilHealthy();
-  expect(await currentMasters()).toEqual({ master, sentinelViews: [master, master, master] });
+  const { master } = await mastersOnceHealthy();
+  await (await containerOf('sentinel1')).restart({ t: 2 });
+  expect(await mastersOnceHealthy()).toEqual({ master, sentinelViews: [master, master, master] });
 });

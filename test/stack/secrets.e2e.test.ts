@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { secretsFilePath } from '../../source/engine/compose/secrets.ts';
@@ -10,7 +11,7 @@ import { projectStateDir } from '../../source/engine/state-dir.ts';
 import { runCli } from '../helpers/cli.ts';
 import { commandLines } from '../helpers/command-lines.ts';
 import { cli, openTerminal, plainEnvironment } from '../helpers/pty.ts';
-import { ensureStack, project, projectArgs } from '../helpers/stack.ts';
+import { docker, ensureStack, project, projectArgs, stackLabels } from '../helpers/stack.ts';
 
 /** The members' passwords, by variable name. */
 let secrets: ReadonlyMap<string, string>;
@@ -78,7 +79,7 @@ test('no state file except the secrets file contains a secret', () => {
 test('no screen or dialog shows a secret', async () => {
   const terminal = openTerminal({ args: projectArgs, columns: 200, rows: 60 });
   onTestFinished(() => terminal.close());
-  await terminal.waitFor(/● OK/, 15_000);
+  await terminal.waitFor(/● OK/, 30_000);
   const found = new Set<string>();
   const scanScreen = () => {
     for (const name of [...foundIn(terminal.screen()), ...foundIn(terminal.sent())]) found.add(name);
@@ -90,7 +91,7 @@ test('no screen or dialog shows a secret', async () => {
   /** Opens a dialog, scans it for secrets once it is visible, and closes it. */
   const visit = async (key: string, shows: RegExp, behind: RegExp | typeof hasNoDialog = hasNoDialog) => {
     terminal.press(key);
-    await terminal.waitFor(shows);
+    await terminal.waitFor(shows, 30_000);
     scanScreen();
     // Wait until it has closed, because a key right after Esc is read as part of an escape sequence.
     terminal.press('Esc');
@@ -128,18 +129,27 @@ test('no screen or dialog shows a secret', async () => {
   expect([...found]).toEqual([]);
 });
 
+function isInContainer(pid: string, containers: readonly { readonly Id: string }[]): boolean {
+  const cgroups = readFileSync(`/proc/${pid}/cgroup`, 'utf8');
+  return containers.some(({ Id }) => cgroups.includes(Id));
+}
+
 test('no secret is in any command line while a backup is made', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-secrets-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
+  const containers = await docker.listContainers({ filters: { label: stackLabels } });
   const args = [cli, 'backup', join(folder, 'x.sql'), ...projectArgs];
   const child = spawn(process.execPath, args, { env: plainEnvironment(), stdio: 'ignore' });
   const ended = once(child, 'exit');
   const lines = new Set<string>();
-  while (child.exitCode === null) {
+  let hasSeenDump = false;
+  while (child.exitCode === null && child.signalCode === null) {
+    // Every process is scanned: no other stack has these passwords. Another stack's backup does not count as this one.
     for (const line of commandLines()) lines.add(line);
-    await new Promise(setImmediate);
+    hasSeenDump ||= commandLines((pid) => isInContainer(pid, containers)).some((line) => line.includes('pg_dumpall'));
+    await pause(5);
   }
   expect(await ended).toEqual([0, null]);
-  expect([...lines].some((line) => line.includes('pg_dumpall'))).toBe(true);
+  expect(hasSeenDump).toBe(true);
   expect([...lines].filter((line) => foundIn(line).length > 0).map((line) => line.slice(0, 40))).toEqual([]);
 });

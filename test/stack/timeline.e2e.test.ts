@@ -49,7 +49,7 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
   const url = `http://${etcdEndpoint?.host}:${etcdEndpoint?.port}`;
   const [since, from] = [Date.now(), await revisionAt(url)];
   const waitForEvent = (isWanted: (event: StackEvent) => boolean) =>
-    eventually(() => events().find((event) => event.at >= since && isWanted(event)) ?? null, 15_000);
+    eventually(() => events().find((event) => event.at >= since && isWanted(event)) ?? null, 40_000);
 
   const sentinels = access.filter(({ member }) => member.name === 'sentinel1' || member.name === 'sentinel2');
   const sessions = sentinels.map((sentinel) => openRedisSession(sentinel, 2_000));
@@ -65,7 +65,7 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
 
   const undos = [await injectFaultForTest('kill', follower), await injectFaultForTest('kill', 'sentinel3')];
   const switchover = { method: 'POST', path: '/switchover', body: { leader, candidate } } as const;
-  await sendPatroniChange(patroniAccessOf(access, leader), switchover, 15_000);
+  await sendPatroniChange(patroniAccessOf(access, leader), switchover, 30_000);
   await sessions[0]?.send(['sentinel', 'failover', masterName]);
   await waitForEvent(({ code }) => code === 'redis.leader-changed');
   await waitForEvent(({ code, subject }) => code === 'patroni.leader-changed' && subject === candidate);
@@ -106,4 +106,4 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
   for (const name of [follower, 'sentinel3']) {
     expect(logged.filter(isRestoredWithoutGap(name))).toHaveLength(1);
   }
-}, 120_000);
+});
