@@ -1,3 +1,4 @@
+// @module-tag slow
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -10,39 +11,51 @@ import {
   docker,
   eventually,
   injectFaultForTest,
+  okReport,
   project,
   projectArgs,
-  status,
-  waitUntilHealthy,
+  subnetPrefix,
 } from '../helpers/stack.ts';
 import { metricFamiliesAfter } from '../metrics/families.ts';
-import { queries, queriesWithoutData } from './prometheus.ts';
+import { queries, queriesWithoutData, query } from './prometheus.ts';
 
-process.env.PAWS_PROMETHEUS_PORT ??= '22290';
+// The tests share one stack and run in order. The metrics process listens on that stack's own gateway address.
+
 let upOutput = '';
 
-async function upObserved(): Promise<void> {
-  // No registry listens at this address, so pulling the Grafana image fails.
-  const env = { PAWS_GRAFANA_IMAGE: `127.0.0.1:${process.env.PAWS_PROMETHEUS_PORT}/grafana` };
-  const { code, stderr } = await runCli(['up', 'full', '--observe', '--install', ...projectArgs], {
+async function upObserved(profile: string): Promise<void> {
+  // This name is invalid, so the pull fails without a request to any registry.
+  const env = { PAWS_GRAFANA_IMAGE: 'Invalid' };
+  const { code, stderr } = await runCli(['up', profile, '--observe', '--install', ...projectArgs], {
     env,
     timeoutMs: 590_000,
   });
   expect(code, stderr).toBe(0);
   upOutput = stderr;
 }
-beforeAll(upObserved);
-afterAll(() => runCli(['down', ...projectArgs]));
+
+async function down(...flags: readonly string[]): Promise<void> {
+  const { code, stderr } = await runCli(['down', ...flags, ...projectArgs], { timeoutMs: 110_000 });
+  expect(code, stderr).toBe(0);
+}
+
+const observeContainers = () => docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } });
+const metricsPid = (): number => Number(/process (\d+)/.exec(upOutput)?.[1]);
+const longPoll = { timeout: 90_000, interval: 1_000 };
+const alerts = async (expr: string): Promise<string[]> =>
+  (await query(expr)).map(({ metric: { alertname, system = '' } }) => `${alertname} ${system}`.trim()).sort();
+
+beforeAll(() => upObserved('proxy'));
+afterAll(() => down('--volumes'));
 
 test('the stack is unchanged, and the output reports memory use and that Grafana is unavailable', async () => {
-  await waitUntilHealthy();
-  const { profile, containers } = (await status()).report;
-  expect([profile, containers.length]).toEqual(['full', 13]);
+  const { profile, containers } = await okReport();
+  expect([profile, containers.length]).toEqual(['proxy', 15]);
   expect(upOutput).toMatch(/cannot pull.*skipping Grafana.*observe is up: 4 containers \D+\d\d+ MiB/s);
 });
 
 test('promtool finds no problems in the configuration, rules and metrics', async () => {
-  const watcher = `http://${process.env.PAWS_SUBNET_PREFIX ?? '172.28'}.0.1:9465/metrics`;
+  const watcher = `http://${subnetPrefix}.0.1:9465/metrics`;
   const served = await eventually(() => fetch(watcher).then((answer) => (answer.ok ? answer.text() : null)), 30_000);
   for (const [args, input] of [
     ['check config prometheus.yml', ''],
@@ -55,11 +68,6 @@ test('promtool finds no problems in the configuration, rules and metrics', async
     const { status, stdout, stderr } = spawnSync('docker', argv, { input, encoding: 'utf8' });
     expect(status, `${args}: ${stdout}${stderr}`).toBe(0);
   }
-});
-
-test('every query has data, except the proxy and drill queries, which observe-proxy.e2e.test.ts covers', async () => {
-  const own = queries.filter((expr) => !/haproxy|pgbouncer|drill_last/.test(expr));
-  await expect.poll(() => queriesWithoutData(own), { timeout: 90_000, interval: 2_000 }).toEqual([]);
 });
 
 test('a verdict reason on the screen links to its graph', async () => {
@@ -75,16 +83,48 @@ test('a verdict reason on the screen links to its graph', async () => {
   expect(await queriesWithoutData([new URL(link).searchParams.get('g0.expr') ?? ''])).toEqual([]);
 });
 
+test('every query has data on a healthy stack, except those about drills', async () => {
+  const withoutDrills = queries.filter((expr) => !expr.includes('drill_last'));
+  await expect.poll(() => queriesWithoutData(withoutDrills), { ...longPoll, interval: 2_000 }).toEqual([]);
+});
+
+test('killing the leader fires exactly the expected alerts, and every panel and rule query then has data', async () => {
+  await expect.poll(() => queriesWithoutData(['min(up) == 1', 'absent(ALERTS)']), longPoll).toEqual([]);
+  const from = Date.now();
+  const { stdout } = await runCli(['drill', 'patroni-leader-kill', '--yes', '--json', ...projectArgs], {
+    timeoutMs: 200_000,
+  });
+  await expect.poll(() => alerts('ALERTS'), longPoll).toEqual([]);
+  expect(await alerts(`ALERTS{alertstate="firing"}[${Date.now() - from}ms]`)).toEqual([
+    'ApplicationFailing',
+    'CannotLoseOneMore patroni',
+    'NoWritableLeader patroni',
+  ]);
+  const { outageMs } = JSON.parse(stdout).systems[0];
+  const drilled = [
+    `paws_top_drill_last_outage_seconds{system="patroni"} == ${outageMs / 1_000}`,
+    'paws_top_incidents_total{system="patroni",cause="drill"} >= 1',
+  ];
+  await expect.poll(() => queriesWithoutData([...queries, ...drilled]), longPoll).toEqual([]);
+});
+
+test('killing two of three etcd members fires the NoQuorum alert', async () => {
+  await injectFaultForTest('kill', 'etcd1');
+  await injectFaultForTest('kill', 'etcd2');
+  await expect.poll(() => alerts('ALERTS{alertstate="firing"}'), longPoll).toContain('NoQuorum');
+});
+
 test('down removes the observe containers and stops the metrics process', async () => {
-  const pid = Number(/process (\d+)/.exec(upOutput)?.[1]);
-  expect(await readProcessIdentity(pid)).not.toBeNull();
-  expect(await runCli(['down', ...projectArgs], { timeoutMs: 110_000 })).toMatchObject({ code: 0 });
-  expect(await docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } })).toEqual([]);
-  expect(await readProcessIdentity(pid)).toBeNull();
+  expect(await readProcessIdentity(metricsPid())).not.toBeNull();
+  await down();
+  expect(await observeContainers()).toEqual([]);
+  expect(await readProcessIdentity(metricsPid())).toBeNull();
 });
 
 test('the Take down action in the UI also stops the observe stack, so that the network is removed', async () => {
-  await upObserved();
+  // The smallest profile starts fastest on empty volumes. It also shows that the exporters start without a pooler.
+  await down('--volumes');
+  await upObserved('minimal');
   const screen = openTerminal({ args: projectArgs });
   onTestFinished(screen.close);
   await screen.waitFor(/watching/, 30_000);
@@ -98,6 +138,6 @@ test('the Take down action in the UI also stops the observe stack, so that the n
   await screen.waitFor(new RegExp(`> ${project}`));
   screen.press('Enter');
   await screen.waitFor(/containers removed/, 90_000);
-  expect(await docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } })).toEqual([]);
+  expect(await observeContainers()).toEqual([]);
   expect((await docker.listNetworks()).map(({ Name }) => Name)).not.toContain(project);
 });
