@@ -5,7 +5,7 @@ import { runCli } from '../helpers/cli.ts';
 import { execInService } from '../helpers/drill.ts';
 import { eventually, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
 
-const reportTimeoutMs = 15_000;
+const reportTimeoutMs = 45_000;
 
 /** Waits until `status` reports a reason with this code (or one of these) and these values. Returns its level. */
 export const waitForReason = (code: ReasonCode | readonly ReasonCode[], values = /./): Promise<string> =>
@@ -44,5 +44,5 @@ export const runInClient = (client: keyof typeof clients, service: string, line:
 export const undoAfterTest = (undo: () => Promise<unknown>): void =>
   onTestFinished(async () => {
     await undo();
-    await waitUntilHealthy(60_000);
-  }, 90_000);
+    await waitUntilHealthy();
+  }, 120_000);

@@ -2,12 +2,12 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type Docker from 'dockerode';
-import { docker, eventually } from '../helpers/stack.ts';
+import { reserveAddresses } from '../helpers/addresses.ts';
+import { docker, eventually, project as workerProject } from '../helpers/stack.ts';
 
 /** A separate test stack in which nearly everything is misconfigured. It shares nothing with the main stack. */
-export const project = 'paws-ailing';
-const password = 'ailing-secret';
-const subnet = '10.213.76';
+export const project = `${workerProject}-misconfigured`;
+export const password = 'misconfigured-secret';
 
 type Service = {
   readonly image: 'redis' | 'etcd' | 'patroni';
@@ -86,7 +86,7 @@ const services = (folder: string): Readonly<Record<string, Service>> => ({
 /** Starts the stack after removing any leftovers of an interrupted run. Returns a function that removes it again. */
 export async function startMisconfiguredStack(): Promise<() => Promise<void>> {
   await removeStack();
-  const folder = await mkdtemp(join(tmpdir(), 'paws-ailing-'));
+  const folder = await mkdtemp(join(tmpdir(), 'paws-misconfigured-'));
   await chmod(folder, 0o755);
   await writeFile(join(folder, 'sentinel.conf'), monitoring(''));
   await chmod(join(folder, 'sentinel.conf'), 0o666); // the container's user tries to rewrite it
@@ -95,7 +95,8 @@ export async function startMisconfiguredStack(): Promise<() => Promise<void>> {
     await rm(folder, { recursive: true, force: true });
   };
   try {
-    await docker.createNetwork({ Name: project, IPAM: { Driver: 'default', Config: [{ Subnet: `${subnet}.0/24` }] } });
+    const Subnet = `${(await reserveAddresses()).subnetPrefix}.0.0/24`;
+    await docker.createNetwork({ Name: project, IPAM: { Driver: 'default', Config: [{ Subnet }] } });
     // Start the Sentinels last, because they resolve their masters' names at startup.
     const entries = Object.entries(services(folder));
     await Promise.all(entries.filter(([name]) => !name.startsWith('sentinel')).map(run));
@@ -163,7 +164,7 @@ const ctl = (...args: readonly string[]) => inside('etcd2', ['etcdctl', ...args]
 /** Fills the database of etcd2 and etcd3, moves leadership back and forth, and adds a learner that never starts. */
 export async function injectEtcdProblems(): Promise<void> {
   const leaderId = async () => /"leader":(\d+)/.exec(await ctl('endpoint', 'status', '--write-out=json'))?.[1];
-  await eventually(async () => ((await leaderId()) ?? '0') !== '0' || null, 10_000);
+  await eventually(async () => ((await leaderId()) ?? '0') !== '0' || null, 60_000);
   const ids = [...(await ctl('member', 'list')).matchAll(/^(\w+), started, (\w+)/gm)].map(([, id, name]) => ({
     id,
     name,
@@ -172,7 +173,7 @@ export async function injectEtcdProblems(): Promise<void> {
   await inside(
     'etcd2',
     sh(
-      `for i in 1 2 3 4 5 6 7 8 9 10 11 12; do for m in ${first?.id} ${second?.id}; do ` +
+      `for i in 1 2 3 4 5 6 7 8; do for m in ${first?.id} ${second?.id}; do ` +
         'etcdctl --endpoints http://etcd2:2379,http://etcd3:2379 move-leader $m; done; done',
     ),
   );

@@ -7,9 +7,16 @@ import type { RunSubprocess } from '../../source/engine/run.ts';
 const docker = (...args: readonly string[]): string => execFileSync('docker', args, { encoding: 'utf8' }).trim();
 const cli: RunSubprocess = async (argv) => ({ exitCode: 0, stdout: docker(...argv), stderr: '' });
 
+/** Creates an empty image, so that no shared image is tagged. 1,024 zero bytes are an empty tar archive. */
+const createImage = (name: string, version: number): string =>
+  execFileSync('docker', ['import', '--change', `LABEL version=${version}`, '-', name], {
+    input: Buffer.alloc(1_024),
+    encoding: 'utf8',
+  }).trim();
+
 test('an image counts as replaced when its tag has moved, not when the Compose label holds a different digest', async () => {
   const image = `replaced-${process.pid}:latest`;
-  docker('tag', 'paws-top/redis', image);
+  const images = [createImage(image, 1)];
   const id = docker(
     'create',
     '--label',
@@ -21,10 +28,10 @@ test('an image counts as replaced when its tag has moved, not when the Compose l
   );
   onTestFinished(() => {
     docker('rm', '--volumes', id);
-    docker('rmi', image);
+    docker('rmi', ...images);
   });
   const containers = JSON.parse(docker('container', 'inspect', id)).map(toContainerDetails);
   expect(await readStaleImages(cli, null, containers)).toEqual([]);
-  docker('tag', 'paws-top/etcd', image);
+  images.push(createImage(image, 2));
   expect(await readStaleImages(cli, null, containers)).toMatchObject([{ image }]);
 });
