@@ -6,76 +6,51 @@
  * for lazy loading and needs nothing from node_modules at run time. Worker threads get their own entry points, because
  * they are started by URL.
  */
-import { chmodSync, copyFileSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname } from 'node:path';
+import { chmodSync, copyFileSync, cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { build } from 'esbuild';
 
 process.chdir(import.meta.dirname);
 
-/** Stubs for packages that are unused or cannot be bundled. */
-const stubs = {
-  // Ink's developer tools, only with DEV=true.
-  'react-devtools-core': 'export default {};',
-  // A native module. docker-modem always loads it for ssh:// engines, but paws-top uses the ssh command instead.
-  ssh2: `exports.Client = class { constructor() { throw new Error('ssh2 is not bundled'); } };`,
-};
+/**
+ * Modules that the bundle replaces; no dependency's source is edited. A replacement must save more than 20 ms or 5 MB.
+ * Each gain is the median difference in CPU time over 14 or more alternating runs with and without it, on 2 cores.
+ * test/package/bundle.integration.test.ts covers them.
+ */
+const replacements = [
+  {
+    // Saves 39 ms of `status`. docker-modem always loads ssh2, but paws-top reaches ssh:// engines with the ssh command.
+    specifier: /^ssh2$/,
+    importer: /docker-modem/,
+    contents: `exports.Client = class { constructor() { throw new Error('ssh2 is not bundled'); } };`,
+  },
+  {
+    // Saves 60 ms of `status`. dockerode always loads its gRPC server for BuildKit, but Compose builds the images.
+    specifier: /^\.\/session$/,
+    importer: /dockerode/,
+    contents: `module.exports = () => { throw new Error('BuildKit sessions are not bundled'); };`,
+  },
+  {
+    // Saves 43 ms before the first frame. Loading string-width compiles a pattern of all emoji, so it is loaded only
+    // for text that needs measuring. Ink's copies of the package resolve to paws-top's.
+    specifier: /^string-width$/,
+    importer: /\.[jt]sx?$/,
+    contents: `import { singleWidthPattern } from './source/base/single-width.ts';
+      export default (text, options) =>
+        singleWidthPattern.test(text) ? text.length : require('string-width').default(text, options);`,
+  },
+];
 
-/** dockerode's BuildKit session loads gRPC (100 ms, 20 MB) and is unused, because Compose builds the images. */
-const noBuildKit = /dockerode\/lib\/(session|buildkit)\.js$/;
-
-const patchPlugin = {
-  name: 'bundling',
+const replacePlugin = {
+  name: 'replace',
   setup({ onLoad, onResolve }) {
-    onResolve({ filter: new RegExp(`^(${Object.keys(stubs).join('|')})$`) }, ({ path }) => ({
-      path,
-      namespace: 'stub',
-    }));
-    onLoad({ filter: /.*/, namespace: 'stub' }, ({ path }) => ({ contents: stubs[path] }));
-    onLoad({ filter: noBuildKit }, () => ({
-      contents: `module.exports = () => { throw new Error('BuildKit sessions are not bundled'); };`,
-    }));
-    onResolve({ filter: /^string-width$/ }, ({ namespace }) =>
-      namespace === 'width' ? undefined : { path: 'string-width', namespace: 'width' },
-    );
-    onLoad({ filter: /.*/, namespace: 'width' }, () => ({ contents: width, resolveDir: import.meta.dirname }));
-    // Skip meow's package.json normalization (20 ms); paws-top passes the name itself.
-    onLoad({ filter: /meow\/build\/dependencies\.js$/ }, ({ path }) => ({
-      contents: patchFile(path, 'var normalizeExports = requireNormalize();', 'var normalizeExports = () => {};'),
-    }));
-    // docker-modem formats every request at full depth for a debug message, even if debugging is off.
-    onLoad({ filter: /docker-modem\/lib\/modem\.js$/ }, ({ path }) => ({
-      contents: patchFile(path, "debug('Sending: %s',", "debug.enabled && debug('Sending: %s',"),
-    }));
-    onLoad({ filter: /etcd3\/lib\/connection-pool\.js$/ }, ({ path }) => ({
-      contents: withoutProtoFiles(path),
-    }));
+    for (const { specifier, importer, contents } of replacements) {
+      onResolve({ filter: specifier, namespace: 'file' }, (args) =>
+        importer.test(args.importer) ? { path: args.path, namespace: 'replaced' } : undefined,
+      );
+      onLoad({ filter: specifier, namespace: 'replaced' }, () => ({ contents, resolveDir: import.meta.dirname }));
+    }
   },
 };
-
-/**
- * string-width makes V8 compile a pattern of all emoji, which adds 50 ms to startup. Ink and its dependencies each have a
- * copy, but mostly measure paws-top's own symbols, so this wrapper loads it only for other text.
- */
-const width = `import { singleWidthPattern } from './source/base/single-width.ts';
-export default (text, options) => (singleWidthPattern.test(text) ? text.length : require('string-width').default(text, options));`;
-
-/** Returns a dependency's source with one line replaced. Throws if the line is not found. */
-function patchFile(path, line, replacement) {
-  const code = readFileSync(path, 'utf8');
-  if (!code.includes(line)) throw new Error(`cannot patch ${path}: the expected line was not found`);
-  return code.replace(line, () => replacement);
-}
-
-/** etcd3 loads its .proto files from disk on every start. This parses them at build time and inlines them as JSON. */
-function withoutProtoFiles(path) {
-  // biome-ignore lint/suspicious/noTemplateCurlyInString: it is etcd3's code
-  const loading = '(0, proto_loader_1.loadSync)(`${__dirname}/../proto/rpc.proto`,';
-  const requireBesideLoader = createRequire(createRequire(path).resolve('@grpc/proto-loader'));
-  const { Root } = requireBesideLoader('protobufjs');
-  const protocol = new Root().loadSync(`${dirname(path)}/../proto/rpc.proto`, { keepCase: true }).toJSON();
-  return patchFile(path, loading, `(0, proto_loader_1.fromJSON)(${JSON.stringify(protocol)},`);
-}
 
 /** Defines the globals that CommonJS packages expect. */
 const commonJs = `import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url), __dirname = import.meta.dirname;`;
@@ -91,7 +66,9 @@ const common = {
   lineLimit: 160,
   legalComments: 'none',
   banner: { js: commonJs },
-  plugins: [patchPlugin],
+  // Ink imports its optional developer tools only if DEV is true.
+  external: ['react-devtools-core'],
+  plugins: [replacePlugin],
   metafile: true,
   logLevel: 'warning',
 };
@@ -146,6 +123,10 @@ const results = await Promise.all(bundles).catch(() => process.exit(1));
 const written = new Set(results.flatMap(({ metafile }) => Object.keys(metafile.outputs)));
 for (const file of globSync('dist/**/*.js')) if (!written.has(file)) rmSync(file); // not cleared first: a running process may load chunks
 writeFileSync('dist/THIRD-PARTY-LICENCES', licences(results.map(({ metafile }) => metafile)));
+// Read by the test that compares the bundled packages with those that `npm audit` sees.
+writeFileSync('dist/metafiles.json', JSON.stringify(results.map(({ metafile }) => metafile)));
+// etcd3 reads these files from ../proto, relative to its own code.
+cpSync('node_modules/etcd3/proto', 'dist/proto', { recursive: true });
 copyFileSync('test/demo/demo.paws', 'dist/demo.paws');
 writeFileSync('dist/cli.js', launcher);
 chmodSync('dist/cli.js', 0o755);
