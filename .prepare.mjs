@@ -1,75 +1,80 @@
 /**
- * npm's `prepare` script. It builds the package when npm installs it from git, and does nothing for `npm ci`. In a new
- * clone, `npm start` runs it with `start` to install only the build dependencies, without waiting for the test tools.
+ * npm's `prepare` script. It builds the package when npm packs it or installs it from git, and does nothing for `npm ci`.
+ * `npm start` runs it with `start` to install only what the build needs, without waiting for the test tools. It writes
+ * only inside this folder, and must run on Node.js 20.
  */
 import { execFileSync } from 'node:child_process';
 import {
   copyFileSync,
   existsSync,
-  lstatSync,
-  mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
-  realpathSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 const root = import.meta.dirname;
+const modules = join(root, 'node_modules');
 const { env } = process;
+
 if (process.argv[2] === 'start') {
-  // Use the system's Node.js if it is new enough; otherwise install the `node` package, which needs its install script.
-  // After a pull, this may be running on that package's binary, which is deleted with the old node_modules.
-  const isSystemNode = !process.execPath.startsWith(join(root, 'node_modules'));
-  if (isSystemNode && Number(process.versions.node.split('.')[0]) >= 22) installForBuild();
-  else installForBuild(['node'], []);
-  writeFileSync(join(root, 'node_modules', '.for-start'), '');
+  if (!isNewerThanLockFile('.package-lock.json') && !isNewerThanLockFile('.for-start')) installForStart();
 } else if (env.npm_package_resolved !== undefined) {
-  if (!existsSync(join(root, 'node_modules', 'esbuild'))) installForBuild();
+  rejectGlobalInstallFromGit();
+  if (!existsSync(join(modules, 'esbuild'))) installForBuild([]);
   await import('./.esbuild.mjs');
-  if (env.npm_config_global === 'true') removeStrayLink();
 }
 
-/** Installs only the build dependencies (a seventh of all dev dependencies), which a `--global` installation lacks. */
-function installForBuild(extraPackages = [], npmFlags = ['--ignore-scripts']) {
-  const files = ['source', 'compose/backend'].flatMap((folder) =>
-    readdirSync(join(root, folder), { recursive: true })
-      .filter((name) => /\.tsx?$/.test(name))
-      .map((name) => join(folder, name)),
-  );
-  const text = ['.esbuild.mjs', ...files].map((file) => readFileSync(join(root, file), 'utf8')).join('\n');
-  const { devDependencies, allowScripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  const dependencies = Object.entries(devDependencies).filter(
-    ([name]) => extraPackages.includes(name) || text.match(`(from |import\\()'${name}'`),
-  );
+function isNewerThanLockFile(marker) {
+  const installedAt = statSync(join(modules, marker), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  return installedAt > statSync(join(root, 'package-lock.json')).mtimeMs;
+}
+
+/** Also installs the `node` package, unless the system's Node.js is new enough. */
+function installForStart() {
+  // After a pull, this may be running on that package's binary, which is deleted with the old node_modules.
+  const needsNode = process.execPath.startsWith(modules) || Number.parseInt(process.versions.node, 10) < 22;
+  process.stderr.write(`installing the build dependencies${needsNode ? ' and Node.js' : ''} into node_modules\n`);
+  installForBuild(needsNode ? ['node'] : []);
+  writeFileSync(join(modules, '.for-start'), '');
+}
+
+/** Installs the bundled packages, esbuild and `tools` at their locked versions. Only `tools` may run install scripts. */
+function installForBuild(tools) {
+  const { dependencies, devDependencies, allowScripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  for (const name of ['esbuild', ...tools]) dependencies[name] = devDependencies[name];
   const folder = mkdtempSync(join(root, '.build-'));
-  writeFileSync(
-    join(folder, 'package.json'),
-    JSON.stringify({ dependencies: Object.fromEntries(dependencies), allowScripts }),
-  );
-  copyFileSync(join(root, 'package-lock.json'), join(folder, 'package-lock.json'));
-  execFileSync('npm', ['install', '--global=false', '--no-audit', '--no-fund', ...npmFlags], {
-    cwd: folder,
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
-  rmSync(join(root, 'node_modules'), { recursive: true, force: true });
-  rmSync(join(folder, 'node_modules', '.package-lock.json')); // or `npm start` would assume that everything is installed
-  renameSync(join(folder, 'node_modules'), join(root, 'node_modules'));
-  rmSync(folder, { recursive: true });
+  // Warnings are hidden: on an old Node.js, npm reports EBADENGINE for packages that will run on the new one.
+  const npm = (...args) =>
+    execFileSync('npm', [...args, '--global=false', '--loglevel=error', '--no-audit', '--no-fund'], {
+      cwd: folder,
+      stdio: ['ignore', 'ignore', 'inherit'],
+    });
+  try {
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ dependencies, allowScripts }));
+    copyFileSync(join(root, 'package-lock.json'), join(folder, 'package-lock.json'));
+    npm('install', '--ignore-scripts');
+    if (tools.length > 0) npm('rebuild', ...tools);
+    rmSync(modules, { recursive: true, force: true });
+    rmSync(join(folder, 'node_modules', '.package-lock.json')); // or `npm test` would assume that everything is installed
+    renameSync(join(folder, 'node_modules'), modules);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
 }
 
 /**
- * During a global installation, npm links the package's folder to its temporary clone, unpacks into that, and then deletes
- * it, which would leave a dangling command. This replaces the link with a real folder.
+ * In a global installation from git, npm links the package's folder to a temporary clone, unpacks into that and then
+ * deletes it. Only a change outside this package could repair the dangling command, so fail and let npm roll back.
  */
-function removeStrayLink() {
-  if (env.npm_package_resolved === 'null') return; // `npm install --global .` is supposed to create a link
-  const place = join(env.npm_config_global_prefix, 'lib', 'node_modules', env.npm_package_name);
-  const isStray = lstatSync(place, { throwIfNoEntry: false })?.isSymbolicLink() && realpathSync(place) === root;
-  if (!isStray) return;
-  rmSync(place);
-  mkdirSync(place);
+function rejectGlobalInstallFromGit() {
+  if (env.npm_config_global !== 'true' || !basename(root).startsWith('git-clone')) return;
+  process.stderr.write(
+    'cannot install paws-top globally from git: npm would link it to a temporary clone. Pack it first:\n' +
+      '  npm pack URL && npm install --global --ignore-scripts ./paws-top-*.tgz\n',
+  );
+  process.exit(1);
 }

@@ -1,8 +1,9 @@
-import { execFile, execFileSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import {
   cpSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
@@ -11,9 +12,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { runCli } from '../helpers/cli.ts';
+import { type CliResult, runCli } from '../helpers/cli.ts';
 import { plainEnvironment } from '../helpers/pty.ts';
 
 // npm builds a git dependency in its own clone, and links, unpacks and runs it differently for each install method.
@@ -23,9 +23,14 @@ const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'paws-top-git-')));
 const repository = join(scratch, 'repository');
 const url = `git+file://${repository}`;
 const cache = join(scratch, 'cache');
-const env = plainEnvironment({ npm_config_cache: cache, npm_config_prefer_offline: 'true' });
-/** These tools are not needed for a build and make up most of the install. */
-const tools = ['@biomejs/biome', 'knip', 'node', 'typescript', 'vitest'];
+/** The compilers fail, because no installation may need one. */
+const env = {
+  npm_config_cache: cache,
+  npm_config_prefer_offline: 'true',
+  npm_config_audit: 'false',
+  CC: 'false',
+  CXX: 'false',
+};
 
 const git = (cwd: string, ...args: string[]) => execFileSync('git', args, { cwd, encoding: 'utf8' });
 
@@ -34,8 +39,9 @@ beforeAll(() => {
   for (const file of git(root, 'ls-files', '--cached', '--others', '--exclude-standard', '-z').split('\0')) {
     if (file !== '') cpSync(join(root, file), join(repository, file));
   }
+  // npm would install the test tools for every build, although only esbuild is used.
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  for (const tool of tools) delete manifest.devDependencies[tool];
+  manifest.devDependencies = { esbuild: manifest.devDependencies.esbuild };
   writeFileSync(join(repository, 'package.json'), JSON.stringify(manifest));
   git(repository, 'init', '--quiet');
   git(repository, 'add', '--all');
@@ -52,29 +58,69 @@ beforeAll(() => {
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 /** A long timeout, because npm may have to download packages. */
-const longTimeout = { timeout: 600_000 };
+const timeoutMs = 600_000;
+const longTimeout = { timeout: timeoutMs };
+
+/** Runs a command line in a folder of the scratch directory, which it creates if needed. */
+function runIn(folder: string, script: string): Promise<CliResult> {
+  const cwd = join(scratch, folder);
+  mkdirSync(cwd, { recursive: true });
+  return runCli(['-ec', script], { command: 'sh', cwd, env, timeoutMs });
+}
+
+function expectDemoReport({ code, stdout, stderr }: CliResult): void {
+  expect(code, stderr).toBe(0);
+  expect(JSON.parse(stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
+}
 
 test.concurrent.each([
-  { method: 'npm install --global', args: ['install', '--global', '--prefix', '.', url], command: 'bin/paws-top' },
-  { method: 'npm install', args: ['install', url], command: 'node_modules/.bin/paws-top' },
-])(
-  '$method from git installs a complete package that works from another directory',
+  {
+    folder: 'global',
+    script: `npm pack ${url} && npm install --global --prefix . --ignore-scripts ./paws-top-*.tgz`,
+    command: 'bin/paws-top',
+  },
+  { folder: 'project', script: `echo {} >package.json && npm install ${url}`, command: 'node_modules/.bin/paws-top' },
+])('a $folder installation from git works from another directory', longTimeout, async ({ folder, script, command }) => {
+  const installed = await runIn(folder, script);
+  expect(installed.code, installed.stderr).toBe(0);
+  const run = (...args: string[]) => runCli(args, { command: join(scratch, folder, command), cwd: tmpdir() });
+  const demo = await run('replay', 'demo', '--json');
+  expectDemoReport(demo);
+  expect(demo.stderr).toBe('');
+  expect(await run('status', '--json', '--project', 'nonexistent')).toMatchObject({ code: 3, stderr: '' });
+});
+
+test.concurrent('npx runs it from git', longTimeout, async () => {
+  expectDemoReport(await runIn('npx', `npx --yes ${url} replay demo --json`));
+});
+
+test.concurrent(
+  'npm install --global URL prints the command that works and installs nothing',
   longTimeout,
-  async ({ method, args, command }) => {
-    const folder = join(scratch, method.replaceAll(' ', '-'));
-    mkdirSync(folder);
-    writeFileSync(join(folder, 'package.json'), '{}');
-    await promisify(execFile)('npm', args, { cwd: folder, env });
-    const run = (...cliArgs: string[]) => runCli(cliArgs, { command: join(folder, command), cwd: tmpdir() });
-    const { code, stdout, stderr } = await run('replay', 'demo', '--json');
-    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-    expect(JSON.parse(stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
-    expect(await run('status', '--json', '--project', 'nonexistent')).toMatchObject({ code: 3, stderr: '' });
+  async () => {
+    const { code, stderr } = await runIn('rejected', `npm install --global --prefix . ${url}`);
+    expect(code).not.toBe(0);
+    expect(stderr).toContain('npm pack URL && npm install --global');
+    expect(readdirSync(join(scratch, 'rejected'))).not.toContain('bin');
   },
 );
 
-test.concurrent('npx runs it from git', longTimeout, async () => {
-  const args = ['--yes', url, 'replay', 'demo', '--json'];
-  const { stdout } = await promisify(execFile)('npx', args, { cwd: tmpdir(), env });
-  expect(JSON.parse(stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
+test.concurrent('the first npm start on Node.js 20 prints only progress and can build', longTimeout, async () => {
+  const clone = join(scratch, 'clone');
+  git(scratch, 'clone', '--quiet', repository, clone);
+  cpSync(join(root, 'package.json'), join(clone, 'package.json'));
+  const preload = join(scratch, 'node-20.cjs');
+  writeFileSync(
+    preload,
+    `Object.defineProperty(process, 'version', { value: 'v20.20.2' });
+    Object.defineProperty(process.versions, 'node', { value: '20.20.2' });`,
+  );
+  const prestart = `NODE_OPTIONS='--require ${preload}' npm run prestart >/dev/null`;
+  expect(await runIn('clone', prestart)).toMatchObject({
+    code: 0,
+    stderr: 'installing the build dependencies and Node.js into node_modules\n',
+  });
+  expect(await runIn('clone', prestart)).toMatchObject({ code: 0, stderr: '' });
+  const node = 'node_modules/.bin/node';
+  expectDemoReport(await runIn('clone', `${node} .esbuild.mjs && ${node} dist/cli.js replay demo --json`));
 });

@@ -1,11 +1,12 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
-import { ensureStack, projectArgs } from '../helpers/stack.ts';
+import { ensureStack, project, projectArgs } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
 
 const root = join(import.meta.dirname, '..', '..');
@@ -19,20 +20,17 @@ const options = {
 };
 let files: string[] = [];
 
-beforeAll(async () => {
-  await ensureStack();
-  const npm = (...args: string[]) =>
-    execFileSync('npm', args, {
-      cwd: root,
-      env: plainEnvironment(),
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-  const packed = npm('pack', '--json', '--ignore-scripts', '--pack-destination', scratch);
-  const [{ filename, files: list }] = JSON.parse(packed) as [{ filename: string; files: { path: string }[] }];
+async function install(): Promise<void> {
+  const npm = (...args: string[]) => promisify(execFile)('npm', args, { cwd: root, env: plainEnvironment() });
+  const { stdout } = await npm('pack', '--json', '--ignore-scripts', '--pack-destination', scratch);
+  const [{ filename, files: list }] = JSON.parse(stdout) as [{ filename: string; files: { path: string }[] }];
   files = list.map(({ path }) => path);
-  npm('install', '--global', '--offline', '--prefix', prefix, join(scratch, filename));
-});
+  await npm('install', '--global', '--ignore-scripts', '--prefer-offline', '--prefix', prefix, join(scratch, filename));
+  // The dependencies are declared for `npm audit`; the bundle must not load them.
+  rmSync(join(prefix, 'lib', 'node_modules', 'paws-top', 'node_modules'), { recursive: true });
+}
+
+beforeAll(() => Promise.all([ensureStack(), install()]));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 test('the package contains the bundle and the stack, but no sources, tests or secrets', () => {
@@ -47,15 +45,9 @@ test('the package contains the bundle and the stack, but no sources, tests or se
     expect(files).toContain(wanted);
   }
   const strays = files.filter((path) =>
-    /(^|\/)(test|source(?!\/manual\/)|node_modules|\.ci)\/|\.tsx?$|\.map$|secret/.test(path),
+    /(^|\/)(test|source(?!\/manual\/)|node_modules|\.ci)\/|\.tsx?$|\.map$|metafiles|secret/.test(path),
   );
   expect(strays).toEqual([]);
-});
-
-test('the package has no runtime dependencies', () => {
-  const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<string, unknown>;
-  expect(manifest).not.toHaveProperty('dependencies');
-  expect(manifest).not.toHaveProperty('optionalDependencies');
 });
 
 test('the package works from another directory when installed into an empty prefix', async () => {
@@ -65,7 +57,7 @@ test('the package works from another directory when installed into an empty pref
   expect(page).toMatchObject({ code: 0, stdout: expect.stringContaining('runs-on:') });
   const status = await runCli(['status', '--json', '--wait', ...projectArgs], options);
   expect(status).toMatchObject({ code: 0, stderr: '' });
-  expect(JSON.parse(status.stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
+  expect(JSON.parse(status.stdout)).toMatchObject({ stack: project, verdict: { level: 'ok' } });
 });
 
 test('the installed package finds its included stack, so up has nothing to do', async () => {
