@@ -1,4 +1,4 @@
-/** Compares the UI locally, over ssh, and over ssh with 200 ms latency. `npm run bench -- ssh --minutes 10` */
+/** Compares the UI locally, over ssh, and over ssh with 200 ms latency. `npm run bench -- ssh --minutes 10`, after a test run has built the images. */
 import { Console } from 'node:console';
 import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,7 +14,7 @@ import { quantile } from './quantile.ts';
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: '1' } } });
 const falseAlarmPattern = /^.*(DEGRADED|DOWN|UNKNOWN|[▲✖]|no answer|stale|as of).*$/gm;
 const out = new Console(process.stdout);
-const site = await createSite('10.211.4', ['far']);
+const site = await createSite(['far']);
 const {
   workstation,
   servers: { far: remote },

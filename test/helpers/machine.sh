@@ -4,6 +4,8 @@
 #   machine.sh in DIR COMMAND…             runs a command inside the machine
 #   machine.sh online DIR COMMAND…         runs a command with the machine's files and the host's network
 #   machine.sh copy-images DIR IMAGE…      copies the layers of the host's images to the machine's Docker directory
+#   machine.sh copy-packages DIR           gives the machine its own copy of the host's package database, once
+#   machine.sh weigh DIR PERCENT           sets the machine's share of busy CPUs; a session on the host has 100
 set -eu
 verb=$1 dir=$2
 shift 2
@@ -76,7 +78,21 @@ in)
   enter "$group/init"
   exec nsenter --target "$(<"$dir/pid")" --net --uts --ipc --mount --pid --cgroup --wdns="$PWD" -- "$@"
   ;;
-online) exec nsenter --target "$(<"$dir/pid")" --mount --pid -- "$@" ;;
+online)
+  enter "$group/init"
+  exec nsenter --target "$(<"$dir/pid")" --mount --pid -- "$@"
+  ;;
+copy-packages)
+  [ ! -e "$dir/dpkg" ] || exit 0
+  cp --archive /var/lib/dpkg /var/lib/apt "$dir"
+  for name in dpkg apt; do nsenter --target "$(<"$dir/pid")" --mount mount --bind "$dir/$name" /var/lib/$name; done
+  ;;
+weigh)
+  for top in $hierarchies; do
+    if [ -e "$top/$group/cpu.shares" ]; then echo $((1024 * $1 / 100)) >"$top/$group/cpu.shares"; fi
+    if [ -e "$top/$group/cpu.weight" ]; then echo "$1" >"$top/$group/cpu.weight"; fi
+  done
+  ;;
 copy-images)
   cd "$(docker info --format '{{.DockerRootDir}}')"
   {

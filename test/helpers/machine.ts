@@ -3,7 +3,9 @@ import { once } from 'node:events';
 import { chmodSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { projectStateDir } from '../../source/engine/state-dir.ts';
 import { type CliOptions, type CliResult, runCli } from './cli.ts';
+import { runExclusively } from './programs.ts';
 import { cli, plainEnvironment } from './pty.ts';
 
 /**
@@ -28,6 +30,8 @@ export type Machine = {
   readonly cli: (args: readonly string[], options?: CliOptions) => Promise<CliResult>;
   /** Installs packages with `apt-get install`. */
   readonly install: (...packages: readonly string[]) => Promise<void>;
+  /** Runs CPU-heavy set-up with a smaller share of the CPUs, so that it does not delay tests in other workers. */
+  readonly atLowPriority: (work: () => Promise<void>) => Promise<void>;
   /** Gives the machine outbound network access through the host, so that it can build images. */
   readonly uplink: () => Promise<void>;
   /** Starts dockerd with copies of these host images. */
@@ -74,6 +78,8 @@ export async function createMachine(name: string): Promise<Machine> {
   const [, end] = await spawnUntilStdinCloses('bash', [script, 'run', machineDir, name, project, process.execPath]);
   const inside: Machine['inside'] = (...argv) => ['bash', script, 'in', machineDir, ...argv];
   const run: Machine['run'] = (...argv) => output(inside(...argv));
+  // The host's passwords, locks and fault journals belong to other stacks.
+  await run('mount', '--mkdir', '-t', 'tmpfs', '-o', 'mode=700', 'tmpfs', projectStateDir(process.env, ''));
   const machine: Machine = {
     name,
     pid: Number(readFileSync(join(machineDir, 'pid'), 'utf8')),
@@ -85,22 +91,31 @@ export async function createMachine(name: string): Promise<Machine> {
       await run('sh', '-c', 'setsid --fork "$@" >>"/var/log/$(basename "$1").log" 2>&1', '-', ...argv);
     },
     async until(text, withinS = 120) {
-      await machine.sh(`until { ${text}; } &>/dev/null; do [ $SECONDS -lt ${withinS} ]; sleep 0.3; done`);
+      await machine.sh(`until { ${text}; } &>/dev/null; do [ $SECONDS -lt ${withinS} ]; sleep 0.5; done`);
     },
     cli(args, options) {
       const [command, ...rest] = inside(process.execPath, cli, ...args);
       return runCli(rest, { ...options, command });
     },
     async install(...packages) {
+      // The host's files show through, and another test may be installing packages there.
+      await runExclusively('bash "$1" copy-packages "$2"', script, machineDir);
       // This uses the host's network, so prevent packages from starting servers that would listen there.
       const text = `printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
         export DEBIAN_FRONTEND=noninteractive
+        rm -f /var/lib/man-db/auto-update; : >/etc/locale.gen
+        printf '%s\\n' force-unsafe-io 'path-exclude=/usr/share/doc/*' 'path-exclude=/usr/share/locale/*' >/etc/dpkg/dpkg.cfg.d/fast
         get() { apt-get install -qy --no-install-recommends "$@"; }
         get "$@" || { apt-get update -q; get "$@"; }`;
       await output(['bash', script, 'online', machineDir, 'sh', '-c', text, '-', ...packages]);
     },
+    async atLowPriority(work) {
+      await output(['bash', script, 'weigh', machineDir, '50']);
+      await work();
+      await output(['bash', script, 'weigh', machineDir, '100']);
+    },
     async uplink() {
-      await machine.install('slirp4netns');
+      if ((await machine.sh('command -v slirp4netns || true')) === '') await machine.install('slirp4netns');
       const slirp =
         'setsid --fork slirp4netns --configure --mtu 65520 --cidr 10.0.9.0/24 --disable-host-loopback 1 uplink';
       await output(['bash', script, 'online', machineDir, 'sh', '-c', `${slirp} >/dev/null 2>&1`]);
@@ -133,7 +148,7 @@ export async function loadImages(loader: readonly string[], images: readonly str
   if (images.length > 0) await output(['sh', '-c', `docker save ${images.join(' ')} | "$@"`, '-', ...loader]);
 }
 
-/** `prefix` is the first three octets of an unused /24, e.g. `10.201.7`. */
+/** `prefix` is the first three octets of an unused /24, such as one from `reserveAddresses()`. */
 export async function createLan(prefix: string): Promise<Lan> {
   // Use a separate namespace, because Docker's firewall on the host would drop the bridged packets.
   const bridge = 'ip link add name lan up type bridge; echo ready; exec cat';

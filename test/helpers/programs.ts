@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 const cache = join(tmpdir(), 'paws-top-test-programs');
 
 /** Takes a lock, because test files run in parallel and package managers cannot. */
-async function runExclusively(script: string, ...args: readonly string[]): Promise<void> {
+export async function runExclusively(script: string, ...args: readonly string[]): Promise<void> {
   await mkdir(cache, { recursive: true });
   await promisify(execFile)('flock', [join(cache, 'lock'), 'sh', '-ec', script, 'sh', ...args], {
     env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },

@@ -1,3 +1,9 @@
+// @module-tag slow
 import { testPodman } from './podman.ts';
 
-testPodman('4.3', 'bookworm');
+testPodman({
+  version: '4.3',
+  suite: 'bookworm',
+  includedStack: { user: 'root', profile: 'minimal' },
+  podmanComposeStack: { user: 'dev' },
+});

@@ -1,3 +1,9 @@
+// @module-tag slow
 import { testPodman } from './podman.ts';
 
-testPodman('5.4', 'trixie');
+testPodman({
+  version: '5.4',
+  suite: 'trixie',
+  includedStack: { user: 'dev', profile: 'full' },
+  podmanComposeStack: { user: 'root' },
+});

@@ -2,15 +2,26 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { createMachine, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
-import { docker, eventually } from '../../helpers/stack.ts';
+import { docker } from '../../helpers/stack.ts';
 
-const timeoutMs = 900_000;
-const packages = ['podman', 'podman-compose', 'netavark', 'aardvark-dns', 'catatonit', 'uidmap', 'nftables', 'passt'];
+/** Podman runs rootless as `dev`. */
+type User = 'root' | 'dev';
 
-/** Installs Podman without systemd, and adds a non-root user `dev`. */
+type PodmanSetup = {
+  readonly version: string;
+  /** The Debian release that has this version. */
+  readonly suite: string;
+  readonly includedStack: { readonly user: User; readonly profile: 'minimal' | 'full' };
+  readonly podmanComposeStack: { readonly user: User };
+};
+
+const packages = 'podman podman-compose netavark aardvark-dns catatonit uidmap nftables passt slirp4netns'.split(' ');
+const ok = { level: 'ok', reasons: [] };
+
+/** Installs Podman without systemd, and adds the user `dev`. */
 async function install(machine: Machine, suite: string): Promise<void> {
-  await machine.uplink();
   await machine.install('--target-release', suite, ...packages);
+  await machine.uplink();
   // Use runc, because crun refuses to run on a machine that has both cgroup versions.
   await machine.sh(`printf '[engine]\\nruntime="runc"\\n' >/etc/containers/containers.conf
     rm "$(command -v docker)" "$(command -v dockerd)"
@@ -18,60 +29,64 @@ async function install(machine: Machine, suite: string): Promise<void> {
     install -d -o dev /run/user/dev{,/podman} /var/lib/containers/dev ~dev/.local{,/share} ~dev/.config{,/containers}
     mount --mkdir --bind /var/lib/containers/dev ~dev/.local/share/containers
     printf '[storage]\\ndriver="overlay"\\n' >~dev/.config/containers/storage.conf`);
-  // Leave out the nettools image, so that Podman has to build one.
-  const wanted = /^(paws-top\/((etcd|patroni|redis|backend):latest|base:trixie)|debian:trixie-slim)$/;
-  const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []);
-  await loadImages(
-    machine.inside(...plainShell('podman load', 'dev')),
-    tags.filter((tag) => wanted.test(tag)),
-  );
 }
 
-/** Defines the end-to-end tests for the Podman version of a Debian release. */
-export function testPodman(version: string, suite: string): void {
+/** Starts a user's Podman service with copies of the host's images whose tags match. */
+async function startService(machine: Machine, user: User, images: RegExp): Promise<void> {
+  const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []).filter((tag) => images.test(tag));
+  await machine.atLowPriority(() => loadImages(machine.inside(...plainShell('podman load', user)), tags));
+  await machine.start(...plainShell('exec podman system service --time 0', user));
+  await machine.run(...plainShell('until podman --remote ps; do [ $SECONDS -lt 60 ]; sleep 0.3; done', user));
+}
+
+/**
+ * Defines the tests for one Podman version. The versions swap the users of the two stacks, so each test runs with both
+ * versions and both rootful and rootless, at half the cost of every combination.
+ */
+export function testPodman({ version, suite, includedStack, podmanComposeStack }: PodmanSetup): void {
   let machine: Machine;
   beforeAll(async () => {
     machine = await createMachine(`podman-${suite}`);
-    await install(machine, suite);
-  }, timeoutMs);
-  afterAll(() => machine.end());
+    await machine.atLowPriority(() => install(machine, suite));
+  });
+  afterAll(() => machine?.end());
 
-  // Root reuses the images built by `dev`, because root builds raise the open file limit, which some hosts forbid.
-  describe.each(['dev', 'root'])(`Podman ${version} as %s`, { timeout: timeoutMs }, (user) => {
+  describe(`the included stack on Podman ${version} as ${includedStack.user}`, () => {
+    const { user, profile } = includedStack;
     const sh = (script: string): Promise<string> => machine.run(...plainShell(script, user));
     const status = async (): Promise<Report> => JSON.parse(await sh('paws-top status --json --wait'));
     const addresses = (): Promise<string> =>
       sh(`podman inspect --format '{{.Name}} {{.NetworkSettings.Networks.paws.IPAddress}}' $(podman ps -aq) | sort`);
+    const containerCount = profile === 'full' ? 13 : 5;
 
-    beforeAll(async () => {
-      if (user === 'root') {
-        const names = `$(podman images --filter dangling=false --format '{{.Repository}}:{{.Tag}}')`;
-        await machine.run(
-          ...plainShell(`podman save --multi-image-archive ${names} >/var/lib/containers/dev/images.tar`, 'dev'),
-        );
-        await sh('podman load --input /var/lib/containers/dev/images.tar');
-      }
-      await machine.start(...plainShell('exec podman system service --time 0', user));
-      await eventually(() => sh('podman --remote ps'), 60_000);
+    beforeAll(() => {
+      const stack = `paws-top/(etcd|patroni|redis${profile === 'full' ? '|backend' : ''}):latest`;
+      // Only `dev` has to build the nettools image. Root's builds raise the open file limit, which some hosts forbid.
+      const nettools = user === 'dev' ? 'paws-top/base:trixie|debian:trixie-slim' : 'paws-top/nettools:latest';
+      return startService(machine, user, new RegExp(`^(${stack}|${nettools})$`));
     });
-
-    afterAll(() => sh('podman kill --all'));
 
     test('up results in a healthy stack even though health checks never run', async () => {
-      expect(await sh('paws-top up full --install 2>&1')).toContain(`engine: Podman ${version}`);
+      expect(await sh(`paws-top up ${profile} --install 2>&1`)).toContain(`engine: Podman ${version}`);
       const { verdict, containers } = await status();
-      expect(verdict).toEqual({ level: 'ok', reasons: [] });
-      expect(containers.map(({ state }) => state)).toEqual(Array(13).fill('running'));
+      expect(verdict).toEqual(ok);
+      expect(containers.map(({ state }) => state)).toEqual(Array(containerCount).fill('running'));
     });
 
-    test.each(['redis-master-kill', 'patroni-leader-isolate', 'redis-master-partition', 'etcd-leader-kill'])(
-      '%s passes, and all containers keep their addresses',
-      async (drill) => {
+    // The engine's part in a fault is the same for every system, and etcd fails over fastest.
+    test.each(['kill', 'isolate', 'partition'])(
+      'the fault %s causes a failover and is healed, and all containers keep their addresses',
+      async (fault) => {
         await status();
         const before = await addresses();
-        expect(before.match(/ 172\.28\./g)).toHaveLength(13);
-        const report: DrillReport = JSON.parse(await sh(`paws-top drill ${drill} --yes --json`));
-        expect(report).toMatchObject({ verdict: 'passed', healed: true });
+        expect(before.match(/ 172\.28\./g)).toHaveLength(containerCount);
+        const { runs }: { runs: readonly DrillReport[] } = JSON.parse(
+          await sh(`echo 'steps: [{ break: ${fault}, target: etcd.leader }]' >~/drill.yaml
+            paws-top drill --file ~/drill.yaml --yes --json`),
+        );
+        expect(runs).toMatchObject([{ verdict: 'passed', healed: true }]);
+        const etcd = runs[0]?.systems.find(({ system }) => system === 'etcd');
+        expect(etcd?.leaderAfter).not.toBe(etcd?.leaderBefore);
         expect(await addresses()).toBe(before);
       },
     );
@@ -80,17 +95,26 @@ export function testPodman(version: string, suite: string): void {
       await sh('paws-top down --volumes');
       expect(await sh('podman ps -aq; podman volume ls -q')).toBe('');
     });
+  });
 
-    test('a stack started by podman-compose is ok, even from the folder of another compose file', async () => {
+  describe(`a podman-compose stack on Podman ${version} as ${podmanComposeStack.user}`, () => {
+    const { user } = podmanComposeStack;
+    const sh = (script: string): Promise<string> => machine.run(...plainShell(script, user));
+
+    beforeAll(async () => {
+      await startService(machine, user, /^paws-top\/(etcd|redis):latest$/);
       await sh(`mkdir ~/shop ~/other; cd ~/shop; cat >compose.yaml <<'END'${shop}END
         sed s/cache/absent/ compose.yaml >~/other/compose.yaml
         podman-compose --file compose.yaml up --detach`);
+    });
+
+    test('is ok, even from the folder of another compose file', async () => {
       const { verdict, redis }: Report = JSON.parse(await sh('cd ~/other; paws-top status --json --wait'));
-      expect(verdict).toEqual({ level: 'ok', reasons: [] });
+      expect(verdict).toEqual(ok);
       expect(redis?.members.map(({ name }) => name)).toEqual(['cache']);
     });
 
-    test('that stack can be drilled without a published port', async () => {
+    test('can be drilled without a published port', async () => {
       const report: DrillReport = JSON.parse(await sh('paws-top drill etcd-leader-kill --yes --json'));
       expect(report).toMatchObject({ verdict: 'passed', healed: true });
     });

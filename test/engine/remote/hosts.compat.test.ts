@@ -1,3 +1,4 @@
+// @module-tag slow
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -10,13 +11,15 @@ type Name = 'a' | 'b' | 'c';
 let site: Site<Name>;
 const cwd = mkdtempSync('/tmp/paws-top-hosts-');
 const longTimeout = { timeout: 400_000 };
-const run = (...args: readonly string[]) => site.workstation.cli(args, { cwd, timeoutMs: 300_000 });
+// The project must be discovered, not selected by the worker's environment.
+const env = { PAWS_PROJECT: undefined };
+const run = (...args: readonly string[]) => site.workstation.cli(args, { cwd, env, timeoutMs: 300_000 });
 const report = async (...args: readonly string[]) =>
   JSON.parse((await run('status', '--json', ...args)).stdout) as Report;
 const killPawsTop = (which = '') => site.workstation.sh(`pkill -9 ${which} -f '^paws-top|dist/cli[.]js' || true`);
 
 beforeAll(async () => {
-  site = await createSite('10.211.3', ['a', 'b', 'c']);
+  site = await createSite(['a', 'b', 'c']);
   await deploy(Object.values(site.servers));
   writeFileSync(join(cwd, '.paws-top.yaml'), 'hosts: [ssh://a, ssh://b, ssh://c]\n');
 });
@@ -56,7 +59,7 @@ test(
   longTimeout,
   async () => {
     const { b, c } = site.servers;
-    const terminal = terminalOn(site.workstation, [], { cwd });
+    const terminal = terminalOn(site.workstation, [], { cwd, env });
     onTestFinished(async () => {
       b.link.set('up');
       await b.run('docker', 'start', 'shop-sentinel-1');

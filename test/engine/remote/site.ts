@@ -1,14 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { loadComposeProject } from '../../../source/engine/compose/compose.ts';
-import { servicesInProfile } from '../../../source/engine/compose/compose-file.ts';
-import { checkImageFreshness } from '../../../source/engine/compose/images.ts';
-import { connectEngine } from '../../../source/engine/connect.ts';
-import { ensureNettoolsImage } from '../../../source/engine/nettools.ts';
-import { ensureEngine } from '../../../source/engine/setup/setup.ts';
-import { projectStateDir } from '../../../source/engine/state-dir.ts';
-import { runCli } from '../../helpers/cli.ts';
+import { reserveAddresses } from '../../helpers/addresses.ts';
 import { createLan, createMachine, type Machine } from '../../helpers/machine.ts';
+import { ensureDebianPackages } from '../../helpers/programs.ts';
 import { cli, openTerminal, type PtyTerminal, type TerminalOptions } from '../../helpers/pty.ts';
 
 const images = ['etcd', 'patroni', 'redis', 'backend', 'nettools'].map((name) => `paws-top/${name}:latest`);
@@ -29,19 +23,19 @@ export type Site<Name extends string> = {
   end(): Promise<void>;
 };
 
-export async function createSite<Name extends string>(prefix: string, names: readonly Name[]): Promise<Site<Name>> {
-  await buildImages();
-  const [lan, workstation] = await Promise.all([createLan(prefix), createMachine('desk')]);
+/** The servers get copies of the host's images, which must be built already. */
+export async function createSite<Name extends string>(names: readonly Name[]): Promise<Site<Name>> {
+  // The machines see the host's files, so one installation serves all of them.
+  await ensureDebianPackages('openssh-server', 'openssh-client', 'dnsmasq-base', 'socat');
+  const { subnetPrefix } = await reserveAddresses();
+  const [lan, workstation] = await Promise.all([createLan(`${subnetPrefix}.0`), createMachine('desk')]);
   await lan.join(workstation);
-  if ((await workstation.sh('command -v ssh || true')) === '') await workstation.install('openssh-client');
-  const key =
-    await workstation.sh(`for own in ~/.ssh ${projectStateDir(process.env, '')}; do mount --mkdir -t tmpfs -o mode=700 tmpfs $own; done
+  const key = await workstation.sh(`mount --mkdir -t tmpfs -o mode=700 tmpfs ~/.ssh
     ssh-keygen -qt ed25519 -N '' -f ~/.ssh/id_ed25519; cat ~/.ssh/id_ed25519.pub`);
   const servers = await Promise.all(
     names.map(async (name): Promise<Server> => {
       const machine = await createMachine(name);
       const address = await lan.join(machine);
-      await machine.install('openssh-server');
       await machine.dockerd(images);
       const hostKey =
         await machine.sh(`useradd -m -G docker ann; mkdir ~ann/.ssh; echo '${key}' >~ann/.ssh/authorized_keys
@@ -62,20 +56,6 @@ export async function createSite<Name extends string>(prefix: string, names: rea
       await lan.end();
     },
   };
-}
-
-/** Builds the images on the host, because the test machines cannot download packages. */
-async function buildImages(): Promise<void> {
-  const { env } = process;
-  const { engine, cli } = await ensureEngine({ host: null, env, install: true, log: () => {}, connect: connectEngine });
-  const project = await loadComposeProject({ project: null, composeFile: null, env });
-  const states = await checkImageFreshness({ project, services: servicesInProfile(project.file, 'full'), cli });
-  if (states.some(({ state }) => state !== 'current')) {
-    const { code, stderr } = await runCli(['up', 'full', '--install'], { timeoutMs: 590_000 });
-    if (code !== 0) throw new Error(stderr);
-  }
-  await ensureNettoolsImage({ engine, env, project: project.name, onStep: () => {} });
-  engine.close();
 }
 
 /** Simulates the link with a TCP relay, because not every kernel has netem. */

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { secretsFilePath } from '../../../source/engine/compose/secrets.ts';
 import type { Report } from '../../../source/stack/report.ts';
@@ -17,7 +18,7 @@ const slow = { timeoutMs: 280_000 };
 const longTimeout = { timeout: 300_000 };
 
 beforeAll(async () => {
-  site = await createSite('10.211.2', ['far']);
+  site = await createSite(['far']);
   [desk, remote] = [site.workstation, site.servers.far];
   const { code, stderr } = await desk.cli(['up', 'full', ...overSsh], slow);
   expect(code, stderr).toBe(0);
@@ -163,7 +164,6 @@ test('up over TLS reuses the existing images', longTimeout, async () => {
   const { 'ca.pem': ca, 'node.pem': cert, 'node.key': key } = certificatesFor('far');
   const write = `mkdir -p /srv/tls; cd /srv/tls; echo '${ca}' >ca.pem; echo '${cert}' >cert.pem; echo '${key}' >key.pem`;
   await remote.sh(write);
-  await remote.install('socat');
   await remote.start(
     'socat',
     'OPENSSL-LISTEN:2376,fork,cert=/srv/tls/cert.pem,key=/srv/tls/key.pem,cafile=/srv/tls/ca.pem',
@@ -178,9 +178,12 @@ test('up over TLS reuses the existing images', longTimeout, async () => {
   expect(stderr).not.toContain('building');
 });
 
-test('killing a leader and isolating a master over ssh are measured and healed', longTimeout, async () => {
+// hosts.compat.test.ts measures a Patroni failover over ssh. The manual's benchmarks cite the one here.
+const benchmarkDrills = process.env.PAWS_TEST_BENCHMARK_DRILLS === '1' ? [['patroni-leader-kill']] : [];
+
+test('a failover is measured and healed over ssh', longTimeout, async () => {
   await desk.sh(`echo 'steps: [{ break: isolate, target: redis.master }]' >/srv/isolate.yaml`);
-  for (const what of [['patroni-leader-kill'], ['--file', '/srv/isolate.yaml']]) {
+  for (const what of [...benchmarkDrills, ['--file', '/srv/isolate.yaml']]) {
     await expectHealthy(overSsh);
     const { code, stdout } = await desk.cli(['drill', ...what, '--yes-remote', '--json', ...overSsh], slow);
     const report = JSON.parse(stdout) as DrillReport & { runs?: readonly DrillReport[] };

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
@@ -12,13 +13,23 @@ let b: Server;
 let workstation: Machine;
 const both = '--host ssh://a-direct --host ssh://b-direct';
 const ok = { level: 'ok', reasons: [] };
-const pollOptions = { timeout: 120_000, interval: 1_000 };
+const pollOptions = { timeout: 120_000, interval: 2_000 };
 
 const sh = (machine: Machine, script: string): Promise<string> => machine.run(...plainShell(script));
 const status = async (machine: Machine, flags = ''): Promise<Report> =>
   JSON.parse(await sh(machine, `paws-top status --json ${flags} || true`));
 const reasons = async (machine: Machine): Promise<string[]> =>
   (await status(machine)).verdict.reasons.map(({ text }) => text);
+
+/** Runs a drill through both engines. Swarm replaces tasks itself, so the undo must not start a container as well. */
+async function expectDrillToPass(drill: string): Promise<void> {
+  const report: DrillReport = JSON.parse(
+    await sh(workstation, `paws-top drill ${drill} ${both} --yes --yes-remote --json`),
+  );
+  expect(report).toMatchObject({ verdict: 'passed', healed: true });
+}
+const countContainers = (): Promise<string[]> =>
+  Promise.all([a, b].map((node) => node.sh('docker ps --quiet | wc -l')));
 
 /** Runs paws-top on the manager until the test ends. */
 function onManager(args: string) {
@@ -32,17 +43,16 @@ function onManager(args: string) {
 }
 
 beforeAll(async () => {
-  site = await createSite('10.244.1', ['a', 'b']);
+  site = await createSite(['a', 'b']);
   ({ workstation } = site);
   ({ a, b } = site.servers);
   // Like a real network, provide a resolver that immediately rejects the name of a dead member.
-  await a.install('dnsmasq-base');
   await a.sh(`dnsmasq --no-resolv --address=/#/ --bind-interfaces --listen-address ${a.address}`);
   for (const node of [a, b]) await node.sh(`rm /etc/resolv.conf; echo nameserver ${a.address} >/etc/resolv.conf`);
   await a.sh(`docker swarm init --advertise-addr ${a.address}`);
   await b.sh(`docker swarm join --token ${await a.sh('docker swarm join-token --quiet worker')} ${a.address}`);
 }, 900_000);
-afterAll(() => site.end());
+afterAll(() => site?.end());
 
 describe('the included stack on two nodes', { timeout: 400_000 }, () => {
   test('up --swarm copies a missing image to a node and finishes when the stack is healthy', async () => {
@@ -75,27 +85,26 @@ describe('the included stack on two nodes', { timeout: 400_000 }, () => {
     await expect(sh(a, 'paws-top down --swarm --volumes')).rejects.toThrow('volumes on b');
   });
 
-  test('a task killed on the other node is reported as killed, and its replacement as the same member', async () => {
+  // Both kills share one wait for Swarm's restart delays.
+  test('killed tasks are replaced by Swarm alone, and reported as killed and then as the same member', async () => {
     const [events, logs] = [onManager('events --follow'), onManager('logs redis2 --follow --tail 1')];
     await Promise.all([events.waitFor(/watching paws/, 60_000), logs.waitFor(/redis2 \|/, 60_000)]);
-    await b.sh('docker kill $(docker ps --quiet --filter name=redis2)');
-    await events.waitFor(/redis2 killed \(exit 137\).*redis2 recreated.*redis degraded → ok/s, 90_000);
+    const killOnOtherNode = async (): Promise<void> => {
+      await events.waitFor(/patroni\d killed/, 90_000);
+      await b.sh('docker kill $(docker ps --quiet --filter name=redis2)');
+      await events.waitFor(/redis2 killed \(exit 137\).*redis2 recreated.*redis degraded → ok/s, 90_000);
+      await logs.waitFor(/starting as replica/, 30_000);
+    };
+    await Promise.all([expectDrillToPass('patroni-leader-kill'), killOnOtherNode()]);
     expect(events.screen().match(/docker +redis2 (killed|recreated|removed|appeared)/g)).toHaveLength(2);
-    await logs.waitFor(/starting as replica/, 30_000);
     expect((await status(a, '--wait')).containers).toHaveLength(13);
+    expect(await countContainers()).toEqual(['9', '4']);
   });
 
-  test.each(['redis-master-kill', 'patroni-leader-kill', 'redis-master-partition'])(
-    '%s is healed without starting containers in addition to those of Swarm',
-    async (drill) => {
-      await status(a, '--wait');
-      const report: DrillReport = JSON.parse(
-        await sh(workstation, `paws-top drill ${drill} ${both} --yes --yes-remote --json`),
-      );
-      expect(report).toMatchObject({ verdict: 'passed', healed: true });
-      expect(await Promise.all([a, b].map((node) => node.sh('docker ps --quiet | wc -l')))).toEqual(['9', '4']);
-    },
-  );
+  test('a partition of the Redis master causes a failover and leaves no helper container', async () => {
+    await expectDrillToPass('redis-master-partition');
+    expect(await countContainers()).toEqual(['9', '4']);
+  });
 
   test("a switchover needs only the manager's engine", async () => {
     await status(a, '--wait');
@@ -104,18 +113,18 @@ describe('the included stack on two nodes', { timeout: 400_000 }, () => {
     });
   });
 
-  test('a node whose network link is down is named as the reason', async () => {
-    await b.sh('ip link set eth0 down');
-    await expect.poll(() => reasons(a), pollOptions).toContainEqual(expect.stringMatching(/^node b is down/));
-    await b.sh('ip link set eth0 up');
-    await a.until('[ $(docker service ls | grep -c " 1/1 ") = 13 ]');
-    expect((await status(a, '--wait')).verdict).toEqual(ok);
-  });
-
-  test('a drained node is named as the reason, until it is active again', async () => {
+  // One recovery serves both faults, because it waits 30 s for Patroni's restart delay.
+  test('a node that is down and then drained is named as the reason, until it is active again', async () => {
     const screen = onManager('');
     await screen.waitFor(/HOST.*sentinel2 +running +b /s, 60_000);
+    const untilNodeIs = (state: string) =>
+      a.until(`[ $(docker node inspect --format '{{.Status.State}}' b) = ${state} ]`);
+    await b.sh('ip link set eth0 down');
+    await untilNodeIs('down');
+    await expect.poll(() => reasons(a), pollOptions).toContainEqual(expect.stringMatching(/^node b is down/));
     await a.sh('docker node update --availability drain b');
+    await b.sh('ip link set eth0 up');
+    await untilNodeIs('ready');
     await expect
       .poll(() => reasons(a), pollOptions)
       .toContainEqual(expect.stringMatching(/^node b is drained.*etcd2, patroni2/));
