@@ -24,9 +24,9 @@ const reasons = async (machine: Machine): Promise<string[]> =>
 /** Runs a drill through both engines. Swarm replaces tasks itself, so the undo must not start a container as well. */
 async function expectDrillToPass(drill: string): Promise<void> {
   const report: DrillReport = JSON.parse(
-    await sh(workstation, `paws-top drill ${drill} ${both} --yes --yes-remote --json`),
+    await sh(workstation, `paws-top drill ${drill} ${both} --yes --yes-remote --json || true`),
   );
-  expect(report).toMatchObject({ verdict: 'passed', healed: true });
+  expect(report, report.why).toMatchObject({ verdict: 'passed', healed: true });
 }
 const countContainers = (): Promise<string[]> =>
   Promise.all([a, b].map((node) => node.sh('docker ps --quiet | wc -l')));
