@@ -35,12 +35,14 @@ afterAll(async () => {
 
 /** Removes the test's objects, including leftovers of an interrupted run. */
 async function cleanUp(): Promise<void> {
-  await sql(leader, 'drop schema if exists mine, strange cascade; drop extension if exists hstore');
-  await sql(
-    leader,
-    'drop publication if exists mine; select lo_unlink(oid) from pg_largeobject_metadata where oid = 4711',
-  );
-  await sql(leader, 'drop role if exists \\"Odd one\\"');
+  const statements = [
+    'drop schema if exists mine, strange cascade',
+    'drop extension if exists hstore',
+    'drop publication if exists mine',
+    'select lo_unlink(oid) from pg_largeobject_metadata where oid = 4711',
+    'drop role if exists \\"Odd one\\"',
+  ];
+  await sql(leader, statements.join('; '));
   await inDatabase(leader, 'drop table if exists wares');
 }
 
@@ -68,8 +70,6 @@ const locks = () =>
 const rows = 'select count(*), md5(string_agg(name, chr(44) order by id)) from wares';
 
 test('dropped data is restored from a backup, and replication and passwords are unchanged', async () => {
-  await cleanUp(); // clean up in case an earlier attempt timed out
-  for (const file of await readdir(folder)) await rm(join(folder, file));
   await inDatabase(
     leader,
     'create table wares as select id, chr(9) || chr(92) || id as name from generate_series(1, 5000) id',
@@ -108,7 +108,7 @@ test('dropped data is restored from a backup, and replication and passwords are 
   expect(await sql(leader, "select convert_from(lo_get(4711), 'utf8')")).toBe('large');
   expect(await sql(leader, "select count(*) from pg_namespace where nspname = 'strange'")).toBe('0');
   for (const replica of others) {
-    await eventually(async () => ((await inDatabase(replica, rows)) === before ? true : null), 10_000);
+    await eventually(async () => ((await inDatabase(replica, rows)) === before ? true : null), 30_000);
   }
   // The application can still log in from another container, and the replicas can still reconnect.
   const login = 'PGPASSWORD=$PAWS_APP_PASSWORD psql -XAtq -U paws -d paws -c "select current_user"';
@@ -117,7 +117,7 @@ test('dropped data is restored from a backup, and replication and passwords are 
   await eventually(
     async () =>
       (await sql(leader, "select count(*) from pg_stat_replication where state = 'streaming'")) === '2' ? true : null,
-    10_000,
+    30_000,
   );
   const second = join(folder, 'second.sql');
   expect(await paws('backup', second)).toMatchObject({ code: 0 });

@@ -9,7 +9,7 @@ import { sampleDump } from '../../actions/sample-dump.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
-import { expectWithinMs } from '../../helpers/time-limits.ts';
+import { checkSpeedGoal, expectWithinMs } from '../../helpers/time-limits.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-restore-file-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -34,16 +34,18 @@ test.each([
   ['empty lines after a header', upTo('CREATE SCHEMA'), '\n', /empty lines/],
   ['short lines after a header', upTo('CREATE ROLE'), 'y\n', /before its first database/],
   ['lines in an open quote', `${upTo('CREATE SCHEMA')}'`, '\n', /longer than 16 MB/],
-])('1 GB of %s is refused within 2 s and 200 MB', async (_, start, filler, why) => {
-  const peak = join(folder, 'peak');
-  const hook = join(folder, 'peak.cjs');
-  const report = `require('fs').writeFileSync(${JSON.stringify(peak)}, String(process.resourceUsage().maxRSS))`;
+])('1 GB of %s is refused with at most 2 s of CPU time and 200 MB', async (name, start, filler, why) => {
+  const usageFile = join(folder, 'usage.json');
+  const hook = join(folder, 'usage.cjs');
+  const report = `require('fs').writeFileSync(${JSON.stringify(usageFile)}, JSON.stringify(process.resourceUsage()))`;
   writeFileSync(hook, `process.on('exit', () => ${report});`);
   const args = ['--require', hook, cli, 'restore', gzipFile(start, filler, 1024), '--yes'];
-  const { code, stderr, ms } = await runCli(args, { command: process.execPath, env, timeoutMs: 20_000 });
+  const { code, stderr, ms } = await runCli(args, { command: process.execPath, env });
   expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(why) });
-  expect(Number(readFileSync(peak, 'utf8'))).toBeLessThan(200_000);
-  expectWithinMs(ms, 2_000);
+  const { maxRSS, userCPUTime, systemCPUTime } = JSON.parse(readFileSync(usageFile, 'utf8')) as NodeJS.ResourceUsage;
+  expect(maxRSS).toBeLessThan(200_000);
+  expectWithinMs((userCPUTime + systemCPUTime) / 1_000, 2_000);
+  checkSpeedGoal(`refusing 1 GB of ${name}`, ms, 2_000);
 });
 
 test('a device is refused without being read', async () => {

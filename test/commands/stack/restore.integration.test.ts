@@ -4,13 +4,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { gzipSync } from 'node:zlib';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
+import { project as stackProject } from '../../helpers/stack.ts';
 
-const project = 'restore-test';
+const project = `${stackProject}-restore`;
 const stack = foreignStackForFile(project, {
   'compose.yaml': `
 services:${etcdService}
@@ -29,7 +31,8 @@ services:${etcdService}
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-restore-'));
 const env = { XDG_STATE_HOME: join(folder, 'state') };
-const [large, small] = [join(folder, 'large.sql.gz'), join(folder, 'small.sql')];
+const backup = join(folder, 'backup.sql');
+const rowCount = 20_000;
 const paws = (...args: readonly string[]) => runCli([...args, '--project', project], { env });
 let port = 0;
 
@@ -59,7 +62,7 @@ async function until(condition: string): Promise<void> {
   try {
     while ((await client.query(`select where ${condition}`)).rowCount === 0) {
       if (Date.now() > deadline) throw new Error(`timed out after 60 s waiting for: ${condition}`);
-      await sleep(10);
+      await sleep(50);
     }
   } finally {
     await client.end();
@@ -96,8 +99,8 @@ const temporary = `select datname as name from pg_database where datname like 'p
 const leftovers = () => sql('observer', `select count(*)::int from (${temporary}) as names`);
 const journal = (): readonly string[] =>
   readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((path) => /faults\/.*\.json$/.test(path));
-const running = (statement: string): string =>
-  `exists (select from pg_stat_activity where state = 'active' and query like '${statement}%')`;
+const stalled = (statement: string): string =>
+  `exists (select from pg_stat_activity where wait_event = 'PgSleep' and query like '${statement}%')`;
 const blocked = (statement: string): string =>
   `exists (select from pg_stat_activity where wait_event_type = 'Lock' and query like '${statement}%')`;
 
@@ -110,7 +113,7 @@ const state = async () => ({
   hasAuditor: await sql('observer', "select to_regrole('auditor') is not null"),
 });
 const oldState = { rows: 3, indexes: 0, note: 'old', appLimit: 5, hasAuditor: false };
-const newState = { rows: 600_000, indexes: 2, note: 'new', appLimit: 50, hasAuditor: true };
+const newState = { rows: rowCount, indexes: 2, note: 'new', appLimit: 50, hasAuditor: true };
 
 async function makeOld(): Promise<void> {
   await sql('shop', 'drop table orders', 'create table orders as select generate_series(1, 3) as id');
@@ -133,12 +136,33 @@ beforeAll(async () => {
     "create table note as select 'new' as text",
   );
   await sql('shop', 'create table orders (id int primary key, name text)', 'create index on orders (name)');
-  expect(await paws('backup', small, '--read-only')).toMatchObject({ code: 0 });
-  await sql('shop', 'insert into orders select id, md5(id::text) from generate_series(1, 600000) as id');
-  expect(await paws('backup', large)).toMatchObject({ code: 0 });
+  await sql('shop', `insert into orders select id, md5(id::text) from generate_series(1, ${rowCount}) as id`);
+  expect(await paws('backup', backup, '--read-only')).toMatchObject({ code: 0 });
   await sql('postgres', 'create database observer');
 });
 afterAll(() => rmSync(folder, { recursive: true }));
+
+/** Writes a copy of the backup with `text` inserted before the first match, and returns its path. */
+function backupWith(...insertions: readonly (readonly [before: RegExp, text: string])[]): string {
+  const path = join(folder, 'changed.sql.gz');
+  const dump = insertions.reduce(
+    (changed, [before, text]) => changed.replace(before, (match) => `${text}\n${match}`),
+    readFileSync(backup, 'utf8'),
+  );
+  writeFileSync(path, gzipSync(dump));
+  return path;
+}
+
+// These hold the load at a known point, however fast the machine is.
+const stallInCopy = [
+  /^COPY public\.orders/m,
+  "ALTER TABLE public.orders ADD CHECK (id <> 2000 OR pg_sleep(120)::text = '');",
+] as const;
+const stallInIndex = [
+  /^CREATE INDEX/m,
+  `CREATE FUNCTION public.stall(int) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN pg_sleep(120); END';
+CREATE INDEX ON public.orders (public.stall(id));`,
+] as const;
 
 async function expectClean(expected: typeof oldState): Promise<void> {
   expect(await state()).toEqual(expected);
@@ -147,12 +171,12 @@ async function expectClean(expected: typeof oldState): Promise<void> {
 }
 
 test.each([
-  ['while the databases are created', "exists (select from pg_roles where rolname = 'auditor')"],
-  ['during COPY', 'exists (select from pg_stat_progress_copy where tuples_processed > 100000)'],
-  ['while an index is built', running('CREATE INDEX')],
-])('SIGKILL %s leaves the old data', async (_, condition) => {
+  ['while the databases are created', stallInCopy, "exists (select from pg_roles where rolname = 'auditor')"],
+  ['during COPY', stallInCopy, stalled('COPY')],
+  ['while an index is built', stallInIndex, stalled('CREATE INDEX')],
+])('SIGKILL %s leaves the old data', async (_, stall, condition) => {
   await makeOld();
-  const kill = startRestore(large);
+  const kill = startRestore(backupWith(stall));
   await until(condition);
   await kill('SIGKILL');
   expect(await state()).toEqual({ ...oldState, hasAuditor: expect.any(Boolean) });
@@ -163,7 +187,7 @@ test.each([
 test('SIGKILL between two renames leaves the old data, and the watchdog cleans up by itself', async () => {
   await makeOld();
   const unlock = await lockDatabase('postgres');
-  const kill = startRestore(large);
+  const kill = startRestore(backup);
   await until(blocked('ALTER DATABASE "postgres" RENAME'));
   await kill('SIGKILL');
   await until(`not exists (${temporary})`);
@@ -174,9 +198,11 @@ test('SIGKILL between two renames leaves the old data, and the watchdog cleans u
 
 test('SIGKILL after the swap leaves the new data', async () => {
   await makeOld();
-  const kill = startRestore(large);
+  const allowSwap = await lockDatabase('postgres');
+  const kill = startRestore(backup);
   await until("exists (select from pg_roles where rolname = 'auditor')");
   const unlock = await lockDatabase(String(await sql('observer', `${temporary} order by name`)));
+  await allowSwap();
   await until(blocked('DROP DATABASE'));
   await kill('SIGKILL');
   expect(await state()).toEqual(newState);
@@ -187,13 +213,13 @@ test('SIGKILL after the swap leaves the new data', async () => {
 
 test('Ctrl+C, or an error in the dump, leaves the old data open to clients', async () => {
   await makeOld();
-  const kill = startRestore(large);
-  await until('exists (select from pg_stat_progress_copy where tuples_processed > 1000)');
+  const kill = startRestore(backupWith(stallInCopy));
+  await until(stalled('COPY'));
   expect(await kill('SIGINT')).toEqual([130, null]);
   await expectClean(oldState);
 
   const broken = join(folder, 'broken.sql');
-  const text = readFileSync(small, 'utf8').replace('USING btree', 'USING nothing');
+  const text = readFileSync(backup, 'utf8').replace('USING btree', 'USING nothing');
   writeFileSync(broken, text);
   const line = text.split('\n').findIndex((sql) => sql.includes('USING nothing')) + 1;
   expect(await paws('restore', broken, '--yes')).toMatchObject({
@@ -206,10 +232,8 @@ test('Ctrl+C, or an error in the dump, leaves the old data open to clients', asy
 
 test('if the disk fills up during the load, the restore aborts before the server runs out of space', async () => {
   await makeOld();
-  const stalling = join(folder, 'stalling.sql');
-  writeFileSync(stalling, readFileSync(small, 'utf8').replace('CREATE INDEX', 'SELECT pg_sleep(60);\n$&'));
-  const restored = paws('restore', stalling, '--yes');
-  await until(running('SELECT pg_sleep'));
+  const restored = paws('restore', backupWith(stallInCopy), '--yes');
+  await until(stalled('COPY'));
   await fillDisk(50_000);
   expect(await restored).toMatchObject({ code: 1, stderr: expect.stringContaining('disk space') });
   await expectClean(oldState);
@@ -217,7 +241,9 @@ test('if the disk fills up during the load, the restore aborts before the server
 
 test('without enough disk space, --in-place is required, and an interrupted restore is reported until one completes', async () => {
   await makeOld();
-  await fillDisk(230_000);
+  // The rows after the stall are never loaded, but they raise the estimate to about 270 MB.
+  const large = backupWith(stallInCopy, [/^3000\t/m, '0\t\n'.repeat(1_500_000).concat('0\t')]);
+  await fillDisk(180_000);
   expect(await paws('restore', large, '--yes')).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('--in-place'),
@@ -225,7 +251,7 @@ test('without enough disk space, --in-place is required, and an interrupted rest
   await expectClean(oldState);
 
   const kill = startRestore(large, '--in-place');
-  await until('exists (select from pg_stat_progress_copy where tuples_processed > 1000)');
+  await until(stalled('COPY'));
   await kill('SIGKILL');
   await expect(connect('shop', 'app')).rejects.toMatchObject({ code: '53300' });
   expect(await paws('heal')).toMatchObject({ code: 1, stderr: expect.stringContaining('CONNECTION LIMIT 0') });
@@ -238,8 +264,8 @@ test('without enough disk space, --in-place is required, and an interrupted rest
   }
 
   await makeRoom();
-  expect(await paws('restore', small, '--yes', '--in-place')).toMatchObject({ code: 0 });
-  await expectClean({ ...newState, rows: 0 });
+  expect(await paws('restore', backup, '--yes', '--in-place')).toMatchObject({ code: 0 });
+  await expectClean(newState);
   await (await connect('shop', 'app')).end();
   expect(await sql('observer', 'select count(*)::int from pg_db_role_setting')).toBe(0);
   expect(await paws('status')).toMatchObject({ code: 0 });

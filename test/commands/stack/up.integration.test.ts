@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
-import { docker } from '../../helpers/stack.ts';
+import { docker, project as stackProject } from '../../helpers/stack.ts';
 
-const project = 'built-here';
+const project = `${stackProject}-built`;
 
 test('up builds a missing image of a third-party stack, reports a failed build, and does not rebuild an existing image', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-built-'));
