@@ -8,23 +8,28 @@ import { onTestFinished } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { readFramedOutput } from '../../source/engine/demux.ts';
 import { createStackLogFollower, type HeadlessLogFollower } from '../../source/logs/follow/following.ts';
-import { docker } from '../helpers/stack.ts';
+import { docker, project as stackProject } from '../helpers/stack.ts';
 
-export const project = 'paws-top-logs';
+export const project = `${stackProject}-logs`;
+
+/** Removes the containers that a killed run left in the project. */
+export async function removeScriptContainers(): Promise<void> {
+  const filters = { label: [`com.docker.compose.project=${project}`] };
+  for (const { Id } of await docker.listContainers({ all: true, filters })) {
+    await docker.getContainer(Id).remove({ force: true, v: true });
+  }
+}
+
+type ScriptOptions = { readonly tty?: boolean; readonly log?: Record<string, string>; readonly engine?: Docker };
 
 /** Starts a container that runs a Python script. It is removed when the test finishes. */
 export async function startScriptContainer(
   service: string,
   script: string,
-  { tty = false, log }: { readonly tty?: boolean; readonly log?: Record<string, string> } = {},
+  { tty = false, log, engine = docker }: ScriptOptions = {},
 ): Promise<Docker.Container> {
-  const name = `${project}-${service}-1`;
-  await docker
-    .getContainer(name)
-    .remove({ force: true, v: true })
-    .catch(() => {}); // removes a leftover from an interrupted run, if any
-  const container = await docker.createContainer({
-    name,
+  const container = await engine.createContainer({
+    name: `${project}-${service}-1`,
     Image: 'paws-top/patroni',
     Entrypoint: ['python3', '-u', '-c', script],
     Cmd: [],
@@ -58,7 +63,7 @@ while number < ${perSecond * seconds}:
   while number < due:
     (sys.stderr if number % 10 == 9 else sys.stdout).write('%d %d %s\\n' % (run, number, 'x' * (number % 80)))
     number += 1
-  time.sleep(0.001)
+  time.sleep(0.005)
 time.sleep(600)
 `;
 

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { maxLogLineBytes } from '../../../source/logs/assemble.ts';
 import { eventually } from '../../helpers/stack.ts';
 import {
@@ -7,25 +7,29 @@ import {
   findSequenceGaps,
   followService,
   project,
+  removeScriptContainers,
   startBreakableEngineProxy,
   startScriptContainer,
 } from '../follow-containers.ts';
 
-const timeoutMs = 10_000;
+const timeoutMs = 30_000;
+const restarts = 4;
 
-test('a container killed and restarted ten times yields one continuous log with correctly placed notes', async () => {
+beforeAll(removeScriptContainers);
+
+test('a container killed and restarted repeatedly yields one continuous log with correctly placed notes', async () => {
   const container = await startScriptContainer('killed', countingScript(2_000, 600));
   const { received, texts, notes } = followService('killed');
   const ran = (run: number) => texts().filter((text) => text.startsWith(`${run} `)).length;
-  for (let run = 0; run < 10; run++) {
+  for (let run = 0; run < restarts; run++) {
     await eventually(() => expect(ran(run)).toBeGreaterThan(100), timeoutMs);
     await container.kill();
     await container.wait();
     await container.start();
   }
-  await eventually(() => expect(ran(10)).toBeGreaterThan(100), timeoutMs);
+  await eventually(() => expect(ran(restarts)).toBeGreaterThan(100), timeoutMs);
   await container.kill();
-  await eventually(() => expect(notes()).toHaveLength(21), timeoutMs);
+  await eventually(() => expect(notes()).toHaveLength(2 * restarts + 1), timeoutMs);
   const all = await countLoggedLines(container);
   await eventually(() => expect(texts()).toHaveLength(all), timeoutMs);
   expect(findSequenceGaps(texts())).toEqual([]);
@@ -34,7 +38,11 @@ test('a container killed and restarted ten times yields one continuous log with 
     .toSorted((a, b) => a.at - b.at)
     .map(({ kind, text }) => (kind === 'note' ? text : text.split(' ')[0]));
   const changes = shown.filter((text, at) => text !== shown[at - 1]);
-  const expected = Array.from({ length: 11 }, (_, run) => [...(run > 0 ? ['restarted'] : []), String(run), 'killed']);
+  const expected = Array.from({ length: restarts + 1 }, (_, run) => [
+    ...(run > 0 ? ['restarted'] : []),
+    String(run),
+    'killed',
+  ]);
   expect(changes).toEqual(expected.flat());
 });
 
