@@ -1,12 +1,12 @@
-import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, onTestFinished, test } from 'vitest';
+import { ensureDebianPackages } from '../helpers/programs.ts';
 import { cli, openTerminal } from '../helpers/pty.ts';
-import { docker } from '../helpers/stack.ts';
+import { docker, project as stackProject } from '../helpers/stack.ts';
 
-const project = 'completion';
+const project = `${stackProject}-tab`;
 const services = ['shop', 'shop-db', '$(touch injected)'];
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-completion-'));
 const bin = join(folder, 'bin');
@@ -26,22 +26,17 @@ const shells = {
   },
 } as const;
 type Shell = keyof typeof shells;
-/** Bash is always tested; the other shells only if they are installed. */
-const installedShells = (Object.keys(shells) as Shell[]).filter((shell) => {
-  if (shell === 'bash') return true;
-  return (process.env.PATH ?? '').split(delimiter).some((at) => isInstalled(join(at, shell)));
-});
 
-function isInstalled(path: string): boolean {
-  try {
-    execFileSync(path, ['--version'], { stdio: 'ignore' });
-    return true;
-  } catch {
-    return false;
+async function removeContainers(): Promise<void> {
+  const filters = { label: [`com.docker.compose.project=${project}`] };
+  for (const { Id } of await docker.listContainers({ all: true, filters })) {
+    await docker.getContainer(Id).remove({ v: true });
   }
 }
 
 beforeAll(async () => {
+  await ensureDebianPackages('zsh', 'fish');
+  await removeContainers();
   mkdirSync(bin);
   mkdirSync(join(folder, 'fish'));
   mkdirSync(join(work, 'notes'), { recursive: true });
@@ -63,12 +58,11 @@ beforeAll(async () => {
   }
 });
 afterAll(async () => {
-  const filters = { label: [`com.docker.compose.project=${project}`] };
-  for (const { Id } of await docker.listContainers({ all: true, filters })) await docker.getContainer(Id).remove();
+  await removeContainers();
   rmSync(folder, { recursive: true });
 });
 
-test.each(installedShells)('%s completes commands, drills, services and files', async (shell) => {
+test.each(Object.keys(shells) as Shell[])('%s completes commands, drills, services and files', async (shell) => {
   const terminal = openTerminal({ command: shell, args: shells[shell].args, env, cwd: work, columns: 100, rows: 30 });
   onTestFinished(() => terminal.close());
   for (const [typed, completed] of [

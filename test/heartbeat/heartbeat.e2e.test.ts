@@ -39,7 +39,7 @@ test('the next paws-top removes the large object and hash field left by a killed
     eventually(async () => {
       const { rows, fields } = await entriesOf(child);
       return rows.length === 1 && fields.length === 1 ? true : null;
-    }, 20_000);
+    }, 45_000);
 
   const first = startMonitor();
   await waitForHeartbeat(first);
@@ -52,7 +52,7 @@ test('the next paws-top removes the large object and hash field left by a killed
   await eventually(async () => {
     const { rows, fields } = await entriesOf(first);
     return rows.length + fields.length === 0 ? true : null;
-  }, 5_000);
+  }, 20_000);
   second.kill('SIGINT');
   await once(second, 'exit');
   expect(await entriesOf(first, second)).toEqual({ rows: [], fields: [] });

@@ -63,7 +63,7 @@ export const generatedLinePattern = /(\d{10}) at=(\d{13}) flood/;
 export async function startGenerator(options: LogGeneratorOptions = {}): Promise<LogGenerator> {
   const { project = 'paws', service = 'flood', rate = 0, seconds = 0, history = 0 } = options;
   const { docker = new Docker() } = options;
-  await removeGenerators(service); // left over from a killed test run
+  await removeGenerators({ project, service }); // left over from a killed test run
   const container = await docker.createContainer({
     name: `${project}-${service}-${randomUUID().slice(0, 8)}`,
     Image: 'paws-top/patroni',
@@ -97,11 +97,11 @@ export async function startGenerator(options: LogGeneratorOptions = {}): Promise
   return { container: Name.slice(1), service, lines: history + Math.round(rate * seconds), remove };
 }
 
-/** Removes the generators of one service, or all generators. */
-export async function removeGenerators(service?: string): Promise<void> {
+/** Removes the generators of one service in one project, or all generators. */
+export async function removeGenerators(of?: { readonly project: string; readonly service: string }): Promise<void> {
   const docker = new Docker();
-  const wanted = service === undefined ? label : `${label}=${service}`;
-  const found = await docker.listContainers({ all: true, filters: { label: [wanted] } });
+  const wanted = of === undefined ? [label] : [`${label}=${of.service}`, `com.docker.compose.project=${of.project}`];
+  const found = await docker.listContainers({ all: true, filters: { label: wanted } });
   await Promise.all(
     found.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true }).catch(ignoreAlreadyRemoved)),
   );

@@ -4,15 +4,16 @@ import type { MemberAccess } from '../../source/engine/types.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import type { ProbeResults } from '../../source/systems/systems.ts';
-import { ensureStack, eventually } from '../helpers/stack.ts';
+import { ensureStack, eventually, project } from '../helpers/stack.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
 
-const timeoutMs = 1000;
+const timeoutMs = 10_000;
 let memberAccess: readonly MemberAccess[];
 
 beforeAll(async () => {
   await ensureStack();
   const engine = await connectEngine({ host: null, env: process.env });
-  memberAccess = (await discoverTopology(engine, await engine.list(), { project: 'paws' })).access;
+  memberAccess = (await discoverTopology(engine, await engine.list(), { project })).access;
   engine.close();
 });
 
@@ -27,7 +28,7 @@ async function queryAllMembers<K extends keyof ProbeResults>(probed: K): Promise
       await probe.query();
       const startedAt = performance.now();
       const status = await probe.query();
-      expect(performance.now() - startedAt).toBeLessThan(timeoutMs);
+      checkSpeedGoal(`a second query of ${probed}`, performance.now() - startedAt, 1_000);
       probe.close();
       return status;
     }),

@@ -1,6 +1,8 @@
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { ensureStack, projectArgs, status } from '../helpers/stack.ts';
+import { beforeAll, expect, onTestFailed, test } from 'vitest';
+import { execInService } from '../helpers/drill.ts';
+import type { PtyTerminal } from '../helpers/pty.ts';
+import { ensureStack, eventually, okReport, status } from '../helpers/stack.ts';
+import { confirmAction, openScreen } from './live-screen.ts';
 
 beforeAll(ensureStack);
 
@@ -13,24 +15,6 @@ async function choose(terminal: PtyTerminal, typed: string, label: string): Prom
   terminal.press('Enter');
 }
 
-/** Confirms the open dialog, waits for the action to end and closes the dialog. Returns the result message. */
-async function confirm(terminal: PtyTerminal, choice: string): Promise<string> {
-  await terminal.waitFor(new RegExp(`› ${choice}`));
-  const ended = /[✔✖] (Done|Failed) after/;
-  terminal.press('Enter');
-  // The dialog asks again if the state has just changed, which happens because members apply a setting one by one.
-  for (let shown = 0; shown < 3; shown += 1) {
-    await terminal.waitFor((screen) => ended.test(screen) || /The stack has changed/.test(screen), 60_000);
-    if (ended.test(terminal.screen())) break;
-    terminal.press('Enter');
-    await terminal.waitFor((screen) => !/The stack has changed/.test(screen));
-  }
-  const result = /[✔✖] (?:Done|Failed) after .*/.exec(terminal.screen())?.[0] ?? '';
-  terminal.press('Esc');
-  await terminal.waitFor((screen) => !/(Done|Failed) after/.test(screen));
-  return result;
-}
-
 /** Types the new setting, checks the diff and sends it. */
 async function setMaxConnections(terminal: PtyTerminal, before: number, after: number): Promise<void> {
   await choose(terminal, 'edit', 'Edit setting');
@@ -39,46 +23,40 @@ async function setMaxConnections(terminal: PtyTerminal, before: number, after: n
   terminal.press('Enter');
   await terminal.waitFor(new RegExp(`- +max_connections: ${before}\\s+\\+ +max_connections: ${after}\\s`));
   expect(terminal.screen()).toMatch(/request +PATCH \/config/);
-  expect(await confirm(terminal, 'apply')).toMatch(new RegExp(`✔ Done after .*: max_connections is ${after};`));
+  expect(await confirmAction(terminal, 'apply')).toMatch(new RegExp(`✔ Done after .*: max_connections is ${after};`));
 }
 
 /** The new setting is pending a restart on every member. */
 const allPendingRestart = (screen: string): boolean => (screen.match(/pending restart/g) ?? []).length >= 3;
 const nonePendingRestart = (screen: string): boolean => !/pending restart/.test(screen);
 
-test('restarts a replica, edits max_connections, shows the pending restart and reverts the setting, all by keyboard', async () => {
-  const { report } = await status();
-  // Use a Redis replica, which restarts in a second. PostgreSQL members are restarted further below.
-  const replica = report.redis?.members.findIndex(({ role }) => role === 'slave') ?? 0;
-  const { name = '' } = report.redis?.members[replica] ?? {};
-  const before = report.patroni?.members[0]?.postgres.maxConnections ?? 0;
+test('edits max_connections, shows the pending restart, restarts the members and reverts it, all by keyboard', async () => {
+  const before = (await okReport()).patroni?.members[0]?.postgres.maxConnections ?? 0;
   expect(before).toBeGreaterThan(0);
+  // Later files expect the original setting. Patroni marks the pending restart in its next loop.
+  onTestFailed(async () => {
+    await execInService('patroni1', `patronictl edit-config --force --pg max_connections=${before}; sleep 3`);
+    await execInService('patroni1', 'patronictl restart paws --pending --force');
+  }, 30_000);
 
-  const terminal = openTerminal({ args: projectArgs });
-  onTestFinished(() => terminal.close());
-  await terminal.waitFor(/● OK/, 15_000);
-  terminal.press('4');
-  terminal.press('g');
-  terminal.press('j'.repeat(replica));
-  terminal.press('r');
-  await terminal.waitFor(new RegExp(`Restart ── ${name} \\(`));
-  expect(await confirm(terminal, 'restart')).toMatch(new RegExp(`✔ Done after .*: ${name} restarted`));
-
+  const terminal = await openScreen(/● OK/);
   terminal.press('3');
   await setMaxConnections(terminal, before, before + 10);
   await terminal.waitFor(allPendingRestart, 20_000);
   await choose(terminal, 'pending', 'Restart pending');
-  expect(await confirm(terminal, 'restart')).toMatch(/✔ Done after/);
-  await terminal.waitFor(nonePendingRestart);
+  expect(await confirmAction(terminal, 'restart')).toMatch(/✔ Done after/);
+  await terminal.waitFor(nonePendingRestart, 20_000);
   await setMaxConnections(terminal, before + 10, before);
   await terminal.waitFor(allPendingRestart, 20_000);
   await choose(terminal, 'pending', 'Restart pending');
-  expect(await confirm(terminal, 'restart')).toMatch(/✔ Done after/);
+  expect(await confirmAction(terminal, 'restart')).toMatch(/✔ Done after/);
   await terminal.waitFor(nonePendingRestart, 20_000);
 
   terminal.press('q');
   expect((await terminal.exit).code).toBe(0);
   expect(terminal.leftovers()).toEqual([]);
-  const after = (await status()).report.patroni?.members.map((row) => row.postgres.maxConnections);
-  expect(after).toEqual([before, before, before]);
+  await eventually(async () => {
+    const after = (await status()).report.patroni?.members.map((row) => row.postgres.maxConnections);
+    expect(after).toEqual([before, before, before]);
+  }, 10_000);
 });

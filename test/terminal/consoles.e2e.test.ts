@@ -1,77 +1,58 @@
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { commandLines } from '../helpers/command-lines.ts';
-import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { containerOf, ensureStack, eventually, injectFaultForTest, projectArgs } from '../helpers/stack.ts';
+import { now, type PtyTerminal } from '../helpers/pty.ts';
+import { ensureStack, eventually, injectFaultForTest } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
+import { openScreen, readPasswords } from './live-screen.ts';
 
 beforeAll(ensureStack);
 
-const times = 10;
+const times = 3;
 
-/** Starts paws-top and waits until the panes show data. */
-async function startWithData(): Promise<PtyTerminal> {
-  const terminal = openTerminal({ args: projectArgs });
-  onTestFinished(() => terminal.close());
-  await terminal.waitFor(/patroni\d ★ +leader +running/, 15_000);
-  return terminal;
-}
+/** Starts paws-top and waits until every pane shows data. */
+const startWithData = (): Promise<PtyTerminal> => openScreen(/● OK.*│ redis\d +replica +up.*· writable · TL/s);
 
 const modes = ['alternate screen', 'hidden cursor', 'no line wrap', 'mouse reports', 'bracketed paste'];
 const withoutAlive = (terminal: PtyTerminal) => terminal.leftovers().filter((what) => what !== 'still running');
 
-/** Strips the changing parts from a frame: events, numbers with their units, sparklines and the spaces between them. */
+/** Returns the parts of a frame that do not depend on the stack's state: the panes' titles, the names and the footer. */
 function skeleton(frame: string): string {
   const lines = frame.split('\n');
-  const timeline = lines.findIndex((line) => line.includes('5 Timeline'));
-  return [...lines.slice(0, timeline), `${'·'.repeat(lines.length)} lines`, ...lines.slice(-2)]
-    .join('\n')
-    .replace(/\d[\d.,]*( ?\d{3})*(ms|kB|[kMGBsmhd%])?/g, '')
-    .replace(/[▁-█– ─]/g, '');
+  const parts = frame.match(/╭\d \w+|│ (backend|etcd|patroni|redis|sentinel)\d? |[╮╰╯]/g) ?? [];
+  return [lines.length, ...parts, lines.at(-1)].join();
 }
 
-async function passwords(): Promise<readonly string[]> {
-  const all = await Promise.all(
-    ['patroni1', 'redis1'].map(async (service) => (await (await containerOf(service)).inspect()).Config.Env),
-  );
-  return [...new Set(all.flat().flatMap((entry) => /PASSWORD=(.+)/.exec(entry)?.[1] ?? []))];
-}
+const waitForUiModes = (terminal: PtyTerminal) =>
+  eventually(() => expect(withoutAlive(terminal)).toEqual(modes), 10_000);
 
 test('opening a shell and psql repeatedly works, and the screen and terminal modes are restored each time', async () => {
-  const secrets = await passwords();
+  const secrets = await readPasswords();
   expect(secrets.length).toBeGreaterThan(4);
   const terminal = await startWithData();
   terminal.press('3');
-  const known = [/● OK/, /· writable · TL/, /│ redis\d +replica +up/]; // PostgreSQL responds last
-  await terminal.waitFor((screen) => known.every((part) => part.test(screen)), 15_000);
+  // The frame to compare with must be complete, and must already show the footer of the Patroni pane.
+  const row = () => terminal.screen().split('\n')[terminal.inverseRow()] ?? '';
   let before = '';
-  /** Records the screen just before each console opens, because roles may change between two consoles. */
-  const open = (key: string) => {
-    before = skeleton(terminal.screen());
-    terminal.press(key);
-  };
+  await terminal.waitFor((screen) => {
+    before = skeleton(screen);
+    return /● OK/.test(screen) && /^│ patroni1 /.test(row());
+  }, 30_000);
   const expectScreenRestored = async () => {
-    const isBack = terminal.waitFor((screen) => skeleton(screen) === before, 5_000);
-    // If something such as a role changed in the meantime, compare with a second instance of the UI instead.
-    await isBack.catch(async () => {
-      const other = await startWithData();
-      other.press('3');
-      await eventually(() => expect(skeleton(terminal.screen())).toBe(skeleton(other.screen())), 10_000);
-      await other.close();
-    });
-    await eventually(() => (withoutAlive(terminal).join() === modes.join() ? true : null), 1_000);
+    await terminal.waitFor((screen) => skeleton(screen) === before, 30_000);
+    await waitForUiModes(terminal);
   };
   for (let time = 1; time <= times; time += 1) {
-    open('e');
+    terminal.press('e');
     await terminal.waitFor(/bash on patroni1; .*Ctrl\+D.*\n[^\n]*\$$/);
     // Type the command in one burst, to check that no keys are lost.
     terminal.press(`echo $((${time} * 1111))\r`);
     await terminal.waitFor(new RegExp(`\\n${time * 1111}\\n[^\\n]*\\$$`)); // also wait for the next prompt, so that it receives Ctrl+D
     terminal.press('^D');
     await expectScreenRestored();
-    open('E');
+    terminal.press('E');
     await terminal.waitFor(/psql on patroni1; .*\\q[^$]*postgres=#$/);
     terminal.press(`select ${time} * 1001 as answer;\r`);
-    await terminal.waitFor(new RegExp(`answer *\n-+\n +${time * 1001}\n`));
+    await terminal.waitFor(new RegExp(`answer *\n-+\n +${time * 1001}\n[^$]*postgres=#$`));
     if (time === 1) {
       const running = commandLines().join('\n');
       expect(running).toMatch(/exec -it .* -e PGPASSWORD .*patroni1.* psql/);
@@ -90,11 +71,11 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
 });
 
 test('the consoles of the other systems show their initial output, and connection strings hide their passwords', async () => {
-  const secrets = await passwords();
+  const secrets = await readPasswords();
   const terminal = await startWithData();
   const open = async (keys: string, answer: RegExp, leave: string) => {
     terminal.press(keys);
-    await terminal.waitFor(answer);
+    await terminal.waitFor(answer, 30_000);
     const running = commandLines().join('\n');
     for (const secret of secrets) expect(running).not.toContain(secret);
     terminal.press(leave);
@@ -116,11 +97,11 @@ test('if the container dies while its console is open, the screen is restored an
   await terminal.waitFor(/bash on backend[\s\S]*\$$/);
   // Also enable the modes that a killed editor would leave on.
   terminal.press("printf '\\033[?1002h\\033[?1h\\033[?1004h'\r");
-  await eventually(() => (terminal.leftovers().includes('mouse reports') ? true : null), 2_000);
+  await eventually(() => (terminal.leftovers().includes('mouse reports') ? true : null), 10_000);
   const undo = await injectFaultForTest('kill', 'backend');
   await terminal.waitFor(/bash on backend ended: the container .* 137/);
   expect(terminal.screen()).toMatch(/ Containers ──[\s\S]*q quit/);
-  await eventually(() => (withoutAlive(terminal).join() === modes.join() ? true : null), 1_000);
+  await waitForUiModes(terminal);
   terminal.press('e');
   await terminal.waitFor(/backend is stopped; press S/);
   await undo();

@@ -1,18 +1,16 @@
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { readDrillHistory } from '../../source/drills/report/history.ts';
 import { findDrillLeftovers, resultOf, testProcessMarker } from '../helpers/drill.ts';
-import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { containerOf, ensureStack, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
+import { now, type PtyTerminal } from '../helpers/pty.ts';
+import { containerOf, ensureStack, project, status, waitUntilHealthy } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
+import { openScreen } from './live-screen.ts';
 
 beforeAll(ensureStack);
 
 /** Starts the UI on a healthy stack and filters the drill menu to one drill. */
 async function openDrillMenuAt(id: string): Promise<PtyTerminal> {
-  await waitUntilHealthy();
-  const terminal = openTerminal({ args: projectArgs, env: testProcessMarker });
-  onTestFinished(() => terminal.close());
-  await terminal.waitFor(/● OK/, 15_000);
+  const terminal = await openScreen(/● OK/, { env: testProcessMarker });
   terminal.press('!');
   await terminal.waitFor(/Failure drills ── \d+ drills/);
   terminal.press('/');
@@ -44,7 +42,7 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
   await terminal.waitFor(/Drill ── redis-failover/);
   await terminal.waitFor(/ · recovering · \d+\.\d s since the fault/, 30_000);
   await terminal.waitFor(/█│/); // the strip of write outcomes, with the fault marker
-  expect(terminal.screen()).toMatch(/Redis .* acked .* 250 ms per column/);
+  await terminal.waitFor(/Redis .* acked .* 250 ms per column/);
 
   // Closing the drill screen does not stop the drill, and the header keeps showing it.
   terminal.press('Esc');
@@ -65,13 +63,13 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
   // Wait before pressing q. Directly after Esc it would be read as Alt+Q.
   await terminal.waitFor(
     (screen) => /● OK/.test(screen) && !/Failure drills|drill redis-failover ● passed/.test(screen),
-    15_000,
+    45_000,
   );
   terminal.press('q');
   expect((await terminal.exit).code).toBe(0);
   expect(terminal.leftovers()).toEqual([]);
 
-  const { reports } = await readDrillHistory(process.env, 'paws', 'redis-failover', 1);
+  const { reports } = await readDrillHistory(process.env, project, 'redis-failover', 1);
   const report = reports[0];
   if (report === undefined) throw new Error('no report was saved');
   expect(Date.now() - Date.parse(report.endedAt)).toBeLessThan(60_000);

@@ -1,18 +1,11 @@
 import { join } from 'node:path';
-import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { now, openTerminal, type PtyTerminal, type TerminalOptions } from '../helpers/pty.ts';
-import { ensureStack, projectArgs } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { now, type PtyTerminal } from '../helpers/pty.ts';
+import { ensureStack } from '../helpers/stack.ts';
+import { checkSpeedGoal, expectWithinMs } from '../helpers/time-limits.ts';
+import { openScreen } from './live-screen.ts';
 
 beforeAll(ensureStack);
-
-/** Starts paws-top and waits for its first data. */
-async function startWithData(options: TerminalOptions = {}): Promise<PtyTerminal> {
-  const terminal = openTerminal({ args: projectArgs, ...options });
-  onTestFinished(() => terminal.close());
-  await terminal.waitFor(/etcd1/, 15_000);
-  return terminal;
-}
 
 /** Preloads a module that throws an uncaught error on SIGUSR2, so that the program needs no test hook. */
 const faulty = { NODE_OPTIONS: `--import ${join(import.meta.dirname, 'throws-on-usr2.ts')}` };
@@ -23,9 +16,8 @@ type ExitCase = {
   readonly code: number;
   readonly env?: Record<string, string>;
 };
+/** The smoke test quits with q and Ctrl+C. */
 const exitCases: readonly ExitCase[] = [
-  { name: 'q', leave: (terminal) => terminal.press('q'), code: 0 },
-  { name: 'Ctrl+C', leave: (terminal) => terminal.press('^C'), code: 0 },
   { name: 'SIGINT', leave: (terminal) => terminal.signal('SIGINT'), code: 130 },
   { name: 'SIGTERM', leave: (terminal) => terminal.signal('SIGTERM'), code: 143 },
   { name: 'SIGHUP', leave: (terminal) => terminal.signal('SIGHUP'), code: 129 },
@@ -41,7 +33,7 @@ const exitCases: readonly ExitCase[] = [
 describe('exits within 1 s, restores the terminal and reports the cause in its exit code', () => {
   for (const { name, leave, code, env = {} } of exitCases) {
     test(name, async () => {
-      const terminal = await startWithData({ env });
+      const terminal = await openScreen(/etcd1/, { env });
       expect(terminal.leftovers()).toContain('alternate screen');
       const quitAt = now();
       leave(terminal);
@@ -51,11 +43,14 @@ describe('exits within 1 s, restores the terminal and reports the cause in its e
       expect(exit.signal === null ? exit.code : codes[exit.signal]).toBe(code);
       expectWithinMs(exit.at - quitAt, 1_000);
       expect(terminal.leftovers()).toEqual([]);
+      // A fatal error is readable afterwards, and the UI is not.
+      expect(terminal.screen().includes('thrown on purpose')).toBe(code === 1);
+      expect(terminal.screen()).not.toMatch(/etcd1/);
     });
   }
 
   test('a closed terminal', async () => {
-    const terminal = await startWithData();
+    const terminal = await openScreen(/etcd1/);
     const quitAt = now();
     terminal.hangUp();
     const exit = await terminal.exit;
@@ -65,20 +60,10 @@ describe('exits within 1 s, restores the terminal and reports the cause in its e
 });
 
 test('q also exits cleanly before the first data arrives', async () => {
-  const terminal = openTerminal({ args: projectArgs });
-  onTestFinished(() => terminal.close());
-  await terminal.waitFor(/paws/, 15_000);
+  const terminal = await openScreen(/paws/);
   const quitAt = terminal.press('q');
   const exit = await terminal.exit;
   expect(exit.code).toBe(0);
-  expectWithinMs(exit.at - quitAt, 1_000);
+  checkSpeedGoal('q while the screen is starting', exit.at - quitAt, 1_000);
   expect(terminal.leftovers()).toEqual([]);
-});
-
-test('a fatal error is readable on the terminal after exit', async () => {
-  const terminal = await startWithData({ env: faulty });
-  terminal.signal('SIGUSR2');
-  await terminal.exit;
-  expect(terminal.screen()).toMatch(/thrown on purpose/);
-  expect(terminal.screen()).not.toMatch(/etcd1/);
 });

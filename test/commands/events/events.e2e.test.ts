@@ -1,12 +1,20 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
-import { containerOf, docker, ensureStack, eventually, projectArgs } from '../../helpers/stack.ts';
+import {
+  containerOf,
+  engineEvents,
+  ensureStack,
+  eventually,
+  projectArgs,
+  waitUntilHealthy,
+} from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 
-beforeAll(ensureStack, 600_000);
+beforeAll(ensureStack);
+afterAll(() => waitUntilHealthy());
 
 type Line = Readonly<Record<'at' | 'code' | 'source' | 'subject' | 'past' | 'incident', unknown>>;
 const parse = (text: string): Line[] =>
@@ -14,23 +22,11 @@ const parse = (text: string): Line[] =>
     .split('\n')
     .slice(0, -1) // drop the last line, which is incomplete until its newline arrives
     .map((line) => JSON.parse(line) as Line);
-const sentinelEvents = (lines: readonly Line[], code: string) =>
-  lines.filter((line) => line.code === code && line.subject === 'sentinel3');
+/** Selects the backend's events from `since` on. Earlier files may have paused it too. */
+const backendEvents = (lines: readonly Line[], code: string, since: number) =>
+  lines.filter((line) => line.code === code && line.subject === 'backend' && Date.parse(String(line.at)) >= since);
 
-/** Returns the engine's timestamps of the container's pause and unpause events, epoch ms. */
-async function engineTimes(id: string, since: number): Promise<Record<string, number>> {
-  const filters = { container: [id], event: ['pause', 'unpause'] };
-  const stream = await docker.getEvents({ since: since / 1_000, until: Date.now() / 1_000 + 0.01, filters });
-  let text = '';
-  for await (const chunk of stream) text += chunk;
-  const events = text
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line) as { Action: string; timeNano: number });
-  return Object.fromEntries(events.map(({ Action, timeNano }) => [Action, timeNano / 1e6]));
-}
-
-test('pausing a Sentinel is reported live with the engine’s timestamp, and once in the past events afterwards', async () => {
+test('pausing a container is reported live with the engine’s timestamp, and once in the past events afterwards', async () => {
   const began = Date.now();
   const child = spawn(
     process.execPath,
@@ -46,24 +42,29 @@ test('pausing a Sentinel is reported live with the engine’s timestamp, and onc
     text += chunk;
   });
   const waitForEvent = (code: string) =>
-    eventually(() => expect(sentinelEvents(parse(text), code)).not.toEqual([]), 5_000);
-  await eventually(() => expect(text).toContain('"code":"monitor.started"'), 15_000);
-  const sentinel = await containerOf('sentinel3');
-  await sentinel.pause();
+    eventually(() => expect(backendEvents(parse(text), code, began)).not.toEqual([]), 20_000);
+  await eventually(() => expect(text).toContain('"code":"monitor.started"'), 45_000);
+  const backend = await containerOf('backend');
+  const events = await engineEvents('backend');
+  onTestFinished(events.close);
+  await backend.pause();
   try {
     await waitForEvent('container.paused');
   } finally {
-    await sentinel.unpause();
+    await backend.unpause();
   }
-  await waitForEvent('container.resumed');
+  // Read the past events at once, because Docker keeps only the last 256 events of all containers.
+  const [after] = await Promise.all([
+    runCli(['events', '--json', '--since', '5m', ...projectArgs]),
+    waitForEvent('container.resumed'),
+  ]);
 
   const interruptedAt = performance.now();
   child.kill('SIGINT');
   expect(await once(child, 'close')).toEqual([0, null]);
   expectWithinMs(performance.now() - interruptedAt, 1_000);
 
-  const engine = await engineTimes(sentinel.id, began);
-  const after = await runCli(['events', '--json', '--since', '5m', ...projectArgs]);
+  const engine = { pause: await events.next('pause'), unpause: await events.next('unpause') };
   expect(after.code).toBe(0);
   const live = parse(text).filter((line) => line.past !== true);
   for (const lines of [live, parse(after.stdout)]) {
@@ -71,15 +72,15 @@ test('pausing a Sentinel is reported live with the engine’s timestamp, and onc
       ['pause', 'container.paused'],
       ['unpause', 'container.resumed'],
     ] as const) {
-      const matching = sentinelEvents(lines, code).filter(({ at }) => Date.parse(String(at)) >= began);
+      const matching = backendEvents(lines, code, began);
       expect(matching).toHaveLength(1);
-      expect(Math.abs(Date.parse(String(matching[0]?.at)) - (engine[action] ?? 0))).toBeLessThan(150);
+      expect(Math.abs(Date.parse(String(matching[0]?.at)) - engine[action])).toBeLessThan(150);
     }
   }
   const past = parse(after.stdout).filter(({ incident }) => incident === undefined);
   expect(past.every((line) => line.past === true)).toBe(true);
   expect(past.map(({ at }) => at)).toEqual(past.map(({ at }) => at).toSorted());
-}, 60_000);
+});
 
 test('piping into head exits 0, and a missing engine exits 69', async () => {
   const env = { NODE: process.execPath, CLI: cli };
@@ -90,4 +91,4 @@ test('piping into head exits 0, and a missing engine exits 69', async () => {
   const lost = await runCli(['events', '--host', 'unix:///nowhere.sock']);
   expect(lost).toMatchObject({ code: 69, stdout: '' });
   expect(lost.stderr).toMatch(/paws-top: [^\n]*unix:\/\/\/nowhere\.sock[^\n]*\n$/);
-}, 20_000);
+});

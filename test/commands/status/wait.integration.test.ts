@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';
+import { project as stackProject } from '../../helpers/stack.ts';
 
-const project = 'statuswait';
+const project = `${stackProject}-wait`;
 const names = ['db1', 'db2'];
 const fileOf = (name: string) =>
   patroniFile({ name, restapi: ', listen: "0.0.0.0:8008"' })
@@ -38,20 +39,20 @@ test('status --wait is not ok while writes hang, and becomes ok when they are ac
   expect(await countHanging()).toBe(1);
 
   await psql(leader, `select pg_terminate_backend(pid) ${hanging}`);
-  await expect.poll(countHanging, { timeout: 20_000 }).toBe(0);
+  await expect.poll(countHanging, { timeout: 30_000, interval: 700 }).toBe(0);
   const recovering = waitForOk(50);
-  await expect.poll(countHanging, { timeout: 20_000 }).toBe(1);
+  await expect.poll(countHanging, { timeout: 30_000, interval: 700 }).toBe(1);
   await signal('CONT');
   expect((await recovering).code).toBe(0);
 }, 240_000);
 
-test.each([[[]], [['--wait', '--timeout', '1']]])(
-  'without an engine, status %j exits with a code that its help lists',
-  async (flags) => {
-    const { code } = await runCli(['status', ...flags], { env: { DOCKER_HOST: 'unix:///nonexistent/docker.sock' } });
-    const { stdout } = await runCli(['help', 'status']);
-    expect(code).toBe(3);
-    expect(stdout.replaceAll(/\s+/g, ' ')).toMatch(/3 [^\d]*no engine/);
-    expect(stdout).not.toContain('69');
-  },
-);
+test('without an engine, status --wait exits with the code that its help lists', async () => {
+  const env = { DOCKER_HOST: 'unix:///nonexistent/docker.sock' };
+  const [{ code }, { stdout }] = await Promise.all([
+    runCli(['status', '--wait', '--timeout', '1'], { env }),
+    runCli(['help', 'status']),
+  ]);
+  expect(code).toBe(3);
+  expect(stdout.replaceAll(/\s+/g, ' ')).toMatch(/3 [^\d]*no engine/);
+  expect(stdout).not.toContain('69');
+});

@@ -2,8 +2,9 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { openTerminal } from '../helpers/pty.ts';
-import { ensureStack, projectArgs } from '../helpers/stack.ts';
+import { runCli } from '../helpers/cli.ts';
+import { ensureStack, project } from '../helpers/stack.ts';
+import { openScreen } from './live-screen.ts';
 
 beforeAll(ensureStack);
 
@@ -16,14 +17,12 @@ function momentOf(screen: string): number | null {
 test('keys step back and forward through history, changes are refused in the past, and R records to a file', async () => {
   const state = await mkdtemp(join(tmpdir(), 'paws-past-'));
   onTestFinished(() => rm(state, { recursive: true, force: true }));
-  const terminal = openTerminal({ args: [...projectArgs, '--interval', '500'], env: { XDG_STATE_HOME: state } });
-  onTestFinished(() => terminal.close());
-  await terminal.waitFor(/● OK/, 15_000);
+  const terminal = await openScreen(/● OK/, { args: ['--interval', '500'], env: { XDG_STATE_HOME: state } });
   terminal.press('R');
   await terminal.waitFor(/● REC/);
 
   // Wait a few seconds, so that there is history to step back into.
-  await terminal.waitFor(/● REC [3-9] s/, 10_000);
+  await terminal.waitFor(/● REC ([4-9]|\d\d) s/, 20_000);
   terminal.press(',');
   await terminal.waitFor(/ PAST /);
   const first = momentOf(terminal.screen()) ?? Number.NaN;
@@ -32,7 +31,7 @@ test('keys step back and forward through history, changes are refused in the pas
   await terminal.waitFor((screen) => momentOf(screen) === first - 2);
   terminal.press('.');
   await terminal.waitFor((screen) => momentOf(screen) === first - 1);
-  expect(terminal.screen()).toMatch(/● OK/);
+  await terminal.waitFor(/● OK/);
   terminal.press('x');
   await terminal.waitFor(/not available while viewing \d\d:\d\d:\d\d/);
 
@@ -40,7 +39,6 @@ test('keys step back and forward through history, changes are refused in the pas
   await terminal.waitFor((screen) => momentOf(screen) === null && /● OK/.test(screen));
   terminal.press('R');
   await terminal.waitFor(/recording saved to /);
-  const [project = ''] = await readdir(join(state, 'paws-top'));
   const folder = join(state, 'paws-top', project, 'recordings');
   const [name = '', ...others] = await readdir(folder);
   expect(name).toMatch(/^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.paws$/);
@@ -49,4 +47,18 @@ test('keys step back and forward through history, changes are refused in the pas
   terminal.press('q');
   expect((await terminal.exit).code).toBe(0);
   expect(terminal.leftovers()).toEqual([]);
+});
+
+test('without UTF-8 and with NO_COLOR, the screen shows the verdict and the roles in plain ASCII', async () => {
+  const env = { LANG: 'C', LC_ALL: 'C', NO_COLOR: '1' };
+  const terminal = await openScreen(/\bOK\b.*etcd1 +(\S +leader|follower)/s, { env });
+  expect(terminal.screen()).toMatch(/^[\x20-\x7e\n]*$/);
+  expect(terminal.sent()).not.toMatch(/\x1b\[[0-9;]*(3[0-7]|4[0-7]|9[0-7]|10[0-7]|[34]8;)[0-9;]*m/);
+});
+
+test('prints a single report instead of the UI when there is no terminal', async () => {
+  const { code, stdout } = await runCli([]);
+  expect(stdout).toContain('patroni1');
+  expect(stdout).not.toContain('\x1b');
+  expect(code).toBeOneOf([0, 1, 2, 3]);
 });

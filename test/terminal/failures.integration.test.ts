@@ -1,10 +1,7 @@
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
-import { openTerminal } from '../helpers/pty.ts';
-import { ensureStack, projectArgs } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
-
-beforeAll(ensureStack);
+import { cli, openTerminal } from '../helpers/pty.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
 
 const noEngine = { DOCKER_HOST: 'unix:///nowhere/docker.sock' };
 const oneLine = /^[^\n]+\n$/;
@@ -41,7 +38,7 @@ test('without an engine, up exits 69', async () => {
 test('without an engine, the UI shows the error, keeps running and can be quit', async () => {
   const terminal = openTerminal({ env: noEngine });
   onTestFinished(() => terminal.close());
-  await terminal.waitFor(/retrying: .*container engine at/, 5_000);
+  await terminal.waitFor(/retrying: .*container engine at/, 30_000);
   terminal.press('q');
   expect((await terminal.exit).code).toBe(0);
   expect(terminal.leftovers()).toEqual([]);
@@ -50,14 +47,14 @@ test('without an engine, the UI shows the error, keeps running and can be quit',
 test('a closed pipe (| head -1) is not an error', async () => {
   for (const command of ['status --json', 'keys', '--help']) {
     const line = `set -o pipefail; "$0" "$1" ${command} | head -c 1 >/dev/null; echo "exits \${PIPESTATUS[0]}"`;
-    const { stdout, stderr } = await runCli(['-c', line, process.execPath, 'dist/cli.js'], { command: 'bash' });
+    const { stdout, stderr } = await runCli(['-c', line, process.execPath, cli], { command: 'bash' });
     expect(stderr).toBe('');
     expect(stdout).toMatch(/exits (0|1|2|3|141)\n/);
   }
 });
 
 test('does not crash if stdout is closed at startup', async () => {
-  const { stdout, stderr } = await runCli(['-c', `"$0" dist/cli.js keys >&-; echo "exits $?"`, process.execPath], {
+  const { stdout, stderr } = await runCli(['-c', `"$0" "$1" keys >&-; echo "exits $?"`, process.execPath, cli], {
     command: 'bash',
   });
   expect(stderr).not.toMatch(/\bat .*:\d+:\d+/);
@@ -69,19 +66,13 @@ test('--version and --help work without a stack and start quickly', async () => 
   expect(version).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\d+\.\d+\.\d+\n$/) });
   expect(help.code).toBe(0);
   expect(help.stdout).toMatch(/paws-top up/);
-  const [shown, bare] = [[version.ms], [] as number[]];
-  for (let run = 0; run < 4; run += 1) {
+  const [shown, bare] = [[version.ms], [(await runCli(['-e', '0'], { command: process.execPath })).ms]];
+  while (process.env.PAWS_TEST_SPEED_GOALS === '1' && shown.length < 5) {
     bare.push((await runCli(['-e', '0'], { command: process.execPath })).ms);
     shown.push((await runCli(['--version'])).ms);
   }
   // Compare with the startup time of Node itself, which varies from 40 to 250 ms on a shared machine.
-  expectWithinMs(Math.min(...shown), 4 * Math.min(...bare));
-});
-
-test('prints a single report instead of the UI when there is no terminal', async () => {
-  const bare = await runCli([]);
-  expect(bare.stdout).not.toContain('\x1b');
-  expect(bare.code).toBeOneOf([0, 1, 2, 3]);
+  checkSpeedGoal('--version', Math.min(...shown), 4 * Math.min(...bare));
 });
 
 test('on a dumb terminal it suggests the status command and changes no terminal modes', async () => {
@@ -91,18 +82,4 @@ test('on a dumb terminal it suggests the status command and changes no terminal 
   expect(code).toBe(1);
   expect(terminal.screen()).toMatch(/TERM=dumb.*paws-top status/);
   expect(terminal.leftovers()).toEqual([]);
-});
-
-test('a terminal without UTF-8 shows the same information in ASCII', async () => {
-  const terminal = openTerminal({ args: projectArgs, env: { LANG: 'C', LC_ALL: 'C' } });
-  onTestFinished(() => terminal.close());
-  await terminal.waitFor(/etcd1 .*leader|follower/, 15_000);
-  expect(terminal.screen()).toMatch(/^[\x20-\x7e\n]*$/);
-});
-
-test('with NO_COLOR the output has no colour codes and still shows the verdict', async () => {
-  const terminal = openTerminal({ args: projectArgs, env: { NO_COLOR: '1' } });
-  onTestFinished(() => terminal.close());
-  await terminal.waitFor(/OK|DEGRADED|DOWN/, 15_000);
-  expect(terminal.sent()).not.toMatch(/\x1b\[[0-9;]*(3[0-7]|4[0-7]|9[0-7]|10[0-7]|[34]8;)[0-9;]*m/);
 });

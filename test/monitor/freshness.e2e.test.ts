@@ -5,8 +5,9 @@ import { openProbe } from '../../source/monitor/probes.ts';
 import type { StackView } from '../../source/monitor/types.ts';
 import type { Report } from '../../source/stack/report.ts';
 import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
-import { containerOf, ensureStack, eventually, injectFaultForTest, project, status } from '../helpers/stack.ts';
+import { containerOf, ensureStack, eventually, okReport, project, waitUntilHealthy } from '../helpers/stack.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
+import '../setup/fixed-load.ts';
 
 const intervalMs = 1_000;
 
@@ -38,7 +39,7 @@ async function recordViews() {
   await eventually(() => {
     const rows = views.at(-1)?.rows ?? [];
     return rows.length === 12 && rows.every(({ reading }) => reading === 'ok') ? true : null;
-  }, 10_000);
+  }, 30_000);
   return views;
 }
 
@@ -51,10 +52,17 @@ const victimsIn = ({ etcd, patroni, redis }: Report): readonly string[] => [
 ];
 
 test('paused members become stale and then failed, without delaying the readings of other members', async () => {
-  const victims = victimsIn((await status()).report);
+  const victims = victimsIn(await okReport());
   const views = await recordViews();
   const first = views.length;
-  const undos = await Promise.all(victims.map((victim) => injectFaultForTest('pause', victim)));
+  const containers = await Promise.all(victims.map(containerOf));
+  onTestFinished(async () => {
+    await Promise.all(containers.map(async (each) => (await each.inspect()).State.Paused && each.unpause()));
+    // A Sentinel that was paused stays passive for 30 s (TILT mode). Restarting it avoids that.
+    await (await containerOf('sentinel2')).restart({ t: 2 });
+    await waitUntilHealthy();
+  }, 120_000);
+  await Promise.all(containers.map((each) => each.pause()));
   const paused = Date.now();
   const since = () => views.slice(first);
 
@@ -68,10 +76,6 @@ test('paused members become stale and then failed, without delaying the readings
   // Keep them paused for longer, so that any queue of probes behind the unresponsive members would show.
   await eventually(() => (Date.now() - paused > 6_000 ? true : null), 7_000);
   const shown = since();
-
-  await Promise.all(undos.map((undo) => undo()));
-  // A Sentinel that was paused stays passive for 30 s (TILT mode). Restarting it avoids that.
-  await (await containerOf('sentinel2')).restart({ t: 2 });
 
   for (const victim of victims) {
     const readings = shown.map(({ rows }) => readingOf(rows, victim));
