@@ -11,7 +11,6 @@ import { appendSystemDirsToPath } from '../../source/engine/setup/setup-machine.
 import { readStaleNatRules, removeStaleNatRules } from '../../source/engine/stale-nat-rules.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { reserveAddresses } from '../helpers/addresses.ts';
-import { runCli } from '../helpers/cli.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { docker, eventually, project as workerProject } from '../helpers/stack.ts';
 import { examineUntil, isAboutStack } from './examine.ts';
