@@ -1,7 +1,7 @@
 import type { SystemName } from '../../../base/topology.ts';
 import type { ActionRunContext, ActionTarget, StackState } from '../types.ts';
 import type { SystemOperations } from './operations.ts';
-import { containerRowOfTarget, memberOfTarget } from './targets.ts';
+import { containerRowOfTarget, listedMemberOfTarget, memberOfTarget } from './targets.ts';
 
 /** Time allowed for a started member to become healthy. */
 export const healthyTimeoutMs = 120_000;
@@ -14,11 +14,13 @@ const maskNumbers = (text: string): string => text.replace(/\d[\d.,]*/g, '…');
 const maskedReasonsOf = ({ report }: StackState): ReadonlySet<string> =>
   new Set(report.verdict.reasons.map(({ text }) => maskNumbers(text)));
 
-/** Whether the container is healthy and its member has responded after `since` (epoch ms) with only `known` problems. */
+/** Whether the container, if any, is healthy and the member has responded after `since` (epoch ms) with only `known` problems. */
 function isHealthy(target: ActionTarget, state: StackState, since: number, known: ReadonlySet<string>): boolean {
   const row = containerRowOfTarget(target, state);
-  if (row?.state !== 'running' || row.health === 'starting' || row.health === 'unhealthy') return false;
-  const member = memberOfTarget(target, state);
+  const listed = listedMemberOfTarget(target);
+  const isContainerHealthy = row?.state === 'running' && row.health !== 'starting' && row.health !== 'unhealthy';
+  if (listed === null && !isContainerHealthy) return false;
+  const member = listed ?? memberOfTarget(target, state);
   if (member === null) return state.snapshot.at >= since;
   const probed = state.snapshot[member.system]?.find(({ name }) => name === member.name);
   if (probed?.reading.status !== 'ok' || (probed.reading.at ?? 0) < since) return false;

@@ -17,6 +17,10 @@ export function memberOfTarget({ container }: ContainerTarget, { snapshot }: Sta
   return found ? { system, name: found.name } : null;
 }
 
+/** Returns the target's member if it is listed by address and so has no container; otherwise null. */
+export const listedMemberOfTarget = ({ system, member, container }: ActionTarget): SystemMemberRef | null =>
+  container === '' && system !== null && member !== null ? { system, name: member } : null;
+
 export const containerRowOfTarget = ({ container }: ContainerTarget, { report }: StackState): ContainerRow | null =>
   report.containers.find(({ name }) => name === container) ?? null;
 
@@ -32,7 +36,7 @@ export function sortForShutdown(
   leadershipOf: (system: SystemName) => LeadershipOperations | undefined,
 ): readonly ActionTarget[] {
   const rank = (target: ActionTarget): number => {
-    const member = memberOfTarget(target, state);
+    const member = listedMemberOfTarget(target) ?? memberOfTarget(target, state);
     const leadership = member === null ? undefined : leadershipOf(member.system);
     if (member === null || leadership === undefined) return 0;
     if (leadership.leader(state.report) === member.name) return 2;

@@ -28,6 +28,15 @@ async function gateways(answer: (path: string) => object | undefined) {
   return { access, requests };
 }
 
+test('members that are listed by address are defragmented too, the leader last', async () => {
+  const { access, requests } = await gateways(() => undefined);
+  const snapshot = healthySnapshot();
+  const etcd = snapshot.etcd?.map((member) => ({ ...member, container: '' })) ?? null;
+  const fake = fakeActionDependencies({ ...snapshot, containers: [], etcd }, { access });
+  await named('etcd.defragment').run(fake.runContext([clusterTarget('etcd')]));
+  expect(requests.map((request) => request.split(' ')[0])).toEqual(['etcd1', 'etcd3', 'etcd2']);
+});
+
 test('defragment runs on one member at a time, the leader last, and reports the space freed', async () => {
   const smaller = () =>
     withChanges(
