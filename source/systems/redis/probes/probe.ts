@@ -18,8 +18,9 @@ const clusterMode = /^(redis|server)_mode:cluster/m;
 /** Polls one Redis server with INFO, which Redis answers even while it is loading its data. */
 export function openRedisProbe(access: MemberAccess, timeoutMs: number): Probe<RedisProbeResult> {
   const subject = formatMemberWithAddress(access.member.name, access.endpoint);
-  // INFO accepts several sections since Redis 7.0; older versions return either one section or all of them.
-  let supportsMultipleSections = true;
+  // INFO accepts several sections since Redis 7.0. Older versions reject them and count that in their error statistics,
+  // so the first poll asks for the default sections, which include the version.
+  let supportsMultipleSections: boolean | undefined;
 
   return createPersistentProbe({
     subject,
@@ -34,6 +35,7 @@ export function openRedisProbe(access: MemberAccess, timeoutMs: number): Probe<R
       }
       if (reply instanceof Error) throw reply;
       const status = parseRedisInfo(String(reply), subject);
+      supportsMultipleSections ??= !/^redis_version:[1-6]\./m.test(String(reply));
       const isCluster = clusterMode.test(String(reply));
       const needsRefusalCheck = status.role === 'master' && status.full === undefined && mayRefuseWrites(String(reply));
       if (!isCluster && !needsRefusalCheck) return status;

@@ -163,17 +163,21 @@ test('ignores a password that Redis does not require, without writing to the con
   probe.close();
 });
 
-test('falls back to plain INFO for Redis 6, which accepts only one section', async () => {
+test.each([
+  ['Redis 6.2, which accepts only one', '6.2.6', false, [0, 0, 0]],
+  ['Redis 7.0', '7.0.0', true, [0, 7, 7]],
+  ['a server that reports Redis 7 but accepts only one', '7.2.0', false, [0, 7, 0, 0]],
+])('selects the sections of INFO for %s', async (_, version, acceptsSeveral, expected) => {
   const sectionCounts: number[] = [];
   const server = await startRedis((command) => {
     if (command[0] !== 'info') return 'OK';
     sectionCounts.push(command.length - 1);
-    return command.length > 2 ? new Error('ERR syntax error') : read('replica');
+    if (command.length > 2 && !acceptsSeveral) return new Error('ERR syntax error');
+    return read('replica').replace(/redis_version:[\d.]+/, `redis_version:${version}`);
   });
   const probe = openRedisProbe(accessTo(server.port), 1000);
-  expect((await probe.query()).role).toBe('slave');
-  await probe.query();
-  expect(sectionCounts).toEqual([7, 0, 0]);
+  for (let poll = 0; poll < 3; poll++) expect((await probe.query()).role).toBe('slave');
+  expect(sectionCounts).toEqual(expected);
   probe.close();
 });
 
