@@ -73,7 +73,7 @@ function fetchNodeStatuses(access: readonly MemberAccess[]): Promise<readonly Pa
         const signal = AbortSignal.timeout(statusTimeoutMs);
         const [own, view] = await Promise.all([client.get('/patroni', signal), client.get('/cluster', signal)]);
         const [status, cluster] = [parsePatroniStatus(own.body), parsePatroniCluster(view.body)];
-        return { ...status, name: status.name || findPatroniNameInCluster(cluster, memberAccess.member), cluster };
+        return { ...status, name: status.name || findPatroniNameInCluster(view.body, memberAccess.member), cluster };
       }).catch(() => null),
     })),
   );

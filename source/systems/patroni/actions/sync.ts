@@ -54,11 +54,11 @@ export async function waitForSyncStandby(
   let name = '';
   const checkIsSync = async (): Promise<true | null> => {
     signal.throwIfAborted();
-    const cluster = parsePatroniCluster(await fetchPatroniJson(patroniAccessOf(access, leader), '/cluster'));
+    const body = await fetchPatroniJson(patroniAccessOf(access, leader), '/cluster');
     name ||=
       parsePatroniStatus(await fetchPatroniJson(connection, '/patroni'), candidate).name ||
-      findPatroniNameInCluster(cluster, connection.member);
-    const role = cluster?.members.find((member) => member.name === name)?.role;
+      findPatroniNameInCluster(body, connection.member);
+    const role = parsePatroniCluster(body)?.members.find((member) => member.name === name)?.role;
     return isSyncRole(role) ? true : null;
   };
   await pollUntil(checkIsSync, { intervalMs: 200, timeoutMs: syncTimeoutMs, what: `${candidate} is a sync standby` });

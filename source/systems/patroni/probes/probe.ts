@@ -77,10 +77,11 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
       const [own, fresh] = await Promise.all([client.get('/health'), due ? getOptional('/cluster') : null]);
       const status = parsePatroniStatus(own.body, subject);
       const statusKey = `${status.role} ${status.state} ${status.timeline} ${status.clusterUnlocked} ${status.syncStandby}`;
-      if (due) cluster = parsePatroniCluster(fresh);
-      else if (statusKey !== previousStatusKey) cluster = parsePatroniCluster(await getOptional('/cluster'));
+      const hasChanged = !due && statusKey !== previousStatusKey;
+      const clusterBody = hasChanged ? await getOptional('/cluster') : fresh;
+      if (due || hasChanged) cluster = parsePatroniCluster(clusterBody);
       previousStatusKey = statusKey;
-      name = status.name || findPatroniNameInCluster(cluster, access.member) || name;
+      name = status.name || findPatroniNameInCluster(clusterBody, access.member) || name;
       const slow = performance.now() >= nextSlowAt || historyTimeline !== status.timeline;
       if (slow || settings === null) {
         const [lines, config] = await Promise.all([slow ? getOptional('/history') : null, getOptional('/config')]);
@@ -156,13 +157,17 @@ export function parsePatroniCluster(body: unknown): PatroniClusterView | null {
   };
 }
 
-/** Looks up a member's Patroni name in the cluster view; before 3.2.0 a node does not report it. Returns '' if not found. */
-export function findPatroniNameInCluster(cluster: PatroniClusterView | null, member: Member): string {
-  const rows = cluster?.members ?? [];
+/**
+ * Looks up a member's Patroni name in the body of `/cluster`; before 3.2.0 a node does not report it. Members that share a
+ * host differ only in the port of `api_url`. Returns '' if not found.
+ */
+export function findPatroniNameInCluster(body: unknown, member: Member): string {
+  const rows = arrayOrEmpty(recordOrEmpty(body).members).map(recordOrEmpty);
   const row =
-    rows.find(({ name }) => findMemberByAddress([member], name)) ??
-    rows.find(({ host }) => findMemberByAddress([member], host));
-  return row?.name ?? '';
+    rows.find(({ name }) => findMemberByAddress([member], stringOrNull(name))) ??
+    rows.find(({ api_url }) => member.aliases.includes(stringOrEmpty(api_url).split('/')[2]?.toLowerCase() ?? '')) ??
+    rows.find(({ host }) => findMemberByAddress([member], stringOrNull(host)));
+  return stringOrEmpty(row?.name);
 }
 
 /** Parses the body of `/history`: rows of `[timeline, lsn, reason, timestamp?, new_leader?]`, oldest first. */

@@ -277,12 +277,12 @@ test.each([
 });
 
 test("takes a member's name from the cluster view if it does not report one, as before 3.2.0", () => {
-  const cluster = parsePatroniCluster({
+  const cluster = {
     members: [
       { name: 'pg-0', role: 'leader', state: 'running', host: 'db1', port: 5432 },
       { name: 'pg-1', role: 'replica', state: 'running', host: 'db2', port: 5432 },
     ],
-  });
+  };
   const member = (name: string) => ({ name, system: 'patroni' as const, container: name, aliases: [name] });
   expect([findPatroniNameInCluster(cluster, member('db2')), findPatroniNameInCluster(cluster, member('pg-0'))]).toEqual(
     ['pg-1', 'pg-0'],
@@ -291,4 +291,10 @@ test("takes a member's name from the cluster view if it does not report one, as 
     '',
     '',
   ]);
+});
+
+test('tells members that report no name apart by their REST API port if they share a host', () => {
+  const row = (name: string, port: number) => ({ name, host: 'db', api_url: `http://db:${port}/patroni` });
+  const member = { name: 'second', system: 'patroni' as const, container: '', aliases: ['db', 'db:8009'] };
+  expect(findPatroniNameInCluster({ members: [row('pg-0', 8008), row('pg-1', 8009)] }, member)).toBe('pg-1');
 });
