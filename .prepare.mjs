@@ -68,7 +68,7 @@ function installForBuild(tools) {
 
 /**
  * In a global installation from git, npm links the package's folder to a temporary clone, unpacks into that and then
- * deletes it. Only a change outside this package could repair the dangling command, so fail and let npm roll back.
+ * deletes it. Only a change outside this package could repair the dangling command, so fail with advice.
  */
 function rejectGlobalInstallFromGit() {
   if (env.npm_config_global !== 'true' || !basename(root).startsWith('git-clone')) return;
