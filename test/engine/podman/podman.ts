@@ -80,12 +80,12 @@ export function testPodman({ version, suite, includedStack, podmanComposeStack }
         await status();
         const before = await addresses();
         expect(before.match(/ 172\.28\./g)).toHaveLength(containerCount);
-        const { runs }: { runs: readonly DrillReport[] } = JSON.parse(
+        const report: DrillReport = JSON.parse(
           await sh(`echo 'steps: [{ break: ${fault}, target: etcd.leader }]' >~/drill.yaml
-            paws-top drill --file ~/drill.yaml --yes --json`),
+            paws-top drill --file ~/drill.yaml --yes --json || true`),
         );
-        expect(runs).toMatchObject([{ verdict: 'passed', healed: true }]);
-        const etcd = runs[0]?.systems.find(({ system }) => system === 'etcd');
+        expect(report, report.why).toMatchObject({ verdict: 'passed', healed: true });
+        const etcd = report.systems.find(({ system }) => system === 'etcd');
         expect(etcd?.leaderAfter).not.toBe(etcd?.leaderBefore);
         expect(await addresses()).toBe(before);
       },
