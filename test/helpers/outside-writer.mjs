@@ -14,6 +14,8 @@ let stopped = false;
 process.on('SIGTERM', () => {
   stopped = true;
 });
+// Standard input ends when the test's process dies, which must not leave a writer behind.
+process.stdin.on('end', () => process.exit(1)).resume();
 
 const withTimeout = (work, ms) =>
   Promise.race([

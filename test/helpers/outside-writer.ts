@@ -51,7 +51,7 @@ export async function startOutsideWriter(): Promise<OutsideWriter> {
       ...secrets,
       WRITER: JSON.stringify({ postgresPorts, redisPorts, sentinelPorts, redisAt, name, ledger }),
     },
-    stdio: ['ignore', 'inherit', 'inherit'],
+    stdio: ['pipe', 'inherit', 'inherit'],
   });
   const ended = once(child, 'exit');
   const acksOf = (mark: 'p' | 'r'): readonly Ack[] =>
