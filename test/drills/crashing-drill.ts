@@ -40,6 +40,9 @@ const access = [{ member: { aliases: [], ...scenario.peer } as unknown as Member
 const requests = bindRequestFaults({ engine, access: [], stackState: stackStateOf(healthySnapshot()), note: () => {} });
 const { undo, inject } = await prepareFault(fault, target, { engine, project, access, requests });
 const now = Date.now();
+// If the container is running, healing waits until the entry is 35 s old, in case a stop is pending. Shorten that wait.
+const isRunningAtDeath = dies === 'before' || fault.kind === 'restart';
+const ageMs = isRunningAtDeath && undo.some(({ op }) => op === 'start') ? 28_000 : 0;
 await openJournal({ env, project }).write({
   schema: 1,
   id: `${fault.kind}-${dies}`,
@@ -48,7 +51,7 @@ await openJournal({ env, project }).write({
   engine: engine.address,
   drill: 'crashing',
   what: `${fault.kind} of ${target.name}`,
-  createdAt: now,
+  createdAt: now - ageMs,
   deadlineAt: now + scenario.timeoutMs,
   undo,
   owner,

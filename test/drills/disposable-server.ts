@@ -1,7 +1,6 @@
-import { createServer } from 'node:net';
 import { afterAll } from 'vitest';
 import type { MemberAccess } from '../../source/engine/types.ts';
-import { docker, eventually } from '../helpers/stack.ts';
+import { docker } from '../helpers/stack.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
 /** A standalone server from one of the shipped images, without a password. It is removed after the test file. */
@@ -61,14 +60,14 @@ type Recipe = {
 };
 
 async function throwAway(name: string, { system, port, server, client, hello }: Recipe): Promise<ThrowAwayServer> {
-  const published = await freePort();
   const container = await docker.createContainer({
     Image: `paws-top/${system}`,
     // The timeout stops the container even if the test process is killed.
     Cmd: ['timeout', '900', ...server],
+    Healthcheck: { Test: ['NONE'] },
     ExposedPorts: { [`${port}/tcp`]: {} },
     HostConfig: {
-      PortBindings: { [`${port}/tcp`]: [{ HostIp: '127.0.0.1', HostPort: String(published) }] },
+      PortBindings: { [`${port}/tcp`]: [{ HostIp: '127.0.0.1', HostPort: '' }] },
       Init: true,
       AutoRemove: true,
     },
@@ -81,9 +80,12 @@ async function throwAway(name: string, { system, port, server, client, hello }: 
     if (exitCode !== 0) throw new Error(output);
     return output.trim();
   };
-  await eventually(() => runQuery(...hello), 60_000);
-  const memberAccess = accessTo(published, system);
+  // Wait inside the container, because each attempt from outside costs an exec.
+  const waitUntilReady = ['timeout', '60', 'sh', '-c', 'until "$@"; do sleep 0.3; done', 'sh', ...client, ...hello];
+  const { exitCode, output } = await run(container.id, waitUntilReady);
+  if (exitCode !== 0) throw new Error(`${name} did not start: ${output}`);
   const { NetworkSettings } = await container.inspect();
+  const memberAccess = accessTo(Number(NetworkSettings.Ports[`${port}/tcp`]?.[0]?.HostPort), system);
   return {
     access: { ...memberAccess, member: { ...memberAccess.member, name } },
     address: NetworkSettings.Networks.bridge?.IPAddress ?? '',
@@ -104,12 +106,3 @@ async function run(id: string, Cmd: string[]): Promise<{ exitCode: number | null
   for await (const chunk of stream) output += String(chunk);
   return { exitCode: (await exec.inspect()).ExitCode, output: output.replaceAll('\r\n', '\n') };
 }
-
-const freePort = (): Promise<number> =>
-  new Promise((resolve, reject) => {
-    const probe = createServer().on('error', reject);
-    probe.listen(0, '127.0.0.1', () => {
-      const address = probe.address();
-      probe.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
-    });
-  });

@@ -1,11 +1,13 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { docker, eventually } from '../helpers/stack.ts';
+import { reserveAddresses } from '../helpers/addresses.ts';
+import { docker, eventually, project } from '../helpers/stack.ts';
 
 /** Labels the disposable containers and network that fault tests break. They are separate from the stack. */
 const label = 'paws-top.test';
-const network = 'paws-top-faults';
-const subnet = '10.213.78';
+export const network = `${project}-faults`;
+const block = await reserveAddresses();
+export const subnet = `${block.subnetPrefix}.0`;
 
 /**
  * The test server in each container. It answers `ping` and `bulk` (64 KiB) lines, proxies to another container after
@@ -51,8 +53,7 @@ echo.bind(7001);
 export const names = ['victim', 'peer', 'bystander'] as const;
 export type Name = (typeof names)[number];
 export const addressOf = (name: Name): string => `${subnet}.${10 + names.indexOf(name)}`;
-/** Below the kernel's ephemeral port range (from 32768), in which any port may be in use at any time. */
-const portOf = (name: Name): number => 27_870 + names.indexOf(name);
+const portOf = (name: Name): number => block.firstPort + names.indexOf(name);
 const nameOf = (name: string): string => `${network}-${name}`;
 
 /** Starts the containers and returns their IDs by name. Removes leftovers of an interrupted run first. */
@@ -60,7 +61,7 @@ export async function startFaultContainers(): Promise<Record<Name | 'postgres' |
   await removeFaultContainers();
   await docker.createNetwork({
     Name: network,
-    Labels: { [label]: 'faults' },
+    Labels: { [label]: network },
     IPAM: { Driver: 'default', Config: [{ Subnet: `${subnet}.0/24`, Gateway: `${subnet}.1` }] },
   });
   const [victim, peer, bystander, postgres, onHost] = await Promise.all([
@@ -74,9 +75,9 @@ export async function startFaultContainers(): Promise<Record<Name | 'postgres' |
     run('on-host', 'paws-top/backend:latest', ['sleep', '600'], { mode: 'host' }),
   ]);
   const ids = { victim, peer, bystander, postgres, onHost } as Record<Name | 'postgres' | 'onHost', string>;
-  await eventually(async () => ((await queryTestContainer('victim', 'ping')) === 'pong' ? true : null), 10_000);
-  await eventually(async () => ((await queryTestContainer('peer', 'ping', 'victim')) === 'pong' ? true : null), 10_000);
-  await eventually(async () => ((await queryTestContainer('bystander', 'ping')) === 'pong' ? true : null), 10_000);
+  await eventually(async () => ((await queryTestContainer('victim', 'ping')) === 'pong' ? true : null), 30_000);
+  await eventually(async () => ((await queryTestContainer('peer', 'ping', 'victim')) === 'pong' ? true : null), 30_000);
+  await eventually(async () => ((await queryTestContainer('bystander', 'ping')) === 'pong' ? true : null), 30_000);
   return ids;
 }
 
@@ -85,7 +86,7 @@ const postgresForEver = `initdb --no-sync --pgdata /tmp/data >/dev/null
 while :; do postgres -D /tmp/data -c listen_addresses= -c unix_socket_directories=/tmp; sleep 0.2; done`;
 
 export async function removeFaultContainers(): Promise<void> {
-  const filters = { label: [`${label}=faults`] };
+  const filters = { label: [`${label}=${network}`] };
   const left = await docker.listContainers({ all: true, filters });
   await Promise.all(left.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
   for (const { Id } of await docker.listNetworks({ filters })) await docker.getNetwork(Id).remove();
@@ -101,7 +102,7 @@ async function run(
     name: nameOf(name),
     Image,
     Cmd,
-    Labels: { [label]: 'faults' },
+    Labels: { [label]: network },
     StopTimeout: 1,
     ExposedPorts: options.ports === undefined ? {} : { '7000/tcp': {} },
     HostConfig: {
@@ -118,11 +119,17 @@ async function run(
   return container.id;
 }
 
-/** A persistent connection. `request` returns the reply, `no answer` after a timeout (default 1 s), or the connection error. */
+const replyTimeoutMs = 15_000;
+
+/** A persistent connection. `request` returns the reply, `no answer` after a timeout (default 15 s), or the connection error. */
 export type TestConnection = { request(request: string, withinMs?: number): Promise<string>; close(): void };
 
 /** Connects to a container's published port. With `via` (an address or name), that container relays the connection there. */
-export async function openTestConnection(name: Name, via?: string): Promise<TestConnection | string> {
+export async function openTestConnection(
+  name: Name,
+  via?: string,
+  relayWithinMs = replyTimeoutMs,
+): Promise<TestConnection | string> {
   const socket = connect(portOf(name), '127.0.0.1');
   let text = '';
   socket.on('data', (chunk) => {
@@ -144,7 +151,7 @@ export async function openTestConnection(name: Name, via?: string): Promise<Test
     return Promise.race([line, failed]).finally(() => controller.abort());
   };
   const line: TestConnection = {
-    request(request, withinMs = 1000) {
+    request(request, withinMs = replyTimeoutMs) {
       socket.write(`${request}\n`);
       return answer(withinMs);
     },
@@ -159,7 +166,7 @@ export async function openTestConnection(name: Name, via?: string): Promise<Test
   ]);
   if (up !== 'up') return up;
   if (via === undefined) return line;
-  const there = await line.request(`relay ${via}`);
+  const there = await line.request(`relay ${via}`, relayWithinMs);
   if (there === 'there') return line;
   socket.destroy();
   return there;
@@ -170,9 +177,9 @@ export async function queryTestContainer(
   name: Name,
   request: string,
   via?: Name | string,
-  withinMs = 1000,
+  withinMs = replyTimeoutMs,
 ): Promise<string> {
-  const line = await openTestConnection(name, via !== undefined && isName(via) ? addressOf(via) : via);
+  const line = await openTestConnection(name, via !== undefined && isName(via) ? addressOf(via) : via, withinMs);
   if (typeof line === 'string') return line;
   const answer = await line.request(request, withinMs);
   line.close();

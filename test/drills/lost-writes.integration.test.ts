@@ -26,11 +26,12 @@ const waitForAcks = (ledger: Ledger, count: number) =>
   eventually(() => (ledger.counts().acked >= count ? true : null), 20_000);
 const idsOf = (attempts: readonly WriteAttempt[]) => attempts.map(({ id }) => id).sort();
 
+let postgres: ThrowAwayServer;
+beforeAll(async () => {
+  postgres = await throwAwayPostgres('alone');
+});
+
 describe('a commit that waits for a standby that never confirms', () => {
-  let postgres: ThrowAwayServer;
-  beforeAll(async () => {
-    postgres = await throwAwayPostgres('alone');
-  });
   const waitFor = async (standbys: string) => {
     await postgres.query(`alter system set synchronous_standby_names = '${standbys}'`);
     await postgres.query('select pg_reload_conf()');
@@ -55,14 +56,14 @@ describe('a commit that waits for a standby that never confirms', () => {
     ['ended with its session', 'pg_terminate_backend', /terminat/],
   ])('is indeterminate, not acknowledged, when the wait is %s', async (_, call, why) => {
     const run = `${call.replaceAll('_', '')}${Date.now().toString(36)}`;
-    const ledger = await startWriting([postgres.access], run, { timeoutMs: 8000 });
+    const ledger = await startWriting([postgres.access], run, { timeoutMs: 30_000 });
     const from = ledger.attempts()[0]?.sentAt ?? 0;
     await waitFor('ghost');
     onTestFinished(() => waitFor(''));
     await oneWaits();
     const hung = await eventually(() => ledger.attempts().find(({ outcome }) => outcome === null) ?? null, 1000);
     await postgres.query(`select ${call}(pid) ${waiting}`);
-    await eventually(() => hung.outcome, 2000);
+    await eventually(() => hung.outcome, 10_000);
     expect(hung).toMatchObject({ outcome: 'indeterminate', why: expect.stringMatching(why) });
     expect(ledger.counts()).toMatchObject({ indeterminate: 1, failed: 0 });
 
@@ -159,10 +160,9 @@ test('without synchronous replication, writes acknowledged after replication was
 });
 
 test('when a paused primary resumes, it acknowledges only the write that had no timeout', async () => {
-  const postgres = await throwAwayPostgres('frozen');
   const ledger = await startWriting([postgres.access], 'frozen', { timeoutMs: 1_000 });
   const from = ledger.attempts()[0]?.sentAt ?? 0;
-  ledger.forceWrites('frozen');
+  ledger.forceWrites('alone');
   const acked = ledger.counts().acked;
   await waitForAcks(ledger, acked + 5);
   await postgres.pause();
@@ -182,7 +182,7 @@ test('when a paused primary resumes, it acknowledges only the write that had no 
 
   await waitForAcks(ledger, ledger.counts().acked + 5);
   await ledger.stop();
-  const read = await ledger.read('frozen');
+  const read = await ledger.read('alone');
   const result = tallyWrites({ attempts: ledger.attempts(), read, injectedAt: pausedAt, from, to: performance.now() });
   expect(result.writes).toMatchObject({ lost: 0, unexpected: 0, indeterminate: 1 });
   expect(result.writes.viaOldPrimary.attempted).toBeGreaterThan(5);

@@ -2,17 +2,14 @@
 import { execFileSync, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { onTestFinished } from 'vitest';
+import { ensureDebianPackages } from './programs.ts';
 
 const names = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
-/** Returns the browser's command, installing it with apt if it is missing and permitted; else throws. For `beforeAll`. */
-export function ensureChromium(): string {
+/** Returns the browser's command, installing it with apt if it is missing and permitted; else throws. */
+async function ensureChromium(): Promise<string> {
   const found = () => names.find((name) => has(name));
-  if (found() === undefined && process.getuid?.() === 0 && has('apt-get')) {
-    const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-    execFileSync('apt-get', ['update', '-q'], { stdio: 'ignore', env });
-    execFileSync('apt-get', ['install', '-y', '-q', 'chromium'], { stdio: 'ignore', env });
-  }
+  if (found() === undefined && process.getuid?.() === 0 && has('apt-get')) await ensureDebianPackages('chromium');
   const name = found();
   if (name === undefined)
     throw new Error('Chromium is not installed; installing it automatically requires root on Debian');
@@ -30,6 +27,7 @@ function has(name: string): boolean {
 
 type DevToolsMessage = {
   id?: number;
+  sessionId?: string;
   method?: string;
   params?: Record<string, unknown>;
   result?: Record<string, unknown>;
@@ -46,21 +44,26 @@ export type Page = {
   dark(): Promise<void>;
 };
 
-/** Opens a page and resolves once it has loaded. The browser is closed when the test ends. */
-export async function openPage(browser: string, url: string): Promise<Page> {
+export type Browser = {
+  /** Opens a page and resolves once it has loaded. The page is closed when the test ends. */
+  openPage(url: string): Promise<Page>;
+  close(): Promise<void>;
+};
+
+type Send = (method: string, params?: object, sessionId?: string) => Promise<Record<string, unknown>>;
+type Listeners = Set<(message: DevToolsMessage) => void>;
+
+export async function startChromium(): Promise<Browser> {
+  const browser = await ensureChromium();
   const flags = ['--headless', '--no-sandbox', '--disable-gpu', '--disable-dev-shm-usage', '--remote-debugging-pipe'];
   const child = spawn(browser, [...flags, 'about:blank'], { stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'] });
   const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-  onTestFinished(async () => {
-    child.kill();
-    await ended;
-  });
   const [write, read] = [child.stdio[3] as Writable, child.stdio[4] as Readable];
   const waiting = new Map<
     number,
     { resolve: (result: Record<string, unknown>) => void; reject: (error: Error) => void }
   >();
-  const listeners = new Set<(message: DevToolsMessage) => void>();
+  const listeners: Listeners = new Set();
   void ended.then(() => {
     for (const { reject } of waiting.values()) reject(new Error('Chromium exited'));
   });
@@ -78,21 +81,32 @@ export async function openPage(browser: string, url: string): Promise<Page> {
     }
   });
   let last = 0;
-  const send = (method: string, params: object = {}, sessionId?: string): Promise<Record<string, unknown>> =>
+  const send: Send = (method, params = {}, sessionId = undefined) =>
     new Promise((resolve, reject) => {
       last += 1;
       waiting.set(last, { resolve, reject });
       write.write(`${JSON.stringify({ id: last, method, params, ...(sessionId && { sessionId }) })}\0`);
     });
+  return {
+    openPage: (url) => openPage(send, listeners, url),
+    async close() {
+      child.kill();
+      await ended;
+    },
+  };
+}
 
+async function openPage(send: Send, listeners: Listeners, url: string): Promise<Page> {
   const { targetId } = await send('Target.createTarget', { url: 'about:blank' });
+  onTestFinished(async () => void (await send('Target.closeTarget', { targetId })));
   const { sessionId } = await send('Target.attachToTarget', { targetId, flatten: true });
   const page = (method: string, params: object = {}) => send(method, params, sessionId as string);
 
   const requests: string[] = [];
   const consoleMessages: string[] = [];
   const loaded = new Promise<void>((resolve) => {
-    listeners.add(({ method, params = {} }) => {
+    listeners.add(({ method, params = {}, sessionId: source }) => {
+      if (source !== sessionId) return;
       if (method === 'Page.loadEventFired') resolve();
       if (method === 'Network.requestWillBeSent') requests.push((params.request as { url: string }).url);
       if (method === 'Log.entryAdded') consoleMessages.push((params.entry as { text: string }).text);

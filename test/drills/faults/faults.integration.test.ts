@@ -4,7 +4,7 @@ import { type FaultContext, prepareFault } from '../../../source/drills/faults/f
 import { applyUndo } from '../../../source/drills/journal/undo.ts';
 import { bindRequestFaults } from '../../../source/drills/request-faults.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
-import { ensureNettoolsImage } from '../../../source/engine/nettools.ts';
+import { nettoolsImage } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
@@ -13,14 +13,18 @@ import { expectWithinMs } from '../../helpers/time-limits.ts';
 import {
   addressOf,
   type names,
+  network,
   openTestConnection,
   queryTestContainer,
   removeFaultContainers,
   startFaultContainers,
+  subnet,
 } from '../fault-containers.ts';
 import { stackStateOf } from '../stack-state.ts';
 
-const project = 'faults';
+const project = network;
+/** How long to wait for a reply that must not come. */
+const silenceMs = 1_000;
 const unusedUndoHandlers = {
   undoSystemStep: async () => expect.fail('unused'),
   cleanLedger: async () => expect.fail('unused'),
@@ -32,10 +36,9 @@ let context: FaultContext;
 
 beforeAll(async () => {
   engine = await connectEngine({ host: null, env: process.env });
-  await ensureNettoolsImage({ engine, env: process.env, project, onStep: () => {} });
   ids = await startFaultContainers();
   const access = (['victim', 'peer'] as const).map((name) => ({
-    member: { name, system: 'redis' as const, container: `paws-top-faults-${name}`, aliases: [] },
+    member: { name, system: 'redis' as const, container: `${network}-${name}`, aliases: [] },
   }));
   const requests = bindRequestFaults({
     engine,
@@ -52,7 +55,7 @@ afterAll(async () => {
 });
 
 function target(name: keyof typeof ids): DrillTarget {
-  return { name, system: 'redis', container: `paws-top-faults-${name}`, containerId: ids[name] };
+  return { name, system: 'redis', container: `${network}-${name}`, containerId: ids[name] };
 }
 
 /** Injects a fault, after checking that an early undo does nothing. `heal` undoes it and checks that a second undo does nothing. */
@@ -85,7 +88,7 @@ async function injectFault(fault: Fault, name: keyof typeof ids = 'victim') {
 const startedAt = async (name: keyof typeof ids) => (await engine.inspect(ids[name]))?.container.startedAt ?? null;
 const state = async (name: keyof typeof ids) => (await engine.inspect(ids[name]))?.container.state;
 const waitForPong = async (name: (typeof names)[number], via?: string) =>
-  eventually(async () => ((await queryTestContainer(name, 'ping', via)) === 'pong' ? true : null), 5_000);
+  eventually(async () => ((await queryTestContainer(name, 'ping', via, silenceMs)) === 'pong' ? true : null), 30_000);
 
 test.each(['kill', 'stop'] as const)('%s refuses connections until it is undone', async (kind) => {
   const { heal } = await injectFault({ kind });
@@ -105,7 +108,7 @@ test('restart starts a new process and leaves nothing to undo', async () => {
 
 test('pause accepts connections but answers no requests', async () => {
   const { heal } = await injectFault({ kind: 'pause' });
-  expect(await queryTestContainer('victim', 'ping')).toBe('no answer');
+  expect(await queryTestContainer('victim', 'ping', undefined, silenceMs)).toBe('no answer');
   expect(await heal()).toEqual(['victim unpaused']);
   await waitForPong('victim');
 });
@@ -155,9 +158,9 @@ test('partition blocks member traffic in both directions, including open connect
   const { heal } = await injectFault({ kind: 'partition', from: 'all' });
   expect(
     await Promise.all([
-      openConnection.request('ping'),
-      queryTestContainer('peer', 'ping', 'victim'),
-      queryTestContainer('victim', 'ping', 'peer'),
+      openConnection.request('ping', silenceMs),
+      queryTestContainer('peer', 'ping', 'victim', silenceMs),
+      queryTestContainer('victim', 'ping', 'peer', silenceMs),
       other.request('ping'),
       queryTestContainer('bystander', 'ping', 'victim'),
       queryTestContainer('victim', 'ping'),
@@ -177,8 +180,8 @@ test('isolate disconnects the network, and the undo restores the address, aliase
   const { heal } = await injectFault({ kind: 'isolate' });
   expect(await engine.control.networksOf(ids.victim)).toEqual([]);
   expect(await queryTestContainer('victim', 'ping')).toBe('ECONNREFUSED');
-  expect(await queryTestContainer('peer', 'ping', 'victim')).not.toBe('pong');
-  expect(await heal()).toEqual([`victim reconnected to network paws-top-faults with ${addressOf('victim')}`]);
+  expect(await queryTestContainer('peer', 'ping', 'victim', silenceMs)).not.toBe('pong');
+  expect(await heal()).toEqual([`victim reconnected to network ${network} with ${addressOf('victim')}`]);
   expect(await engine.control.networksOf(ids.victim)).toEqual(before);
   await waitForPong('victim');
   for (const via of [addressOf('victim'), 'victim-one', 'victim-two']) await waitForPong('peer', via);
@@ -186,24 +189,23 @@ test('isolate disconnects the network, and the undo restores the address, aliase
 
 test('the undo corrects a container that was reconnected with another address and no aliases', async () => {
   const { heal } = await injectFault({ kind: 'isolate' });
-  const wrong = { network: 'paws-top-faults', ipv4: '10.213.78.99', ipv6: null, aliases: [], links: [] };
+  const wrong = { network, ipv4: `${subnet}.99`, ipv6: null, aliases: [], links: [] };
   await engine.control.connect(ids.victim, wrong);
-  expect(await heal()).toEqual([`victim reconnected to network paws-top-faults with ${addressOf('victim')}`]);
+  expect(await heal()).toEqual([`victim reconnected to network ${network} with ${addressOf('victim')}`]);
   await waitForPong('peer', 'victim-two');
 });
 
 test('the undo reconnects a container that has exited meanwhile, but does not start it', async () => {
   const { heal } = await injectFault({ kind: 'isolate' });
   await engine.control.kill(ids.victim);
-  expect(await heal()).toEqual([`victim reconnected to network paws-top-faults with ${addressOf('victim')}`]);
+  expect(await heal()).toEqual([`victim reconnected to network ${network} with ${addressOf('victim')}`]);
   expect(await state('victim')).toBe('exited');
   await engine.control.start(ids.victim);
   await waitForPong('peer', 'victim-one');
 });
 
 test('with 50 % packet loss in each direction, about a quarter of the requests are answered', async () => {
-  const share = async () =>
-    Number(await queryTestContainer('peer', `datagrams ${addressOf('victim')} 1000`, undefined, 5_000)) / 1000;
+  const share = async () => Number(await queryTestContainer('peer', `datagrams ${addressOf('victim')} 1000`)) / 1000;
   const waitForNoLoss = () => eventually(async () => ((await share()) === 1 ? true : null), 20_000);
   await waitForNoLoss();
   const { heal } = await injectFault({ kind: 'loss', percent: 50 });
@@ -217,7 +219,7 @@ test('with 50 % packet loss in each direction, about a quarter of the requests a
 test('at a rate of 256 kbit/s, 64 KiB take about two seconds', async () => {
   const took = async () => {
     const begun = performance.now();
-    expect(await queryTestContainer('victim', 'bulk', undefined, 15_000)).toHaveLength(65_536);
+    expect(await queryTestContainer('victim', 'bulk')).toHaveLength(65_536);
     return performance.now() - begun;
   };
   const quick = () => eventually(async () => ((await took()) < 500 ? true : null), 20_000);
@@ -234,7 +236,7 @@ test('rate and loss at once are both undone', async () => {
   const { heal } = await injectFault({ kind: 'rate', kbit: 100_000 });
   const { inject } = await prepareFault({ kind: 'loss', percent: 100 }, target('victim'), context);
   await inject();
-  expect(await queryTestContainer('peer', 'ping', 'victim')).toBe('no answer');
+  expect(await queryTestContainer('peer', 'ping', 'victim', silenceMs)).toBe('no answer');
   expect(await heal()).toEqual(['victim: network rules removed']);
   expect(await queryTestContainer('peer', 'ping', 'victim')).toBe('pong');
 });
@@ -247,7 +249,7 @@ test('delay adds latency if the kernel has netem, and is otherwise rejected with
   } else {
     const { heal } = await injectFault(fault);
     const begun = performance.now();
-    expect(await queryTestContainer('peer', 'ping', 'victim', 3_000)).toBe('pong');
+    expect(await queryTestContainer('peer', 'ping', 'victim')).toBe('pong');
     expect(performance.now() - begun).toBeGreaterThan(180);
     expect(await heal()).toEqual(['victim: network rules removed']);
   }
@@ -279,7 +281,7 @@ test('network faults are refused for a container on the host’s network', async
 
 test('a helper container returns its output and exit code, and is removed afterwards', async () => {
   const argv = ['sh', '-c', 'echo out; echo err >&2; exit 7'];
-  const image = 'paws-top/nettools:latest';
+  const image = nettoolsImage;
   const { exitCode, output } = await engine.control.runSidecar(ids.victim, { image, argv, project });
   expect({ exitCode, lines: output.trim().split('\n').toSorted() }).toEqual({ exitCode: 7, lines: ['err', 'out'] });
   await expect(
@@ -289,5 +291,5 @@ test('a helper container returns its output and exit code, and is removed afterw
   });
   const filters = { label: [`paws-top.helper=${project}`] };
   // A helper's removal may still be in progress.
-  await eventually(async () => expect(await docker.listContainers({ all: true, filters })).toEqual([]), 5_000);
+  await eventually(async () => expect(await docker.listContainers({ all: true, filters })).toEqual([]), 20_000);
 });

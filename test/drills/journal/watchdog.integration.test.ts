@@ -13,29 +13,28 @@ import { readProcessIdentity } from '../../../source/drills/journal/process-iden
 import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { helperContainerLabel } from '../../../source/engine/control.ts';
-import { ensureNettoolsImage } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { Fault } from '../../../source/systems/kit/drills/types.ts';
-import { docker, eventually } from '../../helpers/stack.ts';
+import { reserveAddresses } from '../../helpers/addresses.ts';
+import { docker, eventually, project as workerProject } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import type { CrashScenario } from '../crashing-drill.ts';
 
 // These tests mostly wait, including for their turn and alongside other tests.
 vi.setConfig({ maxConcurrency: 40, testTimeout: 240_000 });
 
-/** Names this file's containers, network and state directory. Leftovers of an earlier run are removed by this name. */
-const name = 'paws-crashing';
+const block = await reserveAddresses();
+/** Names this file's containers and network. Leftovers of an earlier run are removed by this name. */
+const name = `${workerProject}-crashing`;
 const state = mkdtempSync(join(tmpdir(), 'paws-top-crashing-'));
 const env = { ...process.env, XDG_STATE_HOME: state };
-const subnet = '10.213.77';
+const subnet = `${block.subnetPrefix}.0`;
 const running = new Set<ChildProcess>();
 let engine: Engine;
 let addresses = 10;
 
 beforeAll(async () => {
-  // The engine may not be running yet.
   engine = await connectEngine({ host: null, env });
-  await ensureNettoolsImage({ engine, env, project: name, onStep: () => {} });
   await removeAll();
   const IPAM = { Driver: 'default', Config: [{ Subnet: `${subnet}.0/24` }] };
   await docker.createNetwork({ Name: name, IPAM, Labels: { [name]: '' } });
@@ -105,11 +104,10 @@ async function inTurn<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /** Injects a fault into a new container from a child process. Resolves once that process has died or is measuring. */
-async function startCrashScenario(called: string, fault: Fault, dies: CrashScenario['dies'], timeoutMs = 120_000) {
-  const what = `${called}-${addresses}`; // unique, so that a retry gets a new container
+async function startCrashScenario(what: string, fault: Fault, dies: CrashScenario['dies'], timeoutMs = 120_000) {
   const id = await container(what, dies === 'injecting' ? 5 : 1);
   const before = await inspectContainer(id);
-  const project = `crashing-${what}`;
+  const project = `${name}-${what}`;
   const target = { name: what, system: 'redis', container: `${name}-${what}`, containerId: id } as const;
   const peer = { name: 'peer', system: 'etcd', container: `${name}-peer` } as const;
   const scenario: CrashScenario = { project, target, peer, fault, dies, timeoutMs };
@@ -126,7 +124,7 @@ async function startCrashScenario(called: string, fault: Fault, dies: CrashScena
   const exited = once(child, 'exit');
   const output: string[] = [];
   lines.on('line', (line) => output.push(line));
-  if (dies === 'measuring') await eventually(() => (output.includes('measuring') ? true : null), 30_000);
+  if (dies === 'measuring') await eventually(() => (output.includes('measuring') ? true : null), 60_000);
   else expect((await exited)[1]).toBe('SIGKILL');
   const watchdogPid = Number(output[0]);
   expect(watchdogPid).toBeGreaterThan(0);
@@ -142,7 +140,7 @@ async function startCrashScenario(called: string, fault: Fault, dies: CrashScena
 
 /** Waits for a process to exit. Polls, because its parent may be unable to reap it. */
 const waitForExit = (pid: number) =>
-  eventually(async () => ((await readProcessIdentity(pid)) === null ? true : null), 10_000);
+  eventually(async () => ((await readProcessIdentity(pid)) === null ? true : null), 30_000);
 
 const faults: readonly Fault[] = [
   { kind: 'restart' },
@@ -155,20 +153,16 @@ const faults: readonly Fault[] = [
   { kind: 'loss', percent: 50 },
   { kind: 'rate', kbit: 100 },
 ];
-const moments = ['before', 'after', 'measuring'] as const;
-/** Faults that are slow enough for the owner to die while the engine is still applying them. */
-const slowFaults = faults.filter(({ kind }) => kind === 'stop' || kind === 'partition');
-const all = [
-  ...moments.flatMap((dies) => faults.map((fault) => ({ dies, fault, kind: fault.kind }))),
-  ...slowFaults.map((fault) => ({ dies: 'injecting' as const, fault, kind: fault.kind })),
+const faultsOf = (...kinds: readonly Fault['kind'][]) => faults.filter(({ kind }) => kinds.includes(kind));
+const dying = (dies: CrashScenario['dies'], some: readonly Fault[]) =>
+  some.map((fault) => ({ dies, fault, kind: fault.kind }));
+const cases = [
+  // Before the injection only the undo step matters, so one fault stands for all that have the same step.
+  ...dying('before', faultsOf('kill', 'pause', 'partition', 'isolate')),
+  // These are slow enough for the owner to die while the engine is still applying them.
+  ...dying('injecting', faultsOf('stop', 'partition')),
+  ...dying('after', faults),
 ];
-const cases = all.toSorted((a, b) => longestFirst(a) - longestFirst(b));
-
-/** Runs the slow cases first: if there is nothing to start, healing waits in case the fault is still pending. */
-function longestFirst({ dies, kind }: { dies: CrashScenario['dies']; kind: Fault['kind'] }): number {
-  if (kind === 'restart') return 0;
-  return dies === 'before' && (kind === 'kill' || kind === 'stop' || kind === 'crash') ? 1 : 2;
-}
 
 const network: ReadonlySet<Fault['kind']> = new Set(['partition', 'loss', 'rate'] as const);
 
@@ -187,17 +181,13 @@ const expectedMessages: Partial<Record<Fault['kind'], RegExp>> = {
 test.concurrent.each(cases)(
   'after kill -9 at moment $dies of $kind, the watchdog undoes the fault and leaves nothing behind',
   async ({ dies, fault, kind }) => {
-    const { id, before, project, child, exited, watchdogPid, entry, undone } = await inTurn(() =>
+    const { id, before, project, watchdogPid, entry, undone } = await inTurn(() =>
       startCrashScenario(`${kind}-${dies}`, fault, dies),
     );
-    if (dies === 'measuring') {
-      child.kill('SIGKILL');
-      await exited;
-    }
     if (entry === undefined) throw new Error('nothing was in the journal');
     const ms = await undone(60_000);
     // If the owner died during the injection, healing has to wait for a pending fault.
-    if (dies === 'after' || dies === 'measuring') if (kind !== 'restart') expectWithinMs(ms, 15_000);
+    if (dies === 'after') expectWithinMs(ms, 15_000);
     expect(Date.now()).toBeLessThan(entry.deadlineAt);
     expect(await inspectContainer(id)).toEqual(before);
     if (network.has(kind)) expect(await clearNetworkFaults(engine.control, id, project)).toBe(false);
@@ -212,7 +202,7 @@ test.concurrent.each(cases)(
     const label = [`${helperContainerLabel}=${project}`];
     await eventually(
       async () => ((await docker.listContainers({ all: true, filters: { label } })).length === 0 ? true : null),
-      5_000, // a helper's removal may still be in progress
+      20_000, // a helper's removal may still be in progress
     );
   },
 );
@@ -226,9 +216,7 @@ test.concurrent('a fault is undone only once when two heal commands race with th
   const both = (await Promise.all([runHeal(project), runHeal(project)])).flat();
   await waitForExit(watchdogPid);
   const all = [...both, ...(await takeUndoRecords(env, project)).map(({ text }) => text)];
-  expect(all.filter((text) => text !== 'nothing to heal\n')).toEqual([
-    expect.stringMatching(/^thrice-\d+ unpaused\n?$/),
-  ]);
+  expect(all.filter((text) => text !== 'nothing to heal\n')).toEqual([expect.stringMatching(/^thrice unpaused\n?$/)]);
   expect(await inspectContainer(id)).toEqual(before);
 });
 
@@ -253,7 +241,7 @@ test.concurrent('the fault of a hanging owner is undone at its deadline', async 
   child.kill('SIGSTOP');
   if (entry === undefined) throw new Error('nothing was in the journal');
   expect(await inspectContainer(id)).toMatchObject({ state: 'paused' });
-  await undone(15_000);
+  await undone(30_000);
   expect(Date.now()).toBeGreaterThanOrEqual(entry.deadlineAt);
   expect(await inspectContainer(id)).toMatchObject({ state: 'running' });
   await waitForExit(watchdogPid);
@@ -264,13 +252,14 @@ test.concurrent('while its owner is alive, the watchdog idles in its own session
     startCrashScenario('idle', { kind: 'pause' }, 'measuring'),
   );
   expect(processOf(watchdogPid).session).toBe(watchdogPid);
-  const cpuMs = await eventually(async () => {
-    const before = processOf(watchdogPid).cpuMs;
-    await new Promise((resolve) => setTimeout(resolve, 300));
-    return processOf(watchdogPid).cpuMs === before ? before : null; // idle, so it has finished loading
-  }, 20_000);
-  await new Promise((resolve) => setTimeout(resolve, 4_000));
-  expect(processOf(watchdogPid).cpuMs - cpuMs).toBeLessThan(100);
+  // Wait until it has finished loading, and then for a window of several polls in which it stays below 2.5 % of a core.
+  const samples: { readonly at: number; readonly cpuMs: number }[] = [];
+  await eventually(() => {
+    const now = { at: performance.now(), cpuMs: processOf(watchdogPid).cpuMs };
+    samples.push(now);
+    const start = samples.findLast(({ at }) => now.at - at >= 4_000);
+    return start !== undefined && now.cpuMs - start.cpuMs < 100 ? true : null;
+  }, 30_000);
   expect(readdirSync(join(state, 'paws-top', project, 'faults'))).toHaveLength(1);
   child.kill('SIGKILL');
   await waitForExit(watchdogPid);

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
-import { ensureChromium, openPage } from '../../helpers/chromium.ts';
+import { type Browser, startChromium } from '../../helpers/chromium.ts';
 import {
   cascade,
   failed,
@@ -16,9 +16,10 @@ import {
   repeatedRunReports,
 } from '../../helpers/drill-reports.ts';
 
-let browser: string;
-beforeAll(() => {
-  browser = ensureChromium();
+let browser: Browser;
+beforeAll(async () => {
+  browser = await startChromium();
+  return browser.close;
 });
 
 async function open(reports: readonly DrillReport[]) {
@@ -26,7 +27,7 @@ async function open(reports: readonly DrillReport[]) {
   onTestFinished(() => rm(folder, { recursive: true }));
   const url = pathToFileURL(join(folder, 'report.html')).href;
   await writeFile(join(folder, 'report.html'), renderHtmlReport(reports));
-  return { url, page: await openPage(browser, url) };
+  return { url, page: await browser.openPage(url) };
 }
 const text = 'document.body.innerText';
 const pages = {
