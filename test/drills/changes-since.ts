@@ -1,10 +1,10 @@
 import { docker, stackLabels } from '../helpers/stack.ts';
 
-/** Returns the engine's lifecycle events for the stack's containers since `epochS`, excluding health checks. */
-export async function changesSince(epochS: number): Promise<readonly string[]> {
+/** Returns the engine's lifecycle events for the stack's containers since `epochMs`, excluding health checks. */
+export async function changesSince(epochMs: number): Promise<readonly string[]> {
   const stream = await docker.getEvents({
-    since: epochS,
-    until: Math.floor(Date.now() / 1000) + 1,
+    since: epochMs / 1000,
+    until: Date.now() / 1000,
     filters: {
       label: stackLabels,
       event: ['kill', 'die', 'stop', 'start', 'pause', 'unpause'],

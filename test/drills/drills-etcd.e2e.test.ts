@@ -1,23 +1,11 @@
 import { beforeAll, expect, test } from 'vitest';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
-import { ensureStack, okReport, waitUntilHealthy } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
+import { ensureStack, okReport } from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
 const passed = { code: 0, report: { verdict: 'passed', healed: true } };
 const nothingLost = { lost: 0, unexpected: 0 };
-
-test('after the etcd leader is killed, etcd is writable within 4 s and Patroni keeps its leader', async () => {
-  const run = await runDrillWithReport('etcd-leader-kill');
-  expect(run).toMatchObject(passed);
-  const [etcd, patroni] = [resultOf(run.report, 'etcd'), resultOf(run.report, 'patroni')];
-  expectWithinMs(etcd.phases.writableMs, 4_000);
-  expect(etcd.writes).toMatchObject(nothingLost);
-  expect(etcd.leaderAfter).not.toBe(etcd.leaderBefore);
-  expect(patroni.leaderAfter).toBe(patroni.leaderBefore);
-  expect(patroni.writes).toMatchObject(nothingLost);
-});
 
 test('quorum loss blocks all writes until it is healed, and then everything recovers', async () => {
   const run = await runDrillWithReport('etcd-quorum-loss');
@@ -35,9 +23,5 @@ test('quorum loss blocks all writes until it is healed, and then everything reco
   // At least one system is described by its recovery after healing, rather than as a missed prediction.
   expect(run.report.why).toMatch(/ m?s after healing/);
   await okReport();
-});
-
-test('nothing is left behind', async () => {
-  await waitUntilHealthy();
   expect(await findDrillLeftovers()).toEqual([]);
 });

@@ -1,51 +1,57 @@
+// @module-tag slow
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { resultOf, runDrillWithReport } from '../helpers/drill.ts';
-import { ensureStack, okReport, project } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
-import { longestGap, startIndependentClient } from './independent-client.ts';
-import { expectLeaderReplaced } from './unreachable-leader.ts';
+import { drill, findDrillLeftovers, resultOf, runDrillWithReport, startDrill } from '../helpers/drill.ts';
+import { ensureStack, project, waitUntilHealthy } from '../helpers/stack.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
+import { expectPlannedFailover } from './planned-failover.ts';
 
 beforeAll(ensureStack);
 
 const passed = { code: 0, report: { verdict: 'passed', healed: true, stack: project } };
 const nothingLost = { lost: 0, unexpected: 0 };
 
-test('a killed leader is replaced within 25 s without data loss, and an independent client sees the same downtime', async () => {
-  const client = await startIndependentClient();
-  onTestFinished(() => client.remove());
-  const run = await runDrillWithReport('patroni-leader-kill');
-  const after = await okReport();
-  const acks = await client.stop();
+test.each(['patroni-leader-partition', 'patroni-leader-pause'])(
+  '%s loses no data, reports writes to the old primary, and blocks a second drill',
+  async (id) => {
+    const first = startDrill([id, '--yes', '--json']);
+    onTestFinished(() => first.end(), 60_000);
+    await first.waitForOutput(/^recovering:/m);
+    const second = await drill('redis-switchover');
+    expect(second).toMatchObject({ code: 2, report: { verdict: 'not-run', codes: ['precondition.busy'] } });
+    expect(second.report?.why).toContain(`process ${first.pid} `);
 
+    const { report, ...rest } = await first.finished;
+    if (report === null) throw new Error(`no report, exit ${rest.code}:\n${rest.stderr}`);
+    expect({ ...rest, report }).toMatchObject({ code: 0, report: { verdict: 'passed', healed: true } });
+    const { phases, writes } = resultOf(report, 'patroni');
+    expect(writes).toMatchObject({ lost: 0, unexpected: 0 });
+    const { attempted, acked, failed, indeterminate } = writes.viaOldPrimary;
+    expect(attempted).toBeGreaterThan(0);
+    expect(acked + failed + indeterminate).toBe(attempted);
+    expect(failed + indeterminate).toBeGreaterThan(0);
+    // Commits wait for the unreachable standbys, so only writes already in flight are acknowledged.
+    expect(acked).toBeLessThanOrEqual(2);
+    checkSpeedGoal(`writable after ${id}`, phases.writableMs, 28_000);
+  },
+);
+
+test('patroni-leader-stop hands over without waiting for the lease, and loses no data', async () => {
+  const run = await runDrillWithReport('patroni-leader-stop');
   expect(run).toMatchObject(passed);
-  const { phases, writes, leaderBefore, leaderAfter, outageMs } = resultOf(run.report, 'patroni');
-  expect(writes).toMatchObject({ ...nothingLost, durability: expect.stringMatching(/^synchronous/) });
-  expect(run.report.target).toBe(leaderBefore);
-  expect(leaderAfter).not.toBe(leaderBefore);
-  const { detectedMs, electedMs, writableMs, redundantMs } = phases;
-  const order = [0, detectedMs, electedMs, writableMs, redundantMs];
-  expect(order).toEqual(order.map(Number).sort((a, b) => a - b));
-  expectWithinMs(writableMs, 25_000);
+  expectPlannedFailover(run.report);
+});
 
-  expect(after.patroni).toMatchObject({ leader: leaderAfter, writable: true });
-  expect(after.patroni?.members.map(({ name, state }) => [name, state]).sort()).toEqual(
-    ['patroni1', 'patroni2', 'patroni3'].map((name) => [name, name === leaderAfter ? 'running' : 'streaming']),
-  );
+test('patroni-postgres-crash measures an outage and keeps the same leader', async () => {
+  const run = await runDrillWithReport('patroni-postgres-crash');
+  expect(run).toMatchObject(passed);
+  const { phases, outageMs, writes, leaderBefore, leaderAfter } = resultOf(run.report, 'patroni');
+  expect(leaderAfter).toBe(leaderBefore);
+  expect(phases.writableMs).toBeGreaterThan(0);
+  expect(outageMs).toBeGreaterThan(250);
+  expect(writes).toMatchObject(nothingLost);
+});
 
-  const observedGapMs = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
-  process.stdout.write(`downtime: report ${outageMs} ms, independent client ${observedGapMs} ms\n`);
-  expect(outageMs).toBeGreaterThan(10_000);
-  expectWithinMs(Math.abs(observedGapMs - (outageMs ?? 0)), 250);
-}, 240_000);
-
-test(
-  'patroni-leader-partition is writable within 28 s without data loss, reports writes to the old primary, and blocks a second drill',
-  () => expectLeaderReplaced('patroni-leader-partition'),
-  240_000,
-);
-
-test(
-  'patroni-leader-pause is writable within 28 s without data loss, and reports writes to the old primary',
-  () => expectLeaderReplaced('patroni-leader-pause'),
-  240_000,
-);
+test('nothing is left behind', async () => {
+  await waitUntilHealthy();
+  expect(await findDrillLeftovers()).toEqual([]);
+});

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { containerOf, docker, eventually } from '../helpers/stack.ts';
+import { expect } from 'vitest';
+import { containerOf, docker, eventually, project } from '../helpers/stack.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
 
 const script = readFileSync(join(import.meta.dirname, 'outsider.sh'), 'utf8');
 /** The address and port of a proxy to write through. */
@@ -15,7 +17,7 @@ export type IndependentClient = {
 
 /** Starts an independent client in its own container, which writes to PostgreSQL knowing only three addresses and a password. */
 export async function startIndependentClient(proxy?: ProxyAddress): Promise<IndependentClient> {
-  const name = `paws-top-outsider${proxy?.port ?? ''}`;
+  const name = `${project}-outsider${proxy?.port ?? ''}`;
   const members = await Promise.all(
     ['patroni1', 'patroni2', 'patroni3'].map(async (service) => (await containerOf(service)).inspect()),
   );
@@ -60,7 +62,7 @@ export async function startIndependentClient(proxy?: ProxyAddress): Promise<Inde
 }
 
 const networkOf = (member: { NetworkSettings: { Networks: object } } | undefined): string =>
-  Object.keys(member?.NetworkSettings.Networks ?? {})[0] ?? 'paws';
+  Object.keys(member?.NetworkSettings.Networks ?? {})[0] ?? project;
 
 async function removeContainer(name: string): Promise<void> {
   await docker
@@ -75,4 +77,21 @@ async function removeContainer(name: string): Promise<void> {
 export function longestGap(acks: readonly number[], since: number): number {
   const gaps = acks.map((at, index) => ({ at, ms: at - (acks[index - 1] ?? at) })).filter(({ at }) => at >= since);
   return Math.max(0, ...gaps.map(({ ms }) => ms));
+}
+
+/**
+ * Asserts that paws-top's downtime is within `toleranceMs` of the longest gap between an observer's sorted times of
+ * success. Load can delay either end of that gap as much as it delayed the observer's other samples around it.
+ */
+export function expectSameDowntime(outageMs: number | null, times: readonly number[], toleranceMs: number): void {
+  const gaps = times.slice(1).map((at, index) => at - (times[index] ?? at));
+  const observedMs = Math.max(...gaps);
+  const position = gaps.indexOf(observedMs);
+  const around = gaps.filter((_, index) => index !== position && Math.abs(index - position) <= 20);
+  const jitterMs = Math.max(...around) - 50; // the observers sample every 50 ms
+  const text = `downtime: report ${outageMs} ms, observer ${observedMs} ms with a jitter of ${jitterMs} ms`;
+  process.stdout.write(`${text}\n`);
+  const differenceMs = Math.abs(observedMs - (outageMs ?? Number.NaN));
+  expect(differenceMs, text).toBeLessThanOrEqual(toleranceMs + 2 * Math.max(0, jitterMs));
+  checkSpeedGoal('difference from an independent measurement of downtime', differenceMs, toleranceMs);
 }

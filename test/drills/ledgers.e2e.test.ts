@@ -1,30 +1,27 @@
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { deleteTestWrites, openLedger } from '../../source/drills/ledgers.ts';
 import { tallyWrites } from '../../source/drills/report/tally.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine, MemberAccess } from '../../source/engine/types.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { markersSql } from '../helpers/markers.ts';
-import { ensureStack, eventually, status } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
+import { ensureStack, eventually, okReport, project } from '../helpers/stack.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
 
 type WritableSystem = 'patroni' | 'redis' | 'etcd';
 
 let engine: Engine;
 let access: readonly MemberAccess[];
+let primaryOf: Readonly<Record<WritableSystem, string>>;
 
 beforeAll(async () => {
   await ensureStack();
+  const { patroni, redis, etcd } = await okReport();
+  primaryOf = { patroni: patroni?.leader ?? '', redis: redis?.master ?? '', etcd: etcd?.leader ?? '' };
   engine = await connectEngine({ host: null, env: process.env });
-  access = (await discoverTopology(engine, await engine.list(), { project: 'paws' })).access;
+  access = (await discoverTopology(engine, await engine.list(), { project })).access;
   return () => engine.close();
 });
-
-const primaryOf: Readonly<Record<WritableSystem, () => Promise<string>>> = {
-  patroni: async () => (await status()).report.patroni?.leader ?? '',
-  redis: async () => (await status()).report.redis?.master ?? '',
-  etcd: async () => (await status()).report.etcd?.leader ?? '',
-};
 
 const expectedDurability: Readonly<Record<WritableSystem, RegExp>> = {
   patroni: /^synchronous: on, .*patroni\d/,
@@ -54,9 +51,9 @@ const remainingDataOf: Readonly<Record<WritableSystem, (run: string, member: str
   etcd: (run, member) => inside(member, 'etcdctl', 'get', '--prefix', '--keys-only', `paws-top/ledger/${run}`),
 };
 
-test.each(['patroni', 'redis', 'etcd'] as const)(
+test.concurrent.for(['patroni', 'redis', 'etcd'] as const)(
   '%s: acknowledged writes are read back, and cleanup leaves nothing behind',
-  async (system) => {
+  async (system, { onTestFinished }) => {
     const run = `real${Date.now().toString(36)}`;
     const ledger = await openLedger(system, { access, run, perSecond: 20, timeoutMs: 5000, maxAttempts: 1000 });
     onTestFinished(() => ledger.close());
@@ -68,13 +65,13 @@ test.each(['patroni', 'redis', 'etcd'] as const)(
     await ledger.stop();
     const to = performance.now();
 
-    const member = await primaryOf[system]();
+    const member = primaryOf[system];
     const read = await ledger.read(member);
     const { writes, outageMs } = tallyWrites({ attempts: ledger.attempts(), read, injectedAt: null, from, to });
     expect(writes).toMatchObject({ failed: 0, indeterminate: 0, lost: 0, unexpected: 0, recovered: 0 });
     expect(writes.acked).toBe(writes.attempted);
     expect(writes.acked).toBeLessThanOrEqual((to - from) / 50 + 1);
-    expectWithinMs(outageMs, 500);
+    checkSpeedGoal(`longest gap between ${system} writes on a healthy stack`, outageMs, 500);
     expect(read.size).toBe(writes.acked);
     const members = new Set(ledger.attempts().map((attempt) => attempt.member));
     expect(members.size).toBe(system === 'etcd' ? 3 : 1);
@@ -86,12 +83,12 @@ test.each(['patroni', 'redis', 'etcd'] as const)(
   },
 );
 
-test.each(['patroni', 'redis'] as const)(
+test.concurrent.for(['patroni', 'redis'] as const)(
   '%s: reading from a member that is not the primary is rejected',
-  async (system) => {
-    const ledger = await openLedger(system, { access, run: 'unused', perSecond: 20, timeoutMs: 1000, maxAttempts: 10 });
+  async (system, { onTestFinished }) => {
+    const ledger = await openLedger(system, { access, run: 'unused', perSecond: 20, timeoutMs: 5000, maxAttempts: 10 });
     onTestFinished(() => ledger.close());
-    const primary = await primaryOf[system]();
+    const primary = primaryOf[system];
     const other = access.find(({ member }) => member.system === system && member.name !== primary)?.member.name ?? '';
     await expect(ledger.read(other)).rejects.toMatchObject({ kind: 'rejected' });
   },

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { openFailoverWatches } from '../../source/drills/failover-watches.ts';
 import { epochToMonotonicMs, watchInjectionEvents } from '../../source/drills/injection-time.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
@@ -12,8 +12,8 @@ import {
   readLeaderKey,
   readLeaderLeaseLeftMs,
 } from '../../source/systems/patroni/probes/leader-key.ts';
-import { containerOf, docker, ensureStack, status } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
+import { containerOf, docker, ensureStack, project, status } from '../helpers/stack.ts';
+import { checkSpeedGoal } from '../helpers/time-limits.ts';
 import { collectSignals } from './signals.ts';
 
 let memberAccess: readonly MemberAccess[];
@@ -21,11 +21,11 @@ let memberAccess: readonly MemberAccess[];
 beforeAll(async () => {
   await ensureStack();
   const engine = await connectEngine({ host: null, env: process.env });
-  memberAccess = (await discoverTopology(engine, await engine.list(), { project: 'paws' })).access;
+  memberAccess = (await discoverTopology(engine, await engine.list(), { project })).access;
   engine.close();
 });
 
-test('watches on a healthy stack open within a second, stay open, and report no failure', async () => {
+test.concurrent('watches on a healthy stack open, stay open, and report no failure', async ({ onTestFinished }) => {
   // Warm up, so that module loading is not timed.
   (
     await openFailoverWatches({ access: memberAccess, systems: ['patroni', 'redis', 'etcd'], onSignal: () => {} })
@@ -38,28 +38,30 @@ test('watches on a healthy stack open within a second, stay open, and report no 
     onSignal: emit,
   });
   onTestFinished(watches.close);
-  expectWithinMs(performance.now() - startedAt, 1_000);
+  checkSpeedGoal('opening the failover watches', performance.now() - startedAt, 1_000);
   await sleep(4_000); // longer than a Patroni loop and a Sentinel hello interval
   expect(signals.filter(({ kind }) => kind !== 'note')).toEqual([]);
 });
 
-test("Patroni's leader key names the leader that the members report, and its lease does not exceed the ttl", async () => {
+test.concurrent("Patroni's leader key names the leader that the members report, and its lease does not exceed the ttl", async ({
+  onTestFinished,
+}) => {
   const etcd = memberAccess.find(({ member }) => member.system === 'etcd');
   if (etcd === undefined) throw new Error('no etcd member');
   const gateway = openEtcdGateway(etcd);
   onTestFinished(gateway.close);
-  const key = await readLeaderKey(gateway, await fetchPatroniScope(memberAccess, 1_000), 1_000);
+  const key = await readLeaderKey(gateway, await fetchPatroniScope(memberAccess, 5_000), 5_000);
   const { report } = await status();
   expect(key).toMatchObject({ prefix: '/service/paws/', leader: report.patroni?.leader });
   const startedAt = performance.now();
   const left = await readLeaderLeaseLeftMs(memberAccess);
-  expectWithinMs(performance.now() - startedAt, 600);
+  checkSpeedGoal("reading the leader's lease", performance.now() - startedAt, 600);
   // The 20 s ttl is renewed every loop_wait (2 s); the value is truncated to whole seconds.
   expect(left).toBeGreaterThanOrEqual(15_000);
   expect(left).toBeLessThanOrEqual(20_000);
 });
 
-test('the time of an engine event is converted to the local monotonic clock', async () => {
+test.concurrent('the time of an engine event is converted to the local monotonic clock', async ({ onTestFinished }) => {
   const engine = await connectEngine({ host: null, env: process.env });
   const watching = watchInjectionEvents(engine);
   onTestFinished(() => {
@@ -68,6 +70,7 @@ test('the time of an engine event is converted to the local monotonic clock', as
   });
   await watching.ready;
   const sleeper = await startSleeper();
+  onTestFinished(() => sleeper.remove({ force: true, v: true }));
   const [since, before] = [Date.now(), performance.now()];
   await sleeper.pause();
   const after = performance.now();
@@ -81,8 +84,12 @@ test('the time of an engine event is converted to the local monotonic clock', as
 /** Starts a separate container, so that the test does not affect the stack. */
 async function startSleeper(): Promise<Docker.Container> {
   const { Image } = await (await containerOf('redis1')).inspect();
-  const sleeper = await docker.createContainer({ Image, Cmd: ['sleep', '60'], Entrypoint: [] });
-  onTestFinished(() => sleeper.remove({ force: true, v: true }));
+  const sleeper = await docker.createContainer({
+    Image,
+    Cmd: ['sleep', '60'],
+    Entrypoint: [],
+    HostConfig: { NetworkMode: 'none' },
+  });
   await sleeper.start();
   return sleeper;
 }

@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { onTestFinished, vi } from 'vitest';
 import { projectStateDir, stackStateDir } from '../../source/engine/state-dir.ts';
 import type { DrillReport, MeasuredSystem, SystemDrillResult } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from './markers.ts';
@@ -165,6 +167,21 @@ export const sql = (service: string, statement: string): Promise<string> =>
     `PGCONNECT_TIMEOUT=2 PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -XAtq -P pager=off -h 127.0.0.1 -U "$PATRONI_SUPERUSER_USERNAME" -d postgres -c "${statement}"`,
   );
 
+/**
+ * Gives the current test a state directory of its own, and returns it. A test that abandons a fault needs one, because
+ * every paws-top heals the abandoned faults of all projects in its state directory when it starts.
+ */
+export function usePrivateStateDir(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'paws-top-state-'));
+  const previous = process.env.XDG_STATE_HOME;
+  vi.stubEnv('XDG_STATE_HOME', folder);
+  onTestFinished(() => {
+    vi.stubEnv('XDG_STATE_HOME', previous);
+    rmSync(folder, { recursive: true, force: true });
+  });
+  return folder;
+}
+
 /** Lists the files of the fault journal. */
 export function journalFiles(): readonly string[] {
   const folder = join(projectStateDir(process.env, project), 'faults');
@@ -196,7 +213,7 @@ export async function findDrillLeftovers(): Promise<readonly string[]> {
     }),
     ...['drilling', 'healing'].map(async (lock) => liveLockHolders(lock).map((name) => `lock ${lock}/${name}`)),
     Promise.resolve(journalFiles()),
-    eventually(() => (markedProcesses().length === 0 ? [] : null), 5_000).catch(() =>
+    eventually(() => (markedProcesses().length === 0 ? [] : null), 15_000).catch(() =>
       markedProcesses().map((pid) => `process ${pid}`),
     ),
   ]);

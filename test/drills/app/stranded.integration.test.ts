@@ -1,29 +1,24 @@
+// @module-tag slow
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
+import { reserveAddresses } from '../../helpers/addresses.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { cli } from '../../helpers/pty.ts';
-import { eventually } from '../../helpers/stack.ts';
-import { expectWithinMs } from '../../helpers/time-limits.ts';
+import { docker, eventually, project as workerProject } from '../../helpers/stack.ts';
+import { checkSpeedGoal } from '../../helpers/time-limits.ts';
 
-const project = 'stranded';
+const project = `${workerProject}-stranded`;
 const drills = Number(process.env.PAWS_DRILLS ?? 2);
 const variant = join(import.meta.dirname, 'variant.ts');
 
-/** Picks a fixed port, because one assigned by the engine would change on each container start. */
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  return port;
-}
-const ports = { pg1: await freePort(), pg2: await freePort() };
+/** Fixed ports, because one assigned by the engine would change on each container start. */
+const { firstPort } = await reserveAddresses();
+const ports = { pg1: firstPort, pg2: firstPort + 1 };
 
 const database = (name: keyof typeof ports) =>
   `${name}: { <<: *pg, ports: ["127.0.0.1:${ports[name]}:5432"], environment: { PATRONI_NAME: ${name}, PATRONI_RESTAPI_CONNECT_ADDRESS: "${name}:8008", PATRONI_POSTGRESQL_CONNECT_ADDRESS: "${name}:5432" } }`;
@@ -73,11 +68,30 @@ function program(...args: readonly string[]) {
   });
   return { child, name: `node (pid ${child.pid})`, output: async () => output };
 }
-const container = (name: string) => ({ name, output: () => stack.compose('logs', '--no-log-prefix', name) });
+/** Avoids `docker compose`, which costs far more CPU than a request to the engine. */
+async function containerOf(service: string) {
+  const label = [`com.docker.compose.project=${project}`, `com.docker.compose.service=${service}`];
+  const [found] = await docker.listContainers({ all: true, filters: { label } });
+  return docker.getContainer(found?.Id ?? service);
+}
+const container = (name: string) => ({
+  name,
+  output: async () => (await (await containerOf(name)).logs({ stdout: true })).toString('latin1'),
+});
+
+/** Once the leader is killed, pauses the only failover candidate until well past the predicted maximum of 25 s. */
+async function delayFailover(leader: string, candidate: string): Promise<void> {
+  const [killed, paused] = await Promise.all([containerOf(leader), containerOf(candidate)]);
+  await eventually(async () => !(await killed.inspect()).State.Running || null, 60_000);
+  await paused.pause();
+  await sleep(28_000);
+  await paused.unpause();
+}
+
 const connectedAt = async ({ output }: ReturnType<typeof container>): Promise<number> =>
   Number((await output()).match(/\d{13}/g)?.at(-1));
 
-test('after each leader change, exactly the stranded clients are reported within 3 s', {
+test('after each leader change, exactly the stranded clients are reported, and a killed leader stays down during a slow failover', {
   timeout: 60_000 + drills * 120_000,
 }, async () => {
   const waitForHealthy = () =>
@@ -104,9 +118,22 @@ test('after each leader change, exactly the stranded clients are reported within
     const member = (await waitForHealthy()).patroni?.leader === 'pg1' ? 'pg1' : 'pg2';
     // Alternate so that each drill is run against each member.
     const drill = (run + 1) % 4 < 2 ? 'patroni-switchover' : 'patroni-leader-kill';
-    const { stdout } = await runCli(['drill', drill, '--yes', '--json', '--project', project], { timeoutMs: 150_000 });
+    const leader = member === 'pg1' ? 'pg2' : 'pg1';
+    const isDelayed = run === 1;
+    const [{ code, stdout }] = await Promise.all([
+      runCli(['drill', drill, '--yes', '--json', '--project', project], { timeoutMs: 150_000 }),
+      isDelayed ? delayFailover(member, leader) : null,
+    ]);
     const report = JSON.parse(stdout) as DrillReport;
-    expect(report.verdict, report.why).toBe('passed');
+    expect(report, report.why).toMatchObject({
+      verdict: 'passed',
+      systems: [{ leaderBefore: member, leaderAfter: leader }],
+    });
+    expect(code).toBe(0);
+    if (isDelayed) {
+      expect(report.systems[0]?.asPredicted).toBe(false);
+      expect(report.healedMs).toBeGreaterThan(report.systems[0]?.phases.writableMs ?? Number.NaN);
+    }
     const writers = [container(`only-${member}`), fixed[member]];
     const strandedClients = [...keepers, ...writers];
     const expected = strandedClients.map((client) => ({
@@ -114,7 +141,7 @@ test('after each leader change, exactly the stranded clients are reported within
       system: 'patroni',
       connections: 2,
       member,
-      leader: member === 'pg1' ? 'pg2' : 'pg1',
+      leader,
       ...(writers.includes(client) ? { writes: true } : {}),
     }));
     expect(new Set(report.stranded)).toEqual(new Set(expected));
@@ -124,10 +151,13 @@ test('after each leader change, exactly the stranded clients are reported within
 
     const injectedAt = Date.parse(report.injectedAt ?? '');
     const writableAt = injectedAt + Number(report.systems[0]?.phases.writableMs);
-    const named = await eventsWithCode('client.stranded', injectedAt);
-    expect(new Set(named.map(({ subject }) => subject)), await watcher.output()).toEqual(
-      new Set(strandedClients.map(({ name }) => name)),
-    );
+    const named = await eventually(async () => {
+      const events = await eventsWithCode('client.stranded', injectedAt);
+      expect(new Set(events.map(({ subject }) => subject)), await watcher.output()).toEqual(
+        new Set(strandedClients.map(({ name }) => name)),
+      );
+      return events;
+    }, 10_000);
     // A client pinned to one member has no connection until that member is back.
     const took = await Promise.all(
       strandedClients.map(
@@ -141,8 +171,8 @@ test('after each leader change, exactly the stranded clients are reported within
 
     fixedAt = Date.now();
     keeper.child.kill('SIGHUP');
-    await stack.compose('exec', 'keeps', 'node', '-e', 'process.kill(1, "SIGHUP")');
+    await (await containerOf('keeps')).kill({ signal: 'SIGHUP' });
     await eventually(async () => (await eventsWithCode('client.recovered', fixedAt)).length === 2 || null, 15_000);
   }
-  expectWithinMs(slowestMs, 3_000);
+  checkSpeedGoal('reporting a stranded client', slowestMs, 3_000);
 });
