@@ -8,6 +8,8 @@ import { openScreen, readPasswords } from './live-screen.ts';
 beforeAll(ensureStack);
 
 const times = 3;
+/** Opening a console runs discovery, two docker commands and an exec, one after another. */
+const openMs = 45_000;
 
 /** Starts paws-top and waits until every pane shows data. */
 const startWithData = (): Promise<PtyTerminal> => openScreen(/● OK.*│ redis\d +replica +up.*· writable · TL/s);
@@ -30,7 +32,7 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
   expect(secrets.length).toBeGreaterThan(4);
   const terminal = await startWithData();
   terminal.press('3');
-  // The frame to compare with must be complete, and must already show the footer of the Patroni pane.
+  // Take the frame to compare with in `waitFor`, which never sees a partly drawn one.
   const row = () => terminal.screen().split('\n')[terminal.inverseRow()] ?? '';
   let before = '';
   await terminal.waitFor((screen) => {
@@ -43,14 +45,14 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
   };
   for (let time = 1; time <= times; time += 1) {
     terminal.press('e');
-    await terminal.waitFor(/bash on patroni1; .*Ctrl\+D.*\n[^\n]*\$$/);
+    await terminal.waitFor(/bash on patroni1; .*Ctrl\+D.*\n[^\n]*\$$/, openMs);
     // Type the command in one burst, to check that no keys are lost.
     terminal.press(`echo $((${time} * 1111))\r`);
     await terminal.waitFor(new RegExp(`\\n${time * 1111}\\n[^\\n]*\\$$`)); // also wait for the next prompt, so that it receives Ctrl+D
     terminal.press('^D');
     await expectScreenRestored();
     terminal.press('E');
-    await terminal.waitFor(/psql on patroni1; .*\\q[^$]*postgres=#$/);
+    await terminal.waitFor(/psql on patroni1; .*\\q[^$]*postgres=#$/, openMs);
     terminal.press(`select ${time} * 1001 as answer;\r`);
     await terminal.waitFor(new RegExp(`answer *\n-+\n +${time * 1001}\n[^$]*postgres=#$`));
     if (time === 1) {
@@ -75,7 +77,7 @@ test('the consoles of the other systems show their initial output, and connectio
   const terminal = await startWithData();
   const open = async (keys: string, answer: RegExp, leave: string) => {
     terminal.press(keys);
-    await terminal.waitFor(answer, 30_000);
+    await terminal.waitFor(answer, openMs);
     const running = commandLines().join('\n');
     for (const secret of secrets) expect(running).not.toContain(secret);
     terminal.press(leave);
@@ -94,7 +96,7 @@ test('the consoles of the other systems show their initial output, and connectio
 test('if the container dies while its console is open, the screen is restored and shows why', async () => {
   const terminal = await startWithData();
   terminal.press('e');
-  await terminal.waitFor(/bash on backend[\s\S]*\$$/);
+  await terminal.waitFor(/bash on backend[\s\S]*\$$/, openMs);
   // Also enable the modes that a killed editor would leave on.
   terminal.press("printf '\\033[?1002h\\033[?1h\\033[?1004h'\r");
   await eventually(() => (terminal.leftovers().includes('mouse reports') ? true : null), 10_000);
@@ -115,7 +117,7 @@ describe('a signal while a console is open ends the console and restores the ter
     test(name, async () => {
       const terminal = await startWithData();
       terminal.press('3E');
-      await terminal.waitFor(/postgres=#$/);
+      await terminal.waitFor(/postgres=#$/, openMs);
       const quitAt = now();
       terminal.signal(name);
       const exit = await terminal.exit;
