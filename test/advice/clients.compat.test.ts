@@ -1,4 +1,4 @@
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { buildConnectionStrings } from '../../source/actions/connections.ts';
 import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
@@ -26,7 +26,8 @@ import {
 
 // Tests every connection string of the `o` dialog with every client it is labelled for. Needs no container engine.
 
-beforeAll(() => Promise.all([installClients(), installServers()]).then(() => {}), 900_000);
+beforeAll(installServers, 900_000);
+beforeAll(installClients, 900_000);
 
 const systems = await loadSystemOperations();
 const healthy = assessSnapshot(healthySnapshot());
@@ -82,20 +83,27 @@ async function expectAllToReach(
 
 /** The first host is a standby, the second is down, and the third is the primary. */
 async function postgresStack() {
-  const { primary, standby } = await startPostgresPair();
+  const { primary, standby, stop } = await startPostgresPair();
   const members = [standby.port, await freePort(), primary.port].map((port, index) =>
     member('patroni', index + 1, port),
   );
-  return { primary, standby, members };
+  return { primary, standby, members, stop };
 }
+
+/** For the tests that change no roles. */
+let sharedPostgres: Awaited<ReturnType<typeof postgresStack>>;
+beforeAll(async () => {
+  sharedPostgres = await postgresStack();
+  return sharedPostgres.stop;
+});
 
 test('every system that prints connection strings has a test here', () => {
   const printing = systems.flatMap(({ system, connections }) => (connections === undefined ? [] : [system]));
   expect(printing.sort()).toEqual(['etcd', 'patroni', 'redis']);
 });
 
-test('PostgreSQL: writers reach the primary and readers the standby', { timeout: 300_000 }, async () => {
-  const { primary, standby, members } = await postgresStack();
+test('PostgreSQL: writers reach the primary and readers the standby', async () => {
+  const { primary, standby, members } = sharedPostgres;
   const haproxy = await startHaproxy(standby.port, primary.port);
   const all = stringsFor([
     ...members,
@@ -112,7 +120,8 @@ test('PostgreSQL: writers reach the primary and readers the standby', { timeout:
 });
 
 test('the node-postgres snippet follows a switchover and a crash without a restart', async () => {
-  const { primary, standby, members } = await postgresStack();
+  const { primary, standby, members, stop } = await postgresStack();
+  onTestFinished(stop);
   const admin = (port: number) =>
     `new pg.Pool({ host: "127.0.0.1", port: ${port}, user: "postgres", password: "${postgresPassword}" }).on("error", () => {})`;
   const ports = await node(`
@@ -148,8 +157,8 @@ console.log(JSON.stringify(ports));`);
   expect(JSON.parse(ports)).toEqual([primary.port, standby.port, primary.port]);
 });
 
-test('every setting recommended after a drill is accepted by its clients', { timeout: 300_000 }, async () => {
-  const { primary, members } = await postgresStack();
+test('every setting recommended after a drill is accepted by its clients', async () => {
+  const { primary, members } = sharedPostgres;
   const all = stringsFor(members);
   const base = (title: string): string => textOf(all, title).replace(/&?(target\w+|connect_timeout)=[\w-]+/g, '');
   const [libpq, jdbc, leaderUrl] = [base('psql, libpq: writes'), base('JDBC'), base('current leader')];
@@ -185,7 +194,7 @@ test('every setting recommended after a drill is accepted by its clients', { tim
 test.each([
   ['passwords, a paused first Sentinel and mapped addresses', false],
   ['ACL users and TLS', true],
-])('Redis with %s: every client reaches the master', { timeout: 300_000 }, async (_, hasTls) => {
+])('Redis with %s: every client reaches the master', async (_, hasTls) => {
   // ACL passwords cannot contain spaces.
   const password = hasTls ? oddPassword.trim() : oddPassword;
   const logins = {

@@ -3,6 +3,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { startPostgres } from '../helpers/postgres-server.ts';
+import { freePort } from '../helpers/programs.ts';
 import { folderWith, installServers, startEtcd, startRedis } from './servers.ts';
 
 // Runs the commands suggested by the doctor and the verdict against the real programs; none may cause a usage error.
@@ -21,7 +22,7 @@ const placeholders: Readonly<Record<string, string>> = {
   NAME: 'shop',
   MEMBER: 'db1',
   ID: 'abc',
-  URL: 'http://127.0.0.1:1',
+  URL: `http://127.0.0.1:${await freePort()}`,
   NUMBER: '1',
 };
 
@@ -47,7 +48,7 @@ function outputOf(command: string, env: Readonly<Record<string, string>> = {}): 
 /** Matches options, placeholders, settings and interpolations; a plain lower-case token ends the command. */
 const argument = String.raw`(?: (?:(?:--[\w-]+|[\w.$\{\}]+)=[\w$\{\}…]+|--[\w-]+|[A-Z]+\b|\$\{\w+\}))*`;
 
-test('patronictl accepts every command', { timeout: 300_000 }, async () => {
+test('patronictl accepts every command', async () => {
   const folder = folderWith({
     'patronictl.yaml': `{ scope: shop, etcd3: { hosts: "127.0.0.1:${await startEtcd(null)}" } }`,
   });

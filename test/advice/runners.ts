@@ -1,5 +1,8 @@
 /** Runs a printed connection string or snippet with a real client. Each runner returns the port of the server that it reached. */
 import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { mkdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { ClientName } from '../../source/systems/kit/console-types.ts';
@@ -8,8 +11,11 @@ import { ensureCondaPackage, ensureDebianPackages } from '../helpers/programs.ts
 export type Env = Readonly<Record<string, string>>;
 export type Runner = (text: string, env?: Env) => Promise<number>;
 
-export const installClients = (): Promise<unknown> =>
-  Promise.all([
+const compiled = join(tmpdir(), `paws-top-clients-${randomUUID()}`);
+
+/** Installs the clients and compiles the Java and Go programs. The returned function removes the compiled programs. */
+export async function installClients(): Promise<() => void> {
+  await Promise.all([
     ensureDebianPackages(
       ...['postgresql-client-15', 'python3-psycopg', 'default-jdk-headless', 'libpostgresql-jdbc-java'],
       ...['golang-go', 'golang-github-jackc-pgx-v4-dev', 'redis-tools', 'python3-redis', 'etcd-client'],
@@ -17,10 +23,19 @@ export const installClients = (): Promise<unknown> =>
     // Debian 12 has SQLAlchemy 1.4, which has no dialect for psycopg 3.
     ensureCondaPackage('sqlalchemy=2'),
   ]);
+  mkdirSync(compiled);
+  await run('javac', ['-d', compiled, source('Jdbc.java'), source('ReadProperties.java')]);
+  await run('/usr/bin/go', ['build', '-o', join(compiled, 'pgx'), source('pgx.go')], {
+    GO111MODULE: 'off',
+    GOPATH: '/usr/share/gocode',
+    CGO_ENABLED: '0',
+  });
+  return () => rmSync(compiled, { recursive: true });
+}
 
 /** Runs a program in the repository's root, where Node finds pg and ioredis, and returns its output. */
 export async function run(program: string, args: readonly string[], env: Env = {}): Promise<string> {
-  const options = { cwd: join(import.meta.dirname, '..', '..'), timeout: 100_000 };
+  const options = { cwd: join(import.meta.dirname, '..', '..'), timeout: 240_000 };
   const base = { PATH: process.env.PATH, HOME: process.env.HOME, LANG: 'C.UTF-8' };
   return (await promisify(execFile)(program, args, { ...options, env: { ...base, ...env } })).stdout.trim();
 }
@@ -28,6 +43,8 @@ export async function run(program: string, args: readonly string[], env: Env = {
 export const node = (code: string, env: Env = {}): Promise<string> =>
   run(process.execPath, ['--input-type=module', '-e', `${code}\nprocess.exit();`], env);
 const python = (code: string, env: Env = {}): Promise<string> => run('/usr/bin/python3', ['-c', code], env);
+const java = (args: readonly string[], env: Env = {}): Promise<string> =>
+  run('java', ['-XX:TieredStopAtLevel=1', '-cp', `${compiled}:/usr/share/java/postgresql.jar`, ...args], env);
 const source = (name: string): string => join(import.meta.dirname, 'programs', name);
 const literal = JSON.stringify;
 
@@ -57,7 +74,7 @@ console.log((await redis.info("server")).match(/tcp_port:(\\d+)/)[1]);`;
  * text, as in Spring Boot, and ioredis connects with the values. The property names are not verified.
  */
 const spring: Runner = async (text, env) => {
-  const lines = (await run('java', [source('ReadProperties.java')], { TEXT: text })).split('\n');
+  const lines = (await java(['ReadProperties'], { TEXT: text })).split('\n');
   const values = new Map(
     lines.map((line) => line.split(' ').map((part) => Buffer.from(part, 'hex').toString()) as [string, string]),
   );
@@ -84,15 +101,8 @@ export const runners: Readonly<Record<ClientName, Runner>> = {
     Number(
       await python(`import psycopg; print(psycopg.connect(${literal(url)}).execute("${portQuery}").fetchone()[0])`),
     ),
-  pgx: async (url) =>
-    Number(
-      await run('/usr/bin/go', ['run', source('pgx.go'), url], {
-        GO111MODULE: 'off',
-        GOPATH: '/usr/share/gocode',
-        CGO_ENABLED: '0',
-      }),
-    ),
-  JDBC: async (url) => Number(await run('java', ['-cp', '/usr/share/java/postgresql.jar', source('Jdbc.java'), url])),
+  pgx: async (url) => Number(await run(join(compiled, 'pgx'), [url])),
+  JDBC: async (url) => Number(await java(['Jdbc', url])),
   'SQLAlchemy 2': (url) => sqlalchemy(url),
   async 'node-postgres'(text) {
     const setup = text.startsWith('postgresql:')

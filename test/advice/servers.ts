@@ -63,14 +63,14 @@ export const silentPort = (): Promise<number> =>
 
 export const postgresUser = { username: 'shop@app', password: oddPassword };
 
+/** The caller stops the pair. */
 export async function startPostgresPair() {
   const primary = await startPostgres();
-  onTestFinished(primary.stop);
   await primary.query(`create role "${postgresUser.username}" login password $pw$${oddPassword}$pw$`);
   await primary.query(`create database "my shop" owner "${postgresUser.username}"`);
   const standby = await startPostgres({ standbyOf: primary });
-  onTestFinished(standby.stop);
-  return { primary, standby };
+  const stop = async (): Promise<void> => void (await Promise.all([primary.stop(), standby.stop()]));
+  return { primary, standby, stop };
 }
 
 /** Starts HAProxy with health checks against a stub of Patroni's REST API, which responds only for the primary. */

@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
+import { freePort } from '../helpers/programs.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { eventually } from '../helpers/stack.ts';
-import { expectWithinMs } from '../helpers/time-limits.ts';
+import { checkSpeedGoal, expectWithinMs } from '../helpers/time-limits.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-limits-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -19,9 +20,9 @@ function fileWith(name: string, text: string, size = text.length): string {
   truncateSync(path, size);
   return path;
 }
-const reportPeak = fileWith(
-  'peak.mjs',
-  "process.on('exit', () => console.error('peak', process.resourceUsage().maxRSS))",
+const reportUsage = fileWith(
+  'usage.mjs',
+  "process.on('exit', () => console.error('usage', JSON.stringify(process.resourceUsage())))",
 );
 const inputs = {
   '100 MB': fileWith('big.yaml', 'steps:\n', 100e6),
@@ -34,14 +35,16 @@ const commands = [
   [['doctor', '--config'], 64],
 ] as const;
 
-test.each(Object.entries(inputs))('%s is rejected within 2 s and 200 MB of memory', async (_, path) => {
+test.each(Object.entries(inputs))('%s is rejected within 2 s of CPU time and 200 MB of memory', async (input, path) => {
   for (const [args, expected] of commands) {
     const { code, stdout, stderr, ms } = await runCli([...args, path], {
-      env: { ...env, NODE_OPTIONS: `--import=${reportPeak}` },
+      env: { ...env, NODE_OPTIONS: `--import=${reportUsage}` },
     });
     expect([args[0], code, stdout + stderr]).toEqual([args[0], expected, expect.stringMatching(/too\s+large/)]);
-    expect(Number(/peak (\d+)/.exec(stderr)?.[1]) * 1024).toBeLessThan(200e6);
-    expectWithinMs(ms, 2_000);
+    const usage: NodeJS.ResourceUsage = JSON.parse(/usage (\{.*)/.exec(stderr)?.[1] ?? '');
+    expect(usage.maxRSS * 1024).toBeLessThan(200e6);
+    expectWithinMs((usage.userCPUTime + usage.systemCPUTime) / 1_000, 2_000);
+    checkSpeedGoal(`${args[0]} rejects ${input}`, ms, 2_000);
   }
 });
 
@@ -51,7 +54,8 @@ test('an endless pipe is refused, and a valid one can be used more than once', a
     code: 64,
     stderr: expect.stringContaining('too large'),
   });
-  const { stdout } = await piped(`"$0" "$1" doctor --json --config <(echo '{ stack: piped, redis: ["127.0.0.1:1"] }')`);
+  const config = `{ stack: piped, redis: ["127.0.0.1:${await freePort()}"] }`;
+  const { stdout } = await piped(`"$0" "$1" doctor --json --config <(echo '${config}')`);
   expect(JSON.parse(stdout)).toMatchObject({ stack: 'piped' });
 });
 

@@ -42,20 +42,22 @@ const ports = (count: number) => Promise.all(Array.from({ length: count }, freeP
 describe('Redis with Sentinels', () => {
   let config: string;
   let master: ChildProcess | undefined;
+  let masterPort: number;
 
   beforeAll(async () => {
     await ensureDebianPackages('redis-server');
     const all = await ports(6);
     const [nodes, sentinels] = [all.slice(0, 3), all.slice(3)];
+    [masterPort = 0] = nodes;
     const base = (port: number) =>
       `bind 127.0.0.1\nport ${port}\ndbfilename ${port}.rdb\nsave ""\nrepl-diskless-sync-delay 0\n`;
     [master] = nodes.map((port, index) => {
-      const role = index === 0 ? '' : `replicaof 127.0.0.1 ${nodes[0]}\n`;
+      const role = index === 0 ? '' : `replicaof 127.0.0.1 ${masterPort}\n`;
       return start('redis-server', [write(`${port}.conf`, base(port) + role)]);
     });
     const replicas = nodes.slice(1).map((port) => `sentinel known-replica shop 127.0.0.1 ${port}\n`);
     for (const port of sentinels) {
-      const text = `bind 127.0.0.1\nport ${port}\nsentinel monitor shop 127.0.0.1 ${nodes[0]} 2\n${replicas.join('')}`;
+      const text = `bind 127.0.0.1\nport ${port}\nsentinel monitor shop 127.0.0.1 ${masterPort} 2\n${replicas.join('')}`;
       start('redis-server', [write(`${port}.conf`, text), '--sentinel']);
     }
     const members = (prefix: string, host: string, list: number[]) =>
@@ -64,7 +66,7 @@ describe('Redis with Sentinels', () => {
       'cache.yaml',
       `redis: ${members('n', 'localhost', nodes)}\nsentinel: ${members('s', '127.0.0.1', sentinels)}\n`,
     );
-  }, 300_000);
+  });
   afterAll(stopAll);
 
   test('a healthy set is OK and can lose two nodes', async () => {
@@ -81,13 +83,14 @@ describe('Redis with Sentinels', () => {
     const file = write('drill.yaml', `steps:\n  - drill: redis-switchover\n  - ${step}\n`);
     const { code, stderr } = await run(config, 'drill', '--file', file, '--yes-remote');
     expect([code, stderr]).toEqual([64, expect.stringMatching(problem)]);
-    expect((await json<Report>(config, 'status')).redis?.master).toBe('n1');
+    expect(execFileSync('redis-cli', ['-p', `${masterPort}`, 'role'], { encoding: 'utf8' })).toMatch(/^master\n/);
   });
 
   test('a dry run lists the applications', async () => {
-    const file = write('drill.yaml', 'app: http://me:hunter2@127.0.0.1:1/health\nsteps: [drill: redis-switchover]\n');
+    const app = `127.0.0.1:${await freePort()}/health`;
+    const file = write('drill.yaml', `app: http://me:hunter2@${app}\nsteps: [drill: redis-switchover]\n`);
     const { stdout } = await run(config, 'drill', '--file', file, '--dry-run');
-    expect(stdout).toContain('http://me:***@127.0.0.1:1/health');
+    expect(stdout).toContain(`http://me:***@${app}`);
   });
 
   test('the doctor examines the members, and reports one that is down', async () => {
@@ -102,10 +105,10 @@ describe('Redis with Sentinels', () => {
 });
 
 describe('Patroni', () => {
-  afterAll(stopAll, 100_000);
+  beforeAll(() => ensureDebianPackages('postgresql-15', 'etcd-server', 'patroni', 'python3-etcd'));
+  afterAll(stopAll);
 
-  test('each member is queried at its own PostgreSQL port', { timeout: 400_000 }, async () => {
-    await ensureDebianPackages('postgresql-15', 'etcd-server', 'patroni', 'python3-etcd');
+  test('each member is queried at its own PostgreSQL port', async () => {
     const [client, peer, ...rest] = await ports(6);
     const [clientUrl, peerUrl] = [client, peer].map((port) => `http://127.0.0.1:${port}`);
     start('etcd', [

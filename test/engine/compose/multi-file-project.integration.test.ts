@@ -4,17 +4,19 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createSubprocessRunner } from '../../../source/engine/run.ts';
 import { appendSystemDirsToPath } from '../../../source/engine/setup/setup-machine.ts';
-import type { Report } from '../../../source/stack/report.ts';
 import type { Diagnosis } from '../../../source/systems/kit/check.ts';
+import { reserveAddresses } from '../../helpers/addresses.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { eventually } from '../../helpers/stack.ts';
+import { waitForHealthyReport } from '../../helpers/foreign-stack.ts';
+import { eventually, status } from '../../helpers/stack.ts';
 
 // A multi-file project that uses include, extends, !reset and !override. Its `.env` sets the name, files and profiles.
 
-const project = 'compose-ways';
+const project = 'foreign-multi-file';
+const { firstPort } = await reserveAddresses();
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-ways-'));
 const files = {
-  '.env': `COMPOSE_PROJECT_NAME=${project}\nCOMPOSE_FILE=main.yaml:more.yaml\nCOMPOSE_PROFILES=copies,spare\nPORT=21863\n`,
+  '.env': `COMPOSE_PROJECT_NAME=${project}\nCOMPOSE_FILE=main.yaml:more.yaml\nCOMPOSE_PROFILES=copies,spare\nPORT=${firstPort}\n`,
   'main.yaml': `
 include: [parts/cache.yaml]
 services:
@@ -30,7 +32,8 @@ services:
   copy: { ports: !override ["127.0.0.1:\${PORT}:6379"] }
   spare: { ports: !reset [], profiles: !override [spare] }
 `,
-  'parts/cache.yaml': 'services: { cache: { image: paws-top/redis, command: redis-server --protected-mode no } }',
+  'parts/cache.yaml':
+    'services: { cache: { image: paws-top/redis, command: redis-server --protected-mode no --repl-diskless-sync-delay 0 } }',
   'parts/base.yaml': 'services: { node: { image: paws-top/redis, mem_limit: 64m } }',
 };
 
@@ -43,6 +46,7 @@ const compose = async (...args: string[]): Promise<void> => {
 beforeAll(async () => {
   mkdirSync(join(folder, 'parts'));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  await compose('down', '--volumes', '--timeout', '0'); // the leftovers of a killed run
   await compose('up', '--detach');
 });
 afterAll(async () => {
@@ -50,13 +54,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-const status = async (): Promise<Report> => {
-  const { stdout } = await runCli(['status', '--json', '--project', project]);
-  return JSON.parse(stdout) as Report;
-};
-
 test('the project is read as Compose reads it: no drift is reported, and a removed container is shown as missing', async () => {
-  await eventually(async () => ((await status()).verdict.level === 'ok' ? true : null), 60_000);
+  await waitForHealthyReport(project);
   const { findings, unread } = await eventually(async () => {
     const { stdout } = await runCli(['doctor', '--json', '--project', project]);
     const diagnosis = JSON.parse(stdout) as Diagnosis;
@@ -65,7 +64,7 @@ test('the project is read as Compose reads it: no drift is reported, and a remov
   expect({ findings, unread }).toEqual({ findings: [], unread: [] });
 
   await compose('rm', '--stop', '--force', 'spare');
-  const { containers } = await status();
+  const { containers } = (await status(project)).report;
   expect(containers.map(({ service, state }) => [service, state])).toEqual([
     ['cache', 'running'],
     ['copy', 'running'],

@@ -3,7 +3,7 @@ import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 
 // Several members at one address are distinguished by port, including when other members refer to them.
 
-const stack = foreignStackForFile('one-address', {
+const stack = foreignStackForFile('foreign-one-address', {
   'compose.yaml': `
 x-redis: &redis
   image: paws-top/redis
@@ -15,7 +15,7 @@ services:
   main:
     <<: *redis
     network_mode: "service:net"
-    command: redis-server --protected-mode no
+    command: redis-server --protected-mode no --repl-diskless-sync-delay 0
   second:
     <<: *redis
     network_mode: "service:net"
@@ -26,7 +26,8 @@ services:
   watcher:
     <<: *redis
     network_mode: "service:net"
-    command: [bash, -c, "printf 'port 26379\\\\nsentinel monitor shop 127.0.0.1 6379 1\\\\n' > /tmp/s.conf; exec redis-server /tmp/s.conf --sentinel"]
+    # A Sentinel looks for new replicas only every 10 s, so it starts after them.
+    command: [bash, -c, "until redis-cli info | grep -q connected_slaves:2; do sleep 0.3; done; printf 'port 26379\\\\nsentinel monitor shop 127.0.0.1 6379 1\\\\n' > /tmp/s.conf; exec redis-server /tmp/s.conf --sentinel"]
 `,
 });
 

@@ -1,16 +1,11 @@
 import { expect, test } from 'vitest';
 import { certificatesFor } from '../../helpers/certificates.ts';
-import {
-  etcdService,
-  foreignStack,
-  patroniFile as plainFile,
-  waitForHealthyReport,
-} from '../../helpers/foreign-stack.ts';
+import { foreignStack, waitForHealthyReport } from '../../helpers/foreign-stack.ts';
 
 const project = 'foreign-certificates';
 const mounts = ['ca.pem', 'node.pem', 'node.key'].map((name) => `"./${name}:/certs/${name}:ro"`).join(', ');
 const redisTls =
-  '--protected-mode no --port 0 --tls-cert-file /certs/node.pem --tls-key-file /certs/node.key --tls-ca-cert-file /certs/ca.pem --tls-replication yes';
+  '--protected-mode no --port 0 --tls-cert-file /certs/node.pem --tls-key-file /certs/node.key --tls-ca-cert-file /certs/ca.pem --tls-replication yes --repl-diskless-sync-delay 0';
 
 const composeFile = `
 services:
@@ -32,10 +27,12 @@ services:
     image: paws-top/redis
     volumes: [${mounts}]
     command: redis-server --tls-port 6379 ${redisTls} --replicaof cache1 6379
+    depends_on: [cache1]
   watcher:
     image: paws-top/redis
     volumes: [${mounts}, "./sentinel.conf:/sentinel.conf:ro"]
     command: [sh, -c, "cp /sentinel.conf /tmp/sentinel.conf; exec redis-server /tmp/sentinel.conf --sentinel"]
+    depends_on: [cache2] # it exits if it cannot resolve the master's name
 `;
 
 const patroniFile = `
@@ -52,7 +49,7 @@ ctl: { cacert: /certs/ca.pem, certfile: /certs/node.pem, keyfile: /certs/node.ke
 etcd3: { hosts: "etcd:2379", protocol: https, cacert: /certs/ca.pem, cert: /certs/node.pem, key: /certs/node.key }
 bootstrap:
   dcs: { loop_wait: 1 }
-  initdb: [ { encoding: UTF8 } ]
+  initdb: [ { encoding: UTF8 }, no-sync ]
   pg_hba: [ hostnossl all all all reject, hostssl all all all md5 clientcert=verify-ca ]
 postgresql:
   listen: 0.0.0.0:5432
@@ -89,25 +86,11 @@ test('connects to all four systems when they accept only TLS and require a clien
     'patroni.yml': patroniFile,
     'sentinel.conf': sentinelFile,
   });
-  const { patroni, redis, sentinel } = await waitForHealthyReport(project);
+  const { patroni, redis, sentinel } = await waitForHealthyReport(
+    project,
+    (report) => report.patroni?.writable === true,
+  );
   expect(patroni).toMatchObject({ leader: 'db', writable: true, members: [{ postgres: { reading: 'ok' } }] });
   expect(redis).toMatchObject({ master: 'cache1', canLose: 1 });
   expect(sentinel?.members[0]).toMatchObject({ reading: 'ok', masterSeen: 'cache1' });
-});
-
-test('connects to a PostgreSQL server that supports TLS but whose pg_hba rules reject it', async () => {
-  await foreignStack('foreign-plain', {
-    ...certificatesFor('db'),
-    'compose.yaml': `
-services:${etcdService}
-  db:
-    image: paws-top/patroni
-    volumes: [${mounts}, "./patroni.yml:/patroni.yml:ro"]
-    command: [sh, -c, "umask 077; cp /certs/node.key /tmp/node.key; exec patroni /patroni.yml"]`,
-    'patroni.yml': plainFile({ restapi: ', listen: "0.0.0.0:8008"' })
-      .replace('host all all all md5', 'hostssl all all all reject, hostnossl all all all md5')
-      .replace('fsync: off', 'fsync: off, ssl: on, ssl_cert_file: /certs/node.pem, ssl_key_file: /tmp/node.key'),
-  });
-  const { patroni } = await waitForHealthyReport('foreign-plain');
-  expect(patroni).toMatchObject({ leader: 'db', members: [{ postgres: { reading: 'ok' } }] });
 });

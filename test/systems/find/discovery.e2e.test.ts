@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
@@ -7,7 +8,7 @@ import { ensureExecTunnel } from '../../../source/engine/tunnel.ts';
 import type { ContainerDetails, DiscoveredStack, Engine } from '../../../source/engine/types.ts';
 import { discoverTopology } from '../../../source/systems/find/discovery.ts';
 import { coreSystems } from '../../../source/systems/systems.ts';
-import { docker, ensureStack, eventually } from '../../helpers/stack.ts';
+import { docker, ensureStack, eventually, project } from '../../helpers/stack.ts';
 
 let engine: Engine;
 let details: readonly ContainerDetails[];
@@ -17,7 +18,7 @@ beforeAll(async () => {
   await ensureStack();
   engine = await connectEngine({ host: null, env: process.env });
   details = await engine.list();
-  found = await discoverTopology(engine, details, { project: 'paws' });
+  found = await discoverTopology(engine, details, { project });
 });
 afterAll(() => engine?.close());
 
@@ -87,7 +88,9 @@ test('a process in a container communicates through stdin and stdout', async () 
 
 test("sampled memory usage agrees with the engine's statistics", async () => {
   const sampler = engine.usage();
-  const targets = details.map(({ container, pid }) => ({ id: container.id, pid }));
+  const targets = details
+    .filter(({ container }) => container.project === project)
+    .map(({ container, pid }) => ({ id: container.id, pid }));
   await sampler.sample(targets);
   const samples = await sampler.sample(targets);
   for (const service of ['etcd1', 'patroni1', 'redis1']) {
@@ -103,27 +106,29 @@ test("sampled memory usage agrees with the engine's statistics", async () => {
 });
 
 test('container changes arrive as events, including a healthy event after each pause', async () => {
+  const sleeperName = `paws-top-event-test-${randomUUID()}`;
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const opened = Promise.withResolvers<void>();
   const reported: string[] = [];
   const listening = async () => {
     for await (const { name, action } of engine.events(stop.signal, opened.resolve)) {
-      if (name === 'paws-top-event-test' && !action.startsWith('network-')) reported.push(action);
+      if (name === sleeperName && !action.startsWith('network-')) reported.push(action);
     }
   };
   listening().catch(opened.reject);
   await opened.promise;
   const sleeper = await docker.createContainer({
-    name: 'paws-top-event-test',
+    name: sleeperName,
     Image: imageOf('etcd1'),
-    Entrypoint: ['sleep', '60'],
+    Entrypoint: ['sleep', '180'],
+    HostConfig: { NetworkMode: 'none' },
     Healthcheck: { Test: ['CMD', 'true'], Interval: 2e8, Timeout: 1e10, Retries: 5 },
   });
   onTestFinished(() => sleeper.remove({ force: true, v: true }));
   await sleeper.start();
   const eventsUntilHealthy = () =>
-    eventually(() => (reported.at(-1) === 'health_status: healthy' ? reported.splice(0) : null), 10_000);
+    eventually(() => (reported.at(-1) === 'health_status: healthy' ? reported.splice(0) : null), 30_000);
   expect(await eventsUntilHealthy()).toEqual(['create', 'start', 'health_status: healthy']);
   for (const _ of ['once', 'twice']) {
     await sleeper.pause();

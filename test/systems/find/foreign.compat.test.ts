@@ -1,10 +1,20 @@
 import { createHash } from 'node:crypto';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { passwordNotFoundText } from '../../../source/base/presence.ts';
-import { etcdService, foreignStack, patroniFile, waitForHealthyReport } from '../../helpers/foreign-stack.ts';
-import { eventually, status } from '../../helpers/stack.ts';
+import type { Report } from '../../../source/stack/report.ts';
+import {
+  etcdService,
+  foreignStack,
+  patroniFile,
+  waitForHealthyReport,
+  waitForReport,
+} from '../../helpers/foreign-stack.ts';
+import { docker } from '../../helpers/stack.ts';
 
 // Third-party stacks, each with a quirk that makes discovery difficult.
+
+const hasPatroni = ({ patroni }: Report): boolean => patroni != null;
+const hasReplica = ({ redis }: Report): boolean => redis?.members.some(({ link }) => link === 'up') === true;
 
 test('discovers a Patroni that publishes only the Postgres port and gets its REST port from a script', async () => {
   await foreignStack('foreign-ports', {
@@ -17,7 +27,7 @@ services:${etcdService}
     command: [sh, -c, "export PATRONI_RESTAPI_LISTEN=0.0.0.0:8018; exec patroni /patroni.yml"]`,
     'patroni.yml': patroniFile(),
   });
-  const { patroni } = await waitForHealthyReport('foreign-ports');
+  const { patroni } = await waitForHealthyReport('foreign-ports', hasPatroni);
   expect(patroni).toMatchObject({ leader: 'db', writable: true });
 });
 
@@ -26,7 +36,7 @@ const hashed = createHash('sha256').update(key).digest('hex');
 const main = `
   main:
     image: paws-top/redis
-    command: [sh, -c, "echo 'user default on #${hashed} ~* &* +@all' > /tmp/a; exec redis-server --aclfile /tmp/a"]`;
+    command: [sh, -c, "echo 'user default on #${hashed} ~* &* +@all' > /tmp/a; exec redis-server --aclfile /tmp/a --repl-diskless-sync-delay 0"]`;
 
 test('uses the masterauth of a replica as the password of its Redis master', async () => {
   await foreignStack('foreign-masterauth', {
@@ -36,7 +46,7 @@ services:${main}
     image: paws-top/redis
     command: redis-server --protected-mode no --replicaof main 6379 --masterauth ${key}`,
   });
-  expect((await waitForHealthyReport('foreign-masterauth')).redis).toMatchObject({ master: 'main' });
+  expect((await waitForHealthyReport('foreign-masterauth', hasReplica)).redis).toMatchObject({ master: 'main' });
 });
 
 test('a Redis master that rejects paws-top but serves its replica is degraded, not down', async () => {
@@ -52,10 +62,7 @@ services:${main}
         (until redis-cli config set masterauth ${key}; do sleep 0.2; done) &
         exec redis-server --protected-mode no --replicaof main 6379`,
   });
-  const linked = await eventually(async () => {
-    const { redis, verdict } = (await status('foreign-refusing')).report;
-    return redis?.members.find(({ name }) => name === 'second')?.link === 'up' ? { redis, verdict } : null;
-  }, 30_000);
+  const linked = await waitForReport('foreign-refusing', hasReplica, { isStarting: false });
   expect(linked.redis?.master).toBe('main');
   expect(linked.verdict).toMatchObject({
     level: 'degraded',
@@ -90,10 +97,10 @@ services:
         export KEY="$$(cat /run/secrets/key)"
         exec redis-server --port 6380 --requirepass "$$KEY" --masterauth "$$KEY" --replicaof first 6379
 secrets: { key: { file: ./key } }`,
-    'template.conf': 'requirepass KEY\nport 6390\nport 6379\n',
+    'template.conf': 'requirepass KEY\nport 6390\nport 6379\nrepl-diskless-sync-delay 0\n',
     key: `${key}\n`,
   });
-  expect((await waitForHealthyReport('foreign-secrets')).redis).toMatchObject({
+  expect((await waitForHealthyReport('foreign-secrets', hasReplica)).redis).toMatchObject({
     master: 'first',
     members: [{ reading: 'ok' }, { reading: 'ok', link: 'up' }],
   });
@@ -121,14 +128,15 @@ services:${etcdService}
       'store:8001',
     ),
   });
-  const members = await eventually(async () => {
-    const { patroni } = (await status('foreign-named')).report;
-    return patroni?.leader === 'store' ? patroni.members : null;
-  }, 60_000);
-  expect(members).toMatchObject([{ name: 'store', reading: 'ok', postgres: { reading: 'ok' } }]);
+  const { patroni } = await waitForReport('foreign-named', (report) => report.patroni?.writable === true);
+  expect(patroni?.leader).toBe('store');
+  expect(patroni?.members).toMatchObject([{ name: 'store', reading: 'ok', postgres: { reading: 'ok' } }]);
 });
 
 test('discovers a Patroni started by a script, on non-default ports, in an image named after the directory', async () => {
+  onTestFinished(async () => {
+    for (const image of ['student-app-test-db1', 'my-patroni-template']) await docker.getImage(image).remove();
+  });
   await foreignStack('student-app-test', {
     'compose.yaml': `
 services:${etcdService}
@@ -140,10 +148,10 @@ services:${etcdService}
   template: # has the same base image, but does not run Patroni
     image: my-patroni-template
     build: { dockerfile_inline: FROM paws-top/patroni }
-    command: [bash, -c, "while :; do read -t 1 < <(:); done"]`,
+    command: [bash, -c, "while :; do read -t 60 <> <(:); done"]`,
     'patroni.yml': patroniFile({ name: 'db1', port: 5431, restapi: ', listen: "0.0.0.0:8001"' }),
     'entrypoint.sh': 'while :; do patroni /patroni.yml; sleep 1; done',
   });
-  const { patroni } = await waitForHealthyReport('student-app-test');
+  const { patroni } = await waitForHealthyReport('student-app-test', hasPatroni);
   expect(patroni).toMatchObject({ leader: 'db1', writable: true, members: [{ name: 'db1' }] });
 });

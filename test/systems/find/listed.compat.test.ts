@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { docker } from '../../helpers/stack.ts';
 
 // Members known only by address: paws-top is given no container engine and cannot find one.
 
-const project = 'listed';
+const project = 'foreign-listed';
 const database = (name: string) =>
   `${name}: { <<: *pg, environment: { PATRONI_NAME: ${name}, PATRONI_RESTAPI_CONNECT_ADDRESS: "${name}:8008", PATRONI_POSTGRESQL_CONNECT_ADDRESS: "${name}:5432" } }`;
 const stack = foreignStackForFile(project, {
@@ -28,11 +28,12 @@ services:
 scope: metal
 restapi: { listen: "0.0.0.0:8008" }
 etcd3: { hosts: "etcd:2379" }
-bootstrap: { dcs: { loop_wait: 1, ttl: 20 }, initdb: [ { encoding: UTF8 } ], pg_hba: [ host all all all md5, host replication all all md5 ] }
+bootstrap: { dcs: { loop_wait: 1, ttl: 20 }, initdb: [ { encoding: UTF8 }, no-sync ], pg_hba: [ host all all all md5, host replication all all md5 ] }
 postgresql:
   listen: 0.0.0.0:5432
   data_dir: /tmp/postgres
   bin_dir: /usr/lib/postgresql/15/bin
+  basebackup: { checkpoint: fast }
   parameters: { unix_socket_directories: /tmp, fsync: off }
   authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `,
@@ -47,7 +48,7 @@ const env = { DOCKER_HOST: 'unix:///nowhere/docker.sock', BOSS: 'hidden1', CACHE
 const fileIn = async () => join(await stack.folder(), 'members.yaml');
 const run = async (...args: string[]) => runCli([...args, '--config', await fileIn()], { env });
 
-test('monitors the members listed in a config file and measures a switchover', async () => {
+beforeAll(async () => {
   const [etcd, pg1, pg2, cache] = await Promise.all(['etcd', 'pg1', 'pg2', 'cache'].map(addressOf));
   await stack.waitForReport(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
   writeFileSync(
@@ -60,6 +61,15 @@ patroni:
 redis: { members: ["${cache}"], password: "\${CACHE}" }
 `,
   );
+});
+
+test('a drill that needs a container engine fails with an explanation', async () => {
+  const { stdout, code } = await run('drill', 'patroni-leader-kill', '--yes-remote');
+  expect(code).toBe(2);
+  expect(stdout).toMatch(/pg\d\s.*address.*container\s+engine/s);
+});
+
+test('monitors the members listed in a config file and measures a switchover', async () => {
   const { stdout, code } = await run('status', '--json');
   const report = JSON.parse(stdout);
   expect([code, report.stack, report.verdict]).toEqual([0, 'metal', { level: 'ok', reasons: [] }]);
@@ -72,10 +82,4 @@ redis: { members: ["${cache}"], password: "\${CACHE}" }
   const drill = JSON.parse(moved.stdout);
   expect([moved.code, drill.why, drill.verdict]).toEqual([0, expect.any(String), 'passed']);
   expect(drill.systems[0]).toMatchObject({ leaderBefore: report.patroni.leader, writes: { lost: 0 } });
-});
-
-test('a drill that needs a container engine fails with an explanation', async () => {
-  const { stdout, code } = await run('drill', 'patroni-leader-kill', '--yes-remote');
-  expect(code).toBe(2);
-  expect(stdout).toMatch(/pg\d\s.*address.*container\s+engine/s);
 });

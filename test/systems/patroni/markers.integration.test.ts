@@ -16,7 +16,9 @@ let subscriber: PostgresServer;
 beforeAll(async () => {
   [server, subscriber] = await Promise.all([startPostgres({ settings: ['wal_level=logical'] }), startPostgres()]);
 });
-afterAll(() => Promise.all([server.stop(), subscriber.stop()]));
+afterAll(() => Promise.all([server?.stop(), subscriber?.stop()]));
+
+const poll = <T>(getValue: () => T) => expect.poll(getValue, { timeout: 30_000 });
 
 function accessAs(username = 'postgres', database = 'postgres'): MemberAccess {
   const access = accessTo(server.port, 'patroni');
@@ -37,7 +39,7 @@ async function writeLedger(run: string, access = accessAs()) {
   onTestFinished(() => ledger.close());
   await ledger.open();
   ledger.start();
-  await expect.poll(() => ledger.counts().acked, { timeout: 30_000 }).toBe(120);
+  await poll(() => ledger.counts().acked).toBe(120);
   await ledger.stop();
   return ledger;
 }
@@ -53,7 +55,7 @@ async function configure(setting: string, value: string) {
   const apply = async (statement: string, expected: (shown: unknown) => boolean) => {
     await server.query(statement);
     await server.query('select pg_reload_conf()');
-    await expect.poll(async () => expected((await server.query(`show ${setting}`))[0]?.[setting])).toBe(true);
+    await poll(async () => expected((await server.query(`show ${setting}`))[0]?.[setting])).toBe(true);
   };
   const reset = () => apply(`alter system reset ${setting}`, (shown) => shown !== value);
   onTestFinished(reset);
@@ -89,7 +91,7 @@ test('test writes reach no subscriber, no change stream and no event trigger', a
   await ledger.clean();
 
   await server.query('insert into orders values (1)', 'shop');
-  await expect.poll(() => subscriber.query('select id from orders', 'shop'), { timeout: 30_000 }).toEqual([{ id: 1 }]);
+  await poll(() => subscriber.query('select id from orders', 'shop')).toEqual([{ id: 1 }]);
   expect(await subscriber.log()).not.toContain('ERROR');
   expect(await server.log()).not.toContain('ERROR');
   const changes = await server.query(
@@ -122,12 +124,12 @@ test('nothing is written where transactions are read-only by default', async () 
   const reset = await configure('default_transaction_read_only', 'on');
   const fresh = await openHeartbeat('fresh');
   const refused = { outcome: 'failed', readOnly: true };
-  await expect.poll(() => existing.check()).toBe(false);
+  await poll(() => existing.check()).toBe(false);
   expect([await existing.write(2), await fresh.write(2)]).toMatchObject([refused, refused]);
   expect(await sendTestWrite(accessAs())).toMatchObject({ since: expect.any(Number) });
   expect(await server.query(markersSql('heartbeat'))).toEqual([{ split_part: '0000000000000001' }]);
   await reset();
-  await expect.poll(() => existing.check()).toBe(true);
+  await poll(() => existing.check()).toBe(true);
   await existing.remove();
 });
 
@@ -176,7 +178,7 @@ test('writes through a proxy are read back and cleaned up in the database that t
   onTestFinished(() => ledger?.close());
   expect(ledger?.database).toBe('pooled');
   ledger?.start();
-  await expect.poll(() => ledger?.counts().acked, { timeout: 30_000 }).toBe(120);
+  await poll(() => ledger?.counts().acked).toBe(120);
   expect((await ledger?.read('patroni1'))?.size).toBe(120);
   await deleteTestWrites('patroni', 'rproxy', [accessAs()], 'pooled');
   expect(await server.query(markersSql('ledger'), 'pooled')).toEqual([]);

@@ -3,14 +3,14 @@ import { matchingCode } from '../../helpers/code-matchers.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { docker } from '../../helpers/stack.ts';
 
-const project = 'redis-cluster';
+const project = 'foreign-redis-cluster';
 const node = '{ <<: *node }';
 
 const stack = foreignStackForFile(project, {
   'compose.yaml': `
 x-node: &node
   image: paws-top/redis
-  command: redis-server --protected-mode no --cluster-enabled yes --cluster-node-timeout 2000 --save ""
+  command: redis-server --protected-mode no --cluster-enabled yes --cluster-node-timeout 2000 --save "" --repl-diskless-sync-delay 0
 services:
   node1: ${node}
   node2: ${node}
@@ -25,7 +25,7 @@ services:
       - bash
       - -c
       - |
-        until for n in 1 2 3 4 5 6; do redis-cli -h node$$n ping || exit 1; done; do :; done
+        for n in 1 2 3 4 5 6; do until redis-cli -h node$$n ping; do sleep 0.2; done; done
         redis-cli --cluster create $$(for n in 1 2 3 4 5 6; do getent ahostsv4 node$$n | awk 'NR==1{print $$1":6379"}'; done) --cluster-replicas 1 --cluster-yes
 `,
 });

@@ -1,5 +1,5 @@
 /** A real Patroni whose configuration is a folder. Its REST API has TLS and a password outside Latin-1. */
-import { expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import type { MemberAccess } from '../../../source/engine/types.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
@@ -39,20 +39,20 @@ postgresql:
   '30.yml.old': 'restapi: { listen: "0.0.0.0:1" }',
 });
 
-async function patroniAccess(): Promise<MemberAccess> {
+let access: MemberAccess;
+beforeAll(async () => {
   await stack.waitForReport(
     ({ patroni }) => patroni?.members[0]?.postgres?.reading === 'ok' && patroni.leader === 'db',
   );
   const engine = await connectEngine({ host: null, env: process.env });
-  const { access } = await runStackDiscovery(engine, await engine.list(), { project }).finally(() => engine.close());
-  return access.find(({ member }) => member.system === 'patroni') as MemberAccess;
-}
+  const found = await runStackDiscovery(engine, await engine.list(), { project }).finally(() => engine.close());
+  access = found.access.find(({ member }) => member.system === 'patroni') as MemberAccess;
+});
 
-const patchConfig = (access: MemberAccess) =>
-  sendPatroniChange(access, { method: 'PATCH', path: '/config', body: { retry_timeout: 9 } }, 20_000);
+const patchConfig = (target: MemberAccess) =>
+  sendPatroniChange(target, { method: 'PATCH', path: '/config', body: { retry_timeout: 9 } }, 20_000);
 
 test('ports, passwords and CAs come from the folder, and the password goes only to a verified server', async () => {
-  const access = await patroniAccess();
   expect(access).toMatchObject({
     endpoint: { port: 8010, ssl: { mode: 'verify-ca' } },
     postgres: { endpoint: { port: 5440, ssl: { mode: 'verify-ca' } } },
@@ -62,11 +62,10 @@ test('ports, passwords and CAs come from the folder, and the password goes only 
   await expect(patchConfig({ ...access, endpoint })).rejects.toMatchObject({ code: 'precondition.tls-untrusted' });
   expect(await stack.compose('logs', 'db')).not.toContain('PATCH /config');
   expect(JSON.parse(await patchConfig(access))).toMatchObject({ retry_timeout: 9 });
-  await expect.poll(() => stack.compose('logs', 'db'), { timeout: 20_000 }).toContain('PATCH /config');
+  await expect.poll(() => stack.compose('logs', 'db'), { timeout: 20_000, interval: 500 }).toContain('PATCH /config');
 });
 
 test('a request rejected by the allowlist is reported as an allowlist error', async () => {
-  const access = await patroniAccess();
   await stack.compose(
     'exec',
     '--user',

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openEtcdGateway } from '../../../source/systems/etcd/probes/gateway.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
+import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';
 import { accessTo } from '../fake-server.ts';
 
@@ -56,27 +56,30 @@ async function expectVerified(members: string, hasSeenLogin: () => boolean): Pro
   await expect.poll(hasSeenLogin, longTimeout).toBe(true);
 }
 
-async function startSecuredPostgres(hba: string) {
-  const server = await startPostgres({ settings: ['log_connections=on'] });
-  onTestFinished(() => server.stop());
+let postgres: PostgresServer;
+beforeAll(async () => {
+  postgres = await startPostgres({ settings: ['log_connections=on'] });
   // The server writes these files itself, because PostgreSQL requires that it owns its key file.
-  for (const [name, text] of [
-    ['server.crt', own['node.pem']],
-    ['server.key', own['node.key']],
-    ['pg_hba.conf', hba],
-  ]) {
-    await server.query(`copy (select 1) to program $$umask 077; cat >/dev/null; printf %s '${text}' >${name}$$`);
+  for (const [name, text] of Object.entries({ 'server.crt': own['node.pem'], 'server.key': own['node.key'] })) {
+    await postgres.query(`copy (select 1) to program $$umask 077; cat >/dev/null; printf %s '${text}' >${name}$$`);
   }
-  await server.query('alter system set ssl = on');
-  await server.control('restart');
+  await postgres.query('alter system set ssl = on');
+});
+afterAll(() => postgres?.stop());
+
+/** Restarts PostgreSQL with this pg_hba.conf. `log` returns what it has logged since. */
+async function restartPostgresWith(hba: string) {
+  writeFileSync(join(postgres.folder, 'data', 'pg_hba.conf'), hba);
+  await postgres.control('restart');
+  const readLog = () => readFileSync(join(postgres.folder, 'log'), 'utf8');
+  const [logStart, unused] = [readLog().length, await freePort()];
   const members = (password: string, more = '') =>
-    `patroni: { members: ["127.0.0.1:${unused}"], postgres: { port: ${server.port}, password: ${password}${more} } }`;
-  const unused = await freePort();
-  return { members, log: () => readFileSync(join(server.folder, 'log'), 'utf8') };
+    `patroni: { members: ["127.0.0.1:${unused}"], postgres: { port: ${postgres.port}, password: ${password}${more} } }`;
+  return { members, log: () => readLog().slice(logStart) };
 }
 
 test('PostgreSQL', async () => {
-  const { members, log } = await startSecuredPostgres('host all all all password');
+  const { members, log } = await restartPostgresWith('host all all all password');
   const hasSeenLogin = () => log().includes('password authentication failed');
   expect(await status(members('wrong'), [], { PGSSLROOTCERT: at('other.pem') })).toMatch(/TLS verification/);
   expect(await status(members('wrong', ', sslrootcert: other.pem'), [])).toMatch(/TLS verification/);
@@ -84,7 +87,7 @@ test('PostgreSQL', async () => {
 });
 
 test('when pg_hba.conf rejects TLS, the client falls back to plaintext only if verification is off', async () => {
-  const { members, log } = await startSecuredPostgres('hostssl all all all reject\nhostnossl all all all password');
+  const { members, log } = await restartPostgresWith('hostssl all all all reject\nhostnossl all all all password');
   const hasLoggedIn = () => log().includes('application_name=paws-top');
   await status(members(postgresPassword), ['--sslrootcert', 'ca.pem']);
   expect([log().includes('pg_hba.conf rejects'), hasLoggedIn()]).toEqual([true, false]);
@@ -93,7 +96,7 @@ test('when pg_hba.conf rejects TLS, the client falls back to plaintext only if v
 });
 
 test('PostgreSQL that requires TLS is reached with sslmode allow, and not with disable', async () => {
-  const { members, log } = await startSecuredPostgres('hostssl all all all password');
+  const { members, log } = await restartPostgresWith('hostssl all all all password');
   await status(members(postgresPassword), ['--sslmode', 'disable']);
   expect(log()).not.toContain('application_name=paws-top');
   await status(members(postgresPassword), ['--sslmode', 'allow']);
