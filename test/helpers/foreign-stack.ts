@@ -93,14 +93,21 @@ export async function waitForReport(
   { withinMs = 100_000, args = [] as readonly string[], isStarting = true } = {},
 ): Promise<Report> {
   const deadline = performance.now() + withinMs;
-  const waitArgs = ['--wait', '--timeout', isStarting ? '6' : '3'];
-  for (let isFirst = true; ; isFirst = false) {
-    const wait = isFirst && !isStarting ? [] : waitArgs;
-    const { stdout, stderr } = await runCli(['status', '--json', '--project', project, ...wait, ...args]);
-    const report = stdout === '' ? null : (JSON.parse(stdout) as Report);
+  let output = '';
+  async function status(...more: readonly string[]): Promise<Report | null> {
+    const { stdout, stderr } = await runCli(['status', '--json', '--project', project, ...more, ...args]);
+    output = stdout + stderr;
+    return stdout === '' ? null : (JSON.parse(stdout) as Report);
+  }
+
+  for (let shouldWait = isStarting; ; ) {
+    let report = await (shouldWait ? status('--wait', '--timeout', isStarting ? '6' : '3') : status());
+    // `--wait` prints the first healthy report, or any on timeout, even if some members have not responded yet.
+    if (shouldWait && ['ok', 'unknown'].includes(report?.verdict.level ?? '')) report = await status();
     if (report !== null && predicate(report)) return report;
-    if (performance.now() >= deadline) throw new Error(`not within ${withinMs} ms; last report:\n${stdout}${stderr}`);
-    if (report === null || report.verdict.level === 'ok') await pause(1_000);
+    if (performance.now() >= deadline) throw new Error(`not within ${withinMs} ms; last report:\n${output}`);
+    shouldWait = report?.verdict.level !== 'ok';
+    if (report === null || !shouldWait) await pause(1_000);
   }
 }
 

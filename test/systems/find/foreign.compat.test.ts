@@ -13,7 +13,7 @@ import { docker } from '../../helpers/stack.ts';
 
 // Third-party stacks, each with a quirk that makes discovery difficult.
 
-const hasPatroni = ({ patroni }: Report): boolean => patroni != null;
+const isWritable = ({ patroni }: Report): boolean => patroni?.writable === true;
 const hasReplica = ({ redis }: Report): boolean => redis?.members.some(({ link }) => link === 'up') === true;
 
 test('discovers a Patroni that publishes only the Postgres port and gets its REST port from a script', async () => {
@@ -27,7 +27,7 @@ services:${etcdService}
     command: [sh, -c, "export PATRONI_RESTAPI_LISTEN=0.0.0.0:8018; exec patroni /patroni.yml"]`,
     'patroni.yml': patroniFile(),
   });
-  const { patroni } = await waitForHealthyReport('foreign-ports', hasPatroni);
+  const { patroni } = await waitForHealthyReport('foreign-ports', isWritable);
   expect(patroni).toMatchObject({ leader: 'db', writable: true });
 });
 
@@ -128,7 +128,7 @@ services:${etcdService}
       'store:8001',
     ),
   });
-  const { patroni } = await waitForReport('foreign-named', (report) => report.patroni?.writable === true);
+  const { patroni } = await waitForReport('foreign-named', isWritable);
   expect(patroni?.leader).toBe('store');
   expect(patroni?.members).toMatchObject([{ name: 'store', reading: 'ok', postgres: { reading: 'ok' } }]);
 });
@@ -152,6 +152,6 @@ services:${etcdService}
     'patroni.yml': patroniFile({ name: 'db1', port: 5431, restapi: ', listen: "0.0.0.0:8001"' }),
     'entrypoint.sh': 'while :; do patroni /patroni.yml; sleep 1; done',
   });
-  const { patroni } = await waitForHealthyReport('student-app-test', hasPatroni);
+  const { patroni } = await waitForHealthyReport('student-app-test', isWritable);
   expect(patroni).toMatchObject({ leader: 'db1', writable: true, members: [{ name: 'db1' }] });
 });
