@@ -5,7 +5,7 @@ import { drillFileSchema } from '../source/drills/file/schema.ts';
 import { projectSchema } from '../source/engine/files/project-schema.ts';
 import { formatKeysAsMarkdown } from '../source/keys/key-reference.ts';
 import { commandsMarkdown } from './commands/markdown.ts';
-import { checksMarkdown, drillsMarkdown, keysOfSchemaMarkdown } from './manual/tables.ts';
+import { checksMarkdown, drillsMarkdown, keysOfSchemaMarkdown, versionsMarkdown } from './manual/tables.ts';
 
 const root = join(import.meta.dirname, '..');
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
@@ -16,6 +16,7 @@ test.each<[string, Record<string, () => string>]>([
   ['drills', { drills: drillsMarkdown }],
   ['commands', { commands: commandsMarkdown }],
   ['checks', { checks: checksMarkdown }],
+  ['versions', { versions: versionsMarkdown }],
   [
     'configuration',
     {

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { systemNames } from '../../source/systems/by-system.ts';
+import { type Build, etcdRows, nodeVersions, patroniRows, postgresRows, redisRows } from '../versions/matrix.ts';
 
 const table = (heading: readonly string[], rows: readonly (readonly string[])[]): string =>
   [heading, heading.map(() => '---'), ...rows]
@@ -22,6 +23,35 @@ export const checksMarkdown = (): string =>
       return `## ${area}\n\n${table(['check', 'expects', 'why it matters'], rows)}`;
     })
     .join('\n\n');
+
+const origins: Readonly<Record<Build['from'], string>> = {
+  'conda-forge': 'conda-forge',
+  bookworm: 'Debian 12',
+  trixie: 'Debian 13',
+};
+
+export function versionsMarkdown(): string {
+  const redisBuilds = (title: string) => redisRows.filter((row) => row.title === title).map(({ build }) => build);
+  const programs: Readonly<Record<string, readonly Build[]>> = {
+    PostgreSQL: postgresRows.map(({ postgres }) => postgres),
+    Patroni: patroniRows.map(({ patroni }) => patroni),
+    etcd: etcdRows.map(({ etcd }) => etcd),
+    'Redis and Sentinel': redisBuilds('Redis'),
+    'Valkey and Sentinel': redisBuilds('Valkey'),
+    HAProxy: patroniRows.map(({ haproxy }) => haproxy),
+    PgBouncer: patroniRows.map(({ pgbouncer }) => pgbouncer),
+  };
+  const list = (values: readonly string[]) =>
+    [...new Set(values)].toSorted(new Intl.Collator('en', { numeric: true }).compare).join(', ');
+  const rows = Object.entries(programs).map(([program, builds]) => [
+    program,
+    list(builds.map(({ version }) => version)),
+    'untested',
+    list(builds.map(({ from }) => origins[from])),
+  ]);
+  const node = ['Node.js, which runs paws-top', list(nodeVersions), 'untested', 'npm'];
+  return table(['program', 'tested versions', 'other versions', 'builds from'], [...rows, node]);
+}
 
 type Schema = z.core.JSONSchema.BaseSchema;
 type KeyRow = { values: Set<string>; description: string };
