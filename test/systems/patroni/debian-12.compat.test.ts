@@ -3,16 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
-import { createMemberTarget } from '../../../source/systems/kit/actions/targets.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
-import { reinitialiseReplicaAction } from '../../../source/systems/patroni/actions/reinitialise.ts';
-import { withActionDependencies } from '../../helpers/action-dependencies.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';
 import { eventually } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 
 // Patroni 3.0.2 reports neither its name nor its streaming state. The results must match those for the newest version.
+// test/versions covers its actions by address. This covers discovery and a fault in containers.
 
 const project = 'debian-12';
 const image = 'paws-test/patroni:debian-12';
@@ -41,13 +39,14 @@ scope: demo
 restapi: { listen: "0.0.0.0:8008" }
 etcd3: { hosts: "etcd:2379" }
 bootstrap:
-  dcs: { loop_wait: 2, ttl: 20, retry_timeout: 5 }
-  initdb: [ { encoding: UTF8 } ]
+  dcs: { loop_wait: 1, ttl: 12, retry_timeout: 5 }
+  initdb: [ { encoding: UTF8 }, no-sync ]
   pg_hba: [ host all all all md5, host replication all all md5 ]
 postgresql:
   listen: 0.0.0.0:5432
   data_dir: /tmp/postgres
   bin_dir: /usr/lib/postgresql/15/bin
+  basebackup: { checkpoint: fast }
   parameters: { unix_socket_directories: /tmp, fsync: off }
   authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `;
@@ -78,37 +77,15 @@ test('the cluster is healthy, its replica streams, and it tolerates one failure'
   );
 });
 
-test('a reinitialised replica is reported as streaming again', async () => {
+test('the leader is killed and replaced, with no write lost', async () => {
   const { leader } = await healthy();
-  const name = leader === 'db1' ? 'db2' : 'db1';
-  const result = await withActionDependencies(async (dependencies) => {
-    const stackState = await dependencies.waitUntil(({ report }) => report.verdict.level === 'ok', {
-      timeoutMs: 30_000,
-      what: 'ok',
-    });
-    const given = { targets: [createMemberTarget('patroni', name, stackState)], input: '', stackState, dependencies };
-    return reinitialiseReplicaAction.run({
-      ...given,
-      choice: 'go',
-      log: () => {},
-      signal: AbortSignal.timeout(90_000),
-    });
-  }, project);
-  expect(result).toMatch(new RegExp(`^${name} .*streaming`));
-});
-
-test.each([
-  ['patroni-switchover', 10_000],
-  ['patroni-leader-kill', 40_000],
-])('%s passes, with no write lost', async (id, maxOutageMs) => {
-  const { leader } = await healthy();
-  const { stdout, stderr } = await runCli(['drill', id, '--yes', '--json', '--project', project], {
+  const { stdout, stderr } = await runCli(['drill', 'patroni-leader-kill', '--yes', '--json', '--project', project], {
     timeoutMs: 110_000,
   });
   if (stdout === '') throw new Error(stderr);
   const { verdict, why, systems } = JSON.parse(stdout) as DrillReport;
   expect({ verdict, why }).toMatchObject({ verdict: 'passed' });
   expect(systems[0]?.writes).toMatchObject({ lost: 0 });
-  expectWithinMs(systems[0]?.outageMs ?? Number.POSITIVE_INFINITY, maxOutageMs);
+  expectWithinMs(systems[0]?.outageMs ?? Number.POSITIVE_INFINITY, 40_000);
   expect((await healthy()).leader).not.toBe(leader);
 });

@@ -5,32 +5,11 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createLogRedactor } from '../../../../source/engine/compose/log-redactor.ts';
 import { redisDiscovery } from '../../../../source/systems/redis/discovery.ts';
-import { openRedisProbe } from '../../../../source/systems/redis/probes/probe.ts';
 import { ensureCondaPackage, freePort } from '../../../helpers/programs.ts';
 import { eventually } from '../../../helpers/stack.ts';
-import { accessTo } from '../../fake-server.ts';
-
-test('a Valkey Cluster node without slots is reported as a cluster that refuses writes', async () => {
-  const bin = await ensureCondaPackage('valkey-server=9');
-  const [port, busPort] = [await freePort(), await freePort()];
-  const cwd = mkdtempSync(join(tmpdir(), 'paws-top-valkey-'));
-  const options = `--bind 127.0.0.1 --port ${port} --cluster-enabled yes --cluster-port ${busPort}`;
-  const server = spawn(join(bin, 'valkey-server'), options.split(' '), { cwd, stdio: 'ignore' });
-  const probe = openRedisProbe(accessTo(port), 5_000);
-  onTestFinished(() => {
-    probe.close();
-    server.kill('SIGKILL');
-    rmSync(cwd, { recursive: true, maxRetries: 3 });
-  });
-  expect(await eventually(() => probe.query(), 30_000)).toMatchObject({
-    version: expect.stringMatching(/^Valkey 9/),
-    full: 'cluster',
-    cluster: { ok: false, nodes: [{ self: true, slots: 0 }] },
-  });
-});
 
 test("finds the primary's password in a config file that Valkey rewrote, and redacts it in Valkey's error output", async () => {
-  const bin = await ensureCondaPackage('valkey-server=9');
+  const bin = await ensureCondaPackage('valkey-server=9.1');
   const [port, primaryPort] = [await freePort(), await freePort()];
   const cwd = mkdtempSync(join(tmpdir(), 'paws-top-valkey-'));
   const path = join(cwd, 'valkey.conf');

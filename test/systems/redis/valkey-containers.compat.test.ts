@@ -12,26 +12,25 @@ const sentinelFile = ['resolve-hostnames yes', 'monitor main one 6379 2', 'down-
   .map((line) => `sentinel ${line}\\n`)
   .join('');
 
-const composeFile = (image: string, server: string): string => `
+const composeFile = (image: string): string => `
 services:
-  one: { image: ${image}, command: ${server} --protected-mode no }
-  two: { image: ${image}, command: ${server} --protected-mode no --replicaof one 6379, depends_on: [one] }
+  one: { image: ${image}, command: valkey-server --protected-mode no }
+  two: { image: ${image}, command: valkey-server --protected-mode no --replicaof one 6379, depends_on: [one] }
   watch1: &watch
     image: ${image}
     depends_on: [one, two]
-    command: [sh, -c, "printf '${sentinelFile}' > /tmp/s.conf; exec ${server} /tmp/s.conf --sentinel --protected-mode no"]
+    command: [sh, -c, "printf '${sentinelFile}' > /tmp/s.conf; exec valkey-server /tmp/s.conf --sentinel --protected-mode no"]
   watch2: *watch
   watch3: *watch
 `;
 
-test.each([
-  ['redis7', 'redis-server', 'redis-server/bookworm redis-tools/bookworm'],
-  ['valkey', 'valkey-server', 'valkey-server valkey-tools'],
-])('%s is monitored like Redis 8 and switches over without data loss', async (project, server, packages) => {
-  const folder = mkdtempSync(join(tmpdir(), `paws-top-${project}-`));
-  const dockerfile = join(import.meta.dirname, 'others.Dockerfile');
-  const image = await buildAlternativeImage(`paws-test/${project}`, dockerfile, { PACKAGES: packages });
-  writeFileSync(join(folder, 'compose.yaml'), composeFile(image, server));
+// test/versions covers each version by address. This covers discovery in containers, with Sentinels that use host names.
+test('Valkey is discovered and switches over without data loss', async () => {
+  const project = 'paws-test-valkey';
+  const folder = mkdtempSync(join(tmpdir(), `${project}-`));
+  const dockerfile = join(import.meta.dirname, 'valkey.Dockerfile');
+  const image = await buildAlternativeImage('paws-test/valkey', dockerfile);
+  writeFileSync(join(folder, 'compose.yaml'), composeFile(image));
   const compose = (...args: string[]) =>
     runOrThrow('docker', 'compose', '--project-name', project, '--project-directory', folder, ...args);
   onTestFinished(async () => {
