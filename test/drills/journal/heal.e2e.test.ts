@@ -14,7 +14,15 @@ import {
   startDrill,
   usePrivateStateDir,
 } from '../../helpers/drill.ts';
-import { containerOf, ensureStack, eventually, projectArgs, status, waitUntilHealthy } from '../../helpers/stack.ts';
+import {
+  containerOf,
+  ensureStack,
+  eventually,
+  project,
+  projectArgs,
+  status,
+  waitUntilHealthy,
+} from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { useEngineRelay } from './engine-relay.ts';
 
@@ -62,7 +70,7 @@ test('if a drill is killed with SIGKILL during recovery, the watchdog undoes eve
 
   const { code, stdout, stderr } = await runCli(['heal', ...projectArgs]);
   expect({ code, stdout }).toEqual({ code: 0, stdout: 'nothing to heal\n' });
-  expect(stderr).toMatch(new RegExp(`^healed in "paws" at .* by the watchdog: .*${name}.*$`, 'm'));
+  expect(stderr).toMatch(new RegExp(`^healed in "${project}" at .* by the watchdog: .*${name}.*$`, 'm'));
   await waitUntilHealthy();
 });
 
