@@ -91,14 +91,15 @@ test('connecting and disconnecting a second network produces only info events', 
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   onTestFinished(() => void follower.kill('SIGKILL'));
-  const events: StackEvent[] = [];
+  const events: Partial<StackEvent>[] = []; // not every line is an event
   createInterface(follower.stdout).on('line', (line) => events.push(JSON.parse(line)));
   const waitForEvent = (code: string) => eventually(() => events.find((event) => event.code === code) ?? null, 60_000);
   await waitForEvent('monitor.started');
   await network.connect({ Container });
   await network.disconnect({ Container });
   await waitForEvent('container.network-detached');
-  const networkEvents = events.filter(({ code }) => code.includes('network'));
+  // The restart loop connects and disconnects its own container.
+  const networkEvents = events.filter(({ code, subject }) => code?.includes('network') && subject !== 'broken');
   expect(networkEvents, JSON.stringify(networkEvents)).toMatchObject([
     { level: 'info', code: 'container.network-attached', subject: 'cache', text: expect.stringContaining(name) },
     { level: 'info', code: 'container.network-detached', subject: 'cache', text: expect.stringContaining(name) },

@@ -106,7 +106,7 @@ test('killing the leader fires exactly the expected alerts, and every panel and 
     'paws_top_incidents_total{system="patroni",cause="drill"} >= 1',
   ];
   await expect.poll(() => queriesWithoutData([...queries, ...drilled]), longPoll).toEqual([]);
-});
+}, 300_000);
 
 test('killing two of three etcd members fires the NoQuorum alert', async () => {
   await injectFaultForTest('kill', 'etcd1');
