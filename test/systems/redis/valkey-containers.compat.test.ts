@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
@@ -12,7 +12,8 @@ const sentinelFile = ['resolve-hostnames yes', 'monitor main one 6379 2', 'down-
   .map((line) => `sentinel ${line}\\n`)
   .join('');
 
-const composeFile = (image: string): string => `
+const image = 'paws-test/valkey';
+const composeFile = `
 services:
   one: { image: ${image}, command: valkey-server --protected-mode no }
   two: { image: ${image}, command: valkey-server --protected-mode no --replicaof one 6379, depends_on: [one] }
@@ -24,13 +25,15 @@ services:
   watch3: *watch
 `;
 
+beforeAll(async () => {
+  await buildAlternativeImage(image, join(import.meta.dirname, 'valkey.Dockerfile'));
+});
+
 // test/versions covers each version by address. This covers discovery in containers, with Sentinels that use host names.
 test('Valkey is discovered and switches over without data loss', async () => {
   const project = 'paws-test-valkey';
   const folder = mkdtempSync(join(tmpdir(), `${project}-`));
-  const dockerfile = join(import.meta.dirname, 'valkey.Dockerfile');
-  const image = await buildAlternativeImage('paws-test/valkey', dockerfile);
-  writeFileSync(join(folder, 'compose.yaml'), composeFile(image));
+  writeFileSync(join(folder, 'compose.yaml'), composeFile);
   const compose = (...args: string[]) =>
     runOrThrow('docker', 'compose', '--project-name', project, '--project-directory', folder, ...args);
   onTestFinished(async () => {
