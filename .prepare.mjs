@@ -1,20 +1,23 @@
 /**
  * npm's `prepare` script. It builds the package when npm packs it or installs it from git, and does nothing for `npm ci`.
  * `npm start` runs it with `start` to install only what the build needs, without waiting for the test tools. It writes
- * only inside this folder, and must run on Node.js 20.
+ * only to this package's own folders, and must run on Node.js 20.
  */
 import { execFileSync } from 'node:child_process';
 import {
   copyFileSync,
   existsSync,
+  lstatSync,
+  mkdirSync,
   mkdtempSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 
 const root = import.meta.dirname;
 const modules = join(root, 'node_modules');
@@ -23,9 +26,9 @@ const { env } = process;
 if (process.argv[2] === 'start') {
   if (!isNewerThanLockFile('.package-lock.json') && !isNewerThanLockFile('.for-start')) installForStart();
 } else if (env.npm_package_resolved !== undefined) {
-  rejectGlobalInstallFromGit();
   if (!existsSync(join(modules, 'esbuild'))) installForBuild([]);
   await import('./.esbuild.mjs');
+  unlinkOwnFolderFromClone();
 }
 
 function isNewerThanLockFile(marker) {
@@ -67,14 +70,14 @@ function installForBuild(tools) {
 }
 
 /**
- * In a global installation from git, npm links the package's folder to a temporary clone, unpacks into that and then
- * deletes it. Only a change outside this package could repair the dangling command, so fail with advice.
+ * In a global installation from git, npm links this package's own folder to a temporary clone, unpacks into that and
+ * then deletes it, which would leave a dangling command (pacote's inner `npm install` inherits `--global`). This turns
+ * that link back into a folder, and only if it points to this very clone.
  */
-function rejectGlobalInstallFromGit() {
-  if (env.npm_config_global !== 'true' || !basename(root).startsWith('git-clone')) return;
-  process.stderr.write(
-    'cannot install paws-top globally from git: npm would link it to a temporary clone. Pack it first:\n' +
-      '  npm pack URL && npm install --global --ignore-scripts ./paws-top-*.tgz\n',
-  );
-  process.exit(1);
+function unlinkOwnFolderFromClone() {
+  if (env.npm_config_global !== 'true' || env.npm_package_resolved === 'null') return; // `npm install --global .` links
+  const ownFolder = join(env.npm_config_global_prefix, 'lib', 'node_modules', env.npm_package_name);
+  if (!lstatSync(ownFolder, { throwIfNoEntry: false })?.isSymbolicLink() || realpathSync(ownFolder) !== root) return;
+  rmSync(ownFolder);
+  mkdirSync(ownFolder);
 }

@@ -3,7 +3,6 @@ import {
   cpSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
@@ -76,7 +75,7 @@ function expectDemoReport({ code, stdout, stderr }: CliResult): void {
 test.concurrent.each([
   {
     folder: 'global',
-    script: `npm pack ${url} && npm install --global --prefix . --ignore-scripts ./paws-top-*.tgz`,
+    script: `npm install --global --prefix . ${url}`,
     command: 'bin/paws-top',
   },
   { folder: 'project', script: `echo {} >package.json && npm install ${url}`, command: 'node_modules/.bin/paws-top' },
@@ -93,17 +92,6 @@ test.concurrent.each([
 test.concurrent('npx runs it from git', longTimeout, async () => {
   expectDemoReport(await runIn('npx', `npx --yes ${url} replay demo --json`));
 });
-
-test.concurrent(
-  'npm install --global URL prints the command that works and installs nothing',
-  longTimeout,
-  async () => {
-    const { code, stderr } = await runIn('rejected', `npm install --global --prefix . ${url}`);
-    expect(code).not.toBe(0);
-    expect(stderr).toContain('npm pack URL && npm install --global');
-    expect(readdirSync(join(scratch, 'rejected'))).not.toContain('bin');
-  },
-);
 
 test.concurrent('the first npm start on Node.js 20 prints only progress and can build', longTimeout, async () => {
   const clone = join(scratch, 'clone');
