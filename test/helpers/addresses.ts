@@ -1,6 +1,8 @@
 /** Project names, subnets and ports that collide neither with the developer's stacks nor with other test runs. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import Docker from 'dockerode';
 import { cidrsOverlap, readLocalRoutes } from '../../source/engine/compose/preflight-network.ts';
 
@@ -61,6 +63,9 @@ async function listen(port: number): Promise<Server | null> {
     throw error;
   }
 }
+
+/** Every start of paws-top heals the abandoned faults in its state directory, so each worker needs its own. */
+export const stateHome = ({ project }: AddressBlock): string => join(tmpdir(), `${project}-state`);
 
 /** The environment in which paws-top runs the included stack in this block. It uses the first 22 ports. */
 export function stackEnvironment({ project, subnetPrefix, firstPort }: AddressBlock): Record<string, string> {

@@ -1,4 +1,5 @@
 /** Prepares a run that has tests beyond the unit tier: the build, the engine, the images, and a stack for each worker. */
+import { rm } from 'node:fs/promises';
 import { execa } from 'execa';
 import type { TestProject } from 'vitest/node';
 import { loadComposeProject } from '../../source/engine/compose/compose.ts';
@@ -6,7 +7,7 @@ import { checkImageFreshness } from '../../source/engine/compose/images.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { ensureNettoolsImage } from '../../source/engine/nettools.ts';
 import { ensureEngine } from '../../source/engine/setup/setup.ts';
-import { type AddressBlock, reserveAddresses, stackEnvironment } from '../helpers/addresses.ts';
+import { type AddressBlock, reserveAddresses, stackEnvironment, stateHome } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 import { workers } from './schedule.ts';
 
@@ -17,6 +18,8 @@ declare module 'vitest' {
   }
 }
 
+const keepStacks = process.env.PAWS_TEST_KEEP_STACKS === '1';
+
 /** Vitest loads this module anew for each project, but the preparation is shared. */
 const run = globalThis as { pawsTestStacks?: readonly AddressBlock[] };
 
@@ -26,7 +29,7 @@ export default async function setup(project: TestProject): Promise<() => Promise
   run.pawsTestStacks = stacks;
   project.provide('stacks', stacks);
   return async () => {
-    if (isFirst && process.env.PAWS_TEST_KEEP_STACKS !== '1') await Promise.all(stacks.map(removeStack));
+    if (isFirst && !keepStacks) await Promise.all(stacks.map(removeStack));
   };
 }
 
@@ -38,6 +41,7 @@ async function prepare(): Promise<readonly AddressBlock[]> {
   try {
     const stacks: AddressBlock[] = [];
     while (stacks.length < workers) stacks.push(await reserveAddresses({ reuseStack: true }));
+    if (!keepStacks) await Promise.all(stacks.map(removeStack)); // an interrupted run leaves them in any state
     const [first] = stacks as [AddressBlock];
     const project = await loadComposeProject({ project: first.project, composeFile: null, env });
     const images = await checkImageFreshness({ project, services: project.file.services, cli });
@@ -53,9 +57,13 @@ async function prepare(): Promise<readonly AddressBlock[]> {
   }
 }
 
-const removeStack = (stack: AddressBlock): Promise<void> => runOnStack(stack, 'down', '--volumes');
+async function removeStack(stack: AddressBlock): Promise<void> {
+  await runOnStack(stack, 'down', '--volumes');
+  await rm(stateHome(stack), { recursive: true, force: true });
+}
 
 async function runOnStack(stack: AddressBlock, ...args: readonly string[]): Promise<void> {
-  const { code, stderr } = await runCli(args, { env: stackEnvironment(stack), timeoutMs: 900_000 });
+  const env = { ...stackEnvironment(stack), XDG_STATE_HOME: stateHome(stack) };
+  const { code, stderr } = await runCli(args, { env, timeoutMs: 900_000 });
   if (code !== 0) throw new Error(`paws-top ${args.join(' ')} exited with ${code}:\n${stderr}`);
 }

@@ -3,8 +3,8 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Tests mostly wait for leases and restarts, so two cores carry four workers, each with its own stack. */
-export const workers = Number(process.env.PAWS_TEST_WORKERS ?? 4);
+/** Tests mostly wait for leases and restarts, so two cores carry three workers, each with its own stack. */
+export const workers = Number(process.env.PAWS_TEST_WORKERS ?? 3);
 
 export const tags = [
   { name: 'smoke', description: 'An end-to-end file that `npm test` runs.' },

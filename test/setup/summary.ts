@@ -1,12 +1,29 @@
 import { availableParallelism } from 'node:os';
 import process from 'node:process';
-import type { Reporter, TestModule } from 'vitest/node';
+import type { TestError } from 'vitest';
+import type { Reporter, TestCase, TestModule } from 'vitest/node';
 
 /** The start time of `npm test`, including type check, lint and build; otherwise that of this process. */
 const began = Number(process.env.TESTS_BEGAN ?? 0) * 1_000 || Date.now() - performance.now();
 
-/** Prints the run's duration and one line for scripts to parse: `Tests: 120 passed, 0 failed, 0 skipped`. */
+function printFailure(name: string, errors: readonly TestError[]): void {
+  const details = errors.map(({ message, diff = '', stacks = [] }) => {
+    const places = stacks.slice(0, 3).map(({ file, line }) => `at ${file}:${line}`);
+    return [message.slice(0, 4_000), diff.slice(0, 4_000), ...places].filter(Boolean).join('\n');
+  });
+  process.stdout.write(`\nFailed: ${name}\n${details.join('\n').replaceAll(/^/gm, '  | ')}\n\n`);
+}
+
+/** Prints failures as they occur, and at the end the retries, the run's duration and one line for scripts to parse: `Tests: 120 passed, 0 failed, 0 skipped`. */
 export const summary: Reporter = {
+  // Vitest prints the details of failures only at the end, which a long run may never reach.
+  onTestCaseResult(test: TestCase): void {
+    const { state, errors = [] } = test.result();
+    if (state === 'failed') printFailure(`${test.module.relativeModuleId} > ${test.fullName}`, errors);
+  },
+  onTestModuleEnd(module: TestModule): void {
+    if (module.errors().length > 0) printFailure(module.relativeModuleId, module.errors());
+  },
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
     const count = (state: string) => tests.filter((test) => test.result().state === state).length;
