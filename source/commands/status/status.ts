@@ -51,7 +51,7 @@ async function sampleReport(monitor: Monitor): Promise<Report> {
 const rateSampleMs = 250;
 const secondPollTimeoutMs = 900;
 
-/** Resolves with the first report that is ok after a test write, or with the latest report on timeout. */
+/** Resolves with the first report that is ok after a full poll and a test write, or with the latest report on timeout. */
 async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report> {
   const deadline = performance.now() + waitMs;
   const isOk = (): boolean => monitor.store.get()?.report.verdict.level === 'ok';
@@ -71,8 +71,10 @@ async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report
   monitor.start();
   await waitForOk(waitMs);
   if (!isOk()) return monitor.store.get()?.report ?? engineTimeoutReport(waitMs);
-  // A failed test write keeps the verdict from being ok until another one succeeds.
-  for (await monitor.sendTestWrites(); !isOk() && performance.now() < deadline; await monitor.sendTestWrites()) {
+  // The verdict can be ok before every member has responded, and a failed test write keeps it from being ok until
+  // another one succeeds.
+  const confirm = (): Promise<void> => monitor.refresh().then(() => monitor.sendTestWrites());
+  for (await confirm(); !isOk() && performance.now() < deadline; await confirm()) {
     await waitForOk(Math.min(retryMs, deadline - performance.now()));
   }
   return latestReport(monitor);

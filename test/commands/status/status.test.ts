@@ -3,6 +3,8 @@ import { expect, test } from 'vitest';
 import { type LiveStatusOptions, printLiveStatus } from '../../../source/commands/status/status.ts';
 import { createMonitor } from '../../../source/monitor/monitor.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
+import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
+import { viewOf } from '../../screens/screen.ts';
 
 const options = { json: true, color: false, width: 80, ascii: false, waitMs: null };
 
@@ -41,4 +43,17 @@ test('status returns its exit code only after the report has been written', asyn
   };
   await printLiveStatus({ ...options, monitor: monitorWith(fakeEngine([]).connect), write });
   expect(out).toBe(true);
+});
+
+test('status --wait does not accept an ok verdict that the complete poll contradicts', async () => {
+  let view = viewOf(healthySnapshot());
+  const monitor = {
+    ...monitorWith(fakeEngine([]).connect),
+    store: { get: () => view, subscribe: () => () => {} },
+    start() {},
+    async refresh() {
+      view = viewOf(withChanges(healthySnapshot(), stopped('redis3')));
+    },
+  };
+  expect(await printLiveStatus({ ...options, monitor, waitMs: 20, write: async () => {} })).toBe(1);
 });
