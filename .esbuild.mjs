@@ -6,7 +6,17 @@
  * for lazy loading and needs nothing from node_modules at run time. Worker threads get their own entry points, because
  * they are started by URL.
  */
-import { chmodSync, copyFileSync, cpSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { build } from 'esbuild';
 
 process.chdir(import.meta.dirname);
@@ -86,19 +96,43 @@ if (Number(process.versions.node.split('.')[0]) >= 22) {
 }
 `;
 
-/** Collects the licence texts of the bundled packages, which must be distributed with them. */
-function licences(metafiles) {
+/** Returns the bundled packages, each with its folder and the fields of its package.json. */
+function listBundledPackages(metafiles) {
   const folders = new Set(
     metafiles.flatMap(({ inputs }) =>
       Object.keys(inputs).flatMap((input) => input.match(/^.*node_modules\/(?:@[^/]+\/)?[^/]+/)?.[0] ?? []),
     ),
   );
-  const texts = [...folders].sort().map((folder) => {
-    const { name, version, license } = JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'));
+  return [...folders]
+    .sort()
+    .map((folder) => ({ ...JSON.parse(readFileSync(`${folder}/package.json`, 'utf8')), folder }));
+}
+
+/** Collects the licence texts of the bundled packages, which must be distributed with them. */
+function licences(packages) {
+  const texts = packages.map(({ name, version, license, folder }) => {
     const file = globSync(`${folder}/{LICEN[SC]E,licen[sc]e}*`)[0];
     return `${name} ${version}: ${license}\n\n${file === undefined ? '' : readFileSync(file, 'utf8').trim()}`;
   });
   return `${texts.join(`\n\n${'-'.repeat(80)}\n\n`)}\n`;
+}
+
+/**
+ * Describes the bundle as a project of its own, for `npm audit --prefix dist/audit`. The packages cannot be paws-top's
+ * `dependencies`: in a global installation from git, npm moves the package's folder while it unpacks them, and fails.
+ */
+function writeAuditProject(packages) {
+  const locked = packages.map(({ folder, version }) => [folder.slice(folder.indexOf('node_modules/')), { version }]);
+  const dependencies = Object.fromEntries(
+    packages
+      .filter(({ folder }) => folder.split('node_modules/').length === 2)
+      .map(({ name, version }) => [name, version]),
+  );
+  const manifest = { name: 'paws-top-bundle', private: true, dependencies };
+  const lock = { lockfileVersion: 3, packages: { '': manifest, ...Object.fromEntries(locked) } };
+  mkdirSync('dist/audit', { recursive: true });
+  writeFileSync('dist/audit/package.json', JSON.stringify(manifest, null, 2));
+  writeFileSync('dist/audit/npm-shrinkwrap.json', JSON.stringify(lock, null, 2));
 }
 
 const bundles = [
@@ -122,8 +156,10 @@ if (existsSync('compose/backend/server.ts')) {
 const results = await Promise.all(bundles).catch(() => process.exit(1));
 const written = new Set(results.flatMap(({ metafile }) => Object.keys(metafile.outputs)));
 for (const file of globSync('dist/**/*.js')) if (!written.has(file)) rmSync(file); // not cleared first: a running process may load chunks
-writeFileSync('dist/THIRD-PARTY-LICENCES', licences(results.map(({ metafile }) => metafile)));
-// Read by the test that compares the bundled packages with those that `npm audit` sees.
+const bundledPackages = listBundledPackages(results.map(({ metafile }) => metafile));
+writeFileSync('dist/THIRD-PARTY-LICENCES', licences(bundledPackages));
+writeAuditProject(bundledPackages);
+// Read by test/package/bundle.integration.test.ts.
 writeFileSync('dist/metafiles.json', JSON.stringify(results.map(({ metafile }) => metafile)));
 // etcd3 reads these files from ../proto, relative to its own code.
 cpSync('node_modules/etcd3/proto', 'dist/proto', { recursive: true });

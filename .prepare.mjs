@@ -10,6 +10,7 @@ import {
   lstatSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   realpathSync,
   renameSync,
@@ -47,8 +48,15 @@ function installForStart() {
 
 /** Installs the bundled packages, esbuild and `tools` at their locked versions. Only `tools` may run install scripts. */
 function installForBuild(tools) {
-  const { dependencies, devDependencies, allowScripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  for (const name of ['esbuild', ...tools]) dependencies[name] = devDependencies[name];
+  const files = ['source', 'compose/backend'].flatMap((folder) =>
+    readdirSync(join(root, folder), { recursive: true })
+      .filter((name) => /\.tsx?$/.test(name))
+      .map((name) => join(folder, name)),
+  );
+  const code = ['.esbuild.mjs', ...files].map((file) => readFileSync(join(root, file), 'utf8')).join('\n');
+  const { devDependencies, allowScripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const isNeeded = ([name]) => tools.includes(name) || new RegExp(`(from |import\\()'${name}'`).test(code);
+  const dependencies = Object.fromEntries(Object.entries(devDependencies).filter(isNeeded));
   const folder = mkdtempSync(join(root, '.build-'));
   // Warnings are hidden: on an old Node.js, npm reports EBADENGINE for packages that will run on the new one.
   const npm = (...args) =>

@@ -1,23 +1,22 @@
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { createGunzip } from 'node:zlib';
 import type { Metafile } from 'esbuild';
 import stringWidth from 'string-width';
 import { expect, onTestFinished, test } from 'vitest';
 import { singleWidthPattern } from '../../source/base/single-width.ts';
+import { runCli } from '../helpers/cli.ts';
 import { openTerminal } from '../helpers/pty.ts';
 
-type LockedPackage = {
-  readonly version: string;
-  readonly dev?: boolean;
-  readonly devOptional?: boolean;
-  readonly resolved?: string;
-  readonly dependencies?: Readonly<Record<string, string>>;
-};
+type LockedPackage = { readonly name: string; readonly version: string; readonly resolved?: string };
 
 const root = join(import.meta.dirname, '..', '..');
 const readJson = <T>(path: string): T => JSON.parse(readFileSync(join(root, path), 'utf8'));
 
-const { dependencies } = readJson<{ dependencies: Record<string, string> }>('package.json');
 const { packages } = readJson<{ packages: Record<string, LockedPackage> }>('package-lock.json');
 const inputs = readJson<Metafile[]>('dist/metafiles.json').flatMap((metafile) => Object.keys(metafile.inputs));
 /** The folders of the bundled packages, as the lock file names them. */
@@ -25,24 +24,28 @@ const bundled = [
   ...new Set(inputs.flatMap((input) => input.match(/(node_modules\/(@[^/]+\/)?[^/]+\/)+/)?.[0] ?? [])),
 ].map((folder) => folder.slice(0, -1));
 
-test('npm audit --omit=dev sees every bundled package, at the bundled version', () => {
-  expect(packages['']?.dependencies).toEqual(dependencies);
-  expect(bundled.length).toBeGreaterThan(100);
-  for (const folder of bundled) {
-    const { version, dev = false, devOptional = false } = packages[folder] ?? {};
-    expect({ version, dev, devOptional }, folder).toEqual({
-      version: readJson<LockedPackage>(`${folder}/package.json`).version,
-      dev: false,
-      devOptional: false,
-    });
-  }
-});
+test('npm audit submits every bundled package at its bundled version, and reports an advisory', async () => {
+  let submitted: Record<string, string[]> = {};
+  const advisory = { id: 1, title: 'example', severity: 'high', vulnerable_versions: '*' };
+  const registry = createServer(async (request, response) => {
+    if (!request.url?.endsWith('/advisories/bulk')) return response.writeHead(404).end('{}');
+    submitted = (await json(request.pipe(createGunzip()))) as typeof submitted;
+    return response.end(JSON.stringify({ 'pg-protocol': [advisory] }));
+  });
+  onTestFinished(() => void registry.close());
+  await once(registry.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(registry.address() as AddressInfo).port}`;
 
-test('every dependency is bundled, and pinned so that audits in other projects see the same version', () => {
-  for (const [name, version] of Object.entries(dependencies)) {
-    expect(bundled).toContain(`node_modules/${name}`);
-    expect(version, name).toBe(packages[`node_modules/${name}`]?.version);
-  }
+  const args = ['audit', '--json', '--prefix', join(root, 'dist/audit'), '--registry', url];
+  const { code, stdout } = await runCli(args, { command: 'npm' });
+
+  expect(code).toBe(1);
+  expect(Object.keys(JSON.parse(stdout).vulnerabilities)).toEqual(['pg-protocol']);
+  const expected = bundled.map((folder) => readJson<LockedPackage>(`${folder}/package.json`));
+  expect(expected.length).toBeGreaterThan(100);
+  expect(new Set(Object.entries(submitted).flatMap(([name, all]) => all.map((each) => `${name}@${each}`)))).toEqual(
+    new Set(expected.map(({ name, version }) => `${name}@${version}`)),
+  );
 });
 
 test('the lock file names no registry', () => {

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { execFileSync } from 'node:child_process';
 import {
   cpSync,
@@ -31,6 +32,8 @@ const env = {
   CXX: 'false',
 };
 
+const testTools = /^(@(biomejs|grafana|lydell|types|xterm)\/|(dejavu-fonts-ttf|knip|node|typescript|vitest)$)/;
+
 const git = (cwd: string, ...args: string[]) => execFileSync('git', args, { cwd, encoding: 'utf8' });
 
 beforeAll(() => {
@@ -38,9 +41,10 @@ beforeAll(() => {
   for (const file of git(root, 'ls-files', '--cached', '--others', '--exclude-standard', '-z').split('\0')) {
     if (file !== '') cpSync(join(root, file), join(repository, file));
   }
-  // npm would install the test tools for every build, although only esbuild is used.
+  // npm would install the test tools for every build, although it uses none of them.
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  manifest.devDependencies = { esbuild: manifest.devDependencies.esbuild };
+  for (const name of Object.keys(manifest.devDependencies))
+    if (testTools.test(name)) delete manifest.devDependencies[name];
   writeFileSync(join(repository, 'package.json'), JSON.stringify(manifest));
   git(repository, 'init', '--quiet');
   git(repository, 'add', '--all');

@@ -25,9 +25,7 @@ async function install(): Promise<void> {
   const { stdout } = await npm('pack', '--json', '--ignore-scripts', '--pack-destination', scratch);
   const [{ filename, files: list }] = JSON.parse(stdout) as [{ filename: string; files: { path: string }[] }];
   files = list.map(({ path }) => path);
-  await npm('install', '--global', '--ignore-scripts', '--prefer-offline', '--prefix', prefix, join(scratch, filename));
-  // The dependencies are declared for `npm audit`; the bundle must not load them.
-  rmSync(join(prefix, 'lib', 'node_modules', 'paws-top', 'node_modules'), { recursive: true });
+  await npm('install', '--global', '--offline', '--prefix', prefix, join(scratch, filename));
 }
 
 beforeAll(() => Promise.all([ensureStack(), install()]));
@@ -39,6 +37,7 @@ test('the package contains the bundle and the stack, but no sources, tests or se
     'compose/compose.yaml',
     'compose/Dockerfile',
     'compose/backend/dist/server.mjs',
+    'dist/audit/npm-shrinkwrap.json',
     'LICENSE',
     'source/manual/ci.md',
   ]) {
