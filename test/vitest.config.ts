@@ -1,15 +1,16 @@
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { filesTagged, SlowFirstSequencer, tags, workers } from './setup/schedule.ts';
+import { filesTagged, SlowFirstSequencer, tags, workers, workersWithStack } from './setup/schedule.ts';
 import { summary } from './setup/summary.ts';
 
 const setup = (name: string): string[] => [join(import.meta.dirname, 'setup', name)];
 
 /** The phases of a run, in order. The stacks start last, because even an idle one uses a sixth of a core. */
 const phases = { unit: 0, withoutStack: 1, serial: 2, withStack: 3 };
+type Phase = Exclude<keyof typeof phases, 'unit'>;
 
 /** A project of tests that need the build and the engine. */
-const project = (name: string, phase: keyof typeof phases, include: string[], exclude: string[] = []) => ({
+const project = (name: string, phase: Phase, include: string[], exclude: string[] = []) => ({
   extends: true as const,
   test: {
     name,
@@ -17,7 +18,7 @@ const project = (name: string, phase: keyof typeof phases, include: string[], ex
     exclude,
     globalSetup: setup('global.ts'),
     setupFiles: setup('worker-stack.ts'),
-    maxWorkers: phase === 'serial' ? 1 : workers,
+    maxWorkers: { withoutStack: workers, serial: 1, withStack: workersWithStack }[phase],
     sequence: { groupOrder: phases[phase] },
     testTimeout: 180_000,
     hookTimeout: 600_000,
@@ -25,7 +26,7 @@ const project = (name: string, phase: keyof typeof phases, include: string[], ex
 });
 
 /** A tier is split into projects by tag. `--project 'NAME*'` selects all of them. */
-function tier(name: string, pattern: string, phase: keyof typeof phases) {
+function tier(name: string, pattern: string, phase: Phase) {
   const [smoke, serial] = [filesTagged(pattern, 'smoke'), filesTagged(pattern, 'serial')];
   return [
     project(name, phase, [pattern], [...smoke, ...serial]),

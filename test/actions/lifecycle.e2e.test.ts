@@ -1,3 +1,4 @@
+// @module-tag slow
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ActionDriver, withActions } from '../helpers/action-driver.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';

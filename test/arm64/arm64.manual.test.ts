@@ -79,5 +79,5 @@ test.each([
   const build = { context: '/opt/paws-top/compose', target, args: { BASE_IMAGE: baseImage } };
   const file = JSON.stringify({ services: { [target]: { image, build } } });
   await runSlowScript(`echo '${file}' | docker compose --project-name ${project} --file - build >&2`);
-  expect(await machine.run('docker', 'run', '--rm', image, 'sh', '-ec', `uname -m; ${script}`)).toMatch(/^aarch64\n/);
+  expect(await machine.run('docker', 'run', '--rm', image, 'sh', '-ec', `uname -m; ${script}`)).toMatch(/^aarch64$/m);
 });

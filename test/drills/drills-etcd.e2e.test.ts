@@ -1,3 +1,4 @@
+// @module-tag slow
 import { beforeAll, expect, test } from 'vitest';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, okReport } from '../helpers/stack.ts';

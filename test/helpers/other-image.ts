@@ -11,18 +11,11 @@ export async function runOrThrow(...argv: string[]): Promise<void> {
 }
 
 /** Builds an image with another version of a stack component, on the stack's own base image. Returns the image name. */
-export async function buildAlternativeImage(
-  image: string,
-  dockerfile: string,
-  args: Readonly<Record<string, string>> = {},
-): Promise<string> {
+export async function buildAlternativeImage(image: string, dockerfile: string): Promise<string> {
   const bases = ['debian:trixie-slim', 'paws-top/base:trixie'];
   const found = await Promise.all(bases.map((name) => run(['docker', 'image', 'inspect', name])));
   const base = bases[found.findIndex(({ exitCode }) => exitCode === 0)] ?? 'debian:trixie-slim';
-  const buildArgs = Object.entries({ BASE_IMAGE: base, ...args }).flatMap(([key, value]) => [
-    '--build-arg',
-    `${key}=${value}`,
-  ]);
-  await runOrThrow('docker', 'build', '--file', dockerfile, ...buildArgs, '--tag', image, shippedComposeDir());
+  const baseArg = ['--build-arg', `BASE_IMAGE=${base}`];
+  await runOrThrow('docker', 'build', '--file', dockerfile, ...baseArg, '--tag', image, shippedComposeDir());
   return image;
 }

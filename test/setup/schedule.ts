@@ -3,8 +3,10 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Tests mostly wait for leases and restarts, so two cores carry three workers, each with its own stack. */
+/** Tests often wait for leases and restarts, so two cores carry three workers. */
 export const workers = Number(process.env.PAWS_TEST_WORKERS ?? 3);
+/** Each worker of the end-to-end tier runs a whole stack. A third one only saturates two cores. */
+export const workersWithStack = Number(process.env.PAWS_TEST_WORKERS ?? 2);
 
 export const tags = [
   { name: 'smoke', description: 'An end-to-end file that `npm test` runs.' },

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test } from 'vitest';
 import type { Report } from '../../source/stack/report.ts';
 import { runCli } from '../helpers/cli.ts';

@@ -5,7 +5,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { etcdSnapshotAction } from '../../../source/systems/etcd/actions/snapshot.ts';
 import type { StackState } from '../../../source/systems/kit/types.ts';
 import { withActionDependencies } from '../../helpers/action-dependencies.ts';
@@ -57,12 +57,11 @@ const comparable = (dump: string): string =>
     .replaceAll(/ PASSWORD 'SCRAM[^']*'/g, '')
     .replaceAll(/^COPY public\.students [\s\S]*?^\\\.$/gm, '');
 
-/** Runs a statement in the application's database, as the superuser. */
+/** The shell command that runs a statement in the application's database, as the superuser. */
+const psqlCommand = (statement: string): string =>
+  `PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -XAtq -h 127.0.0.1 -U "$PATRONI_SUPERUSER_USERNAME" -d paws -c "${statement}"`;
 const inDatabase = (member: string, statement: string): Promise<string> =>
-  execInService(
-    member,
-    `PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -XAtq -h 127.0.0.1 -U "$PATRONI_SUPERUSER_USERNAME" -d paws -c "${statement}"`,
-  );
+  execInService(member, psqlCommand(statement));
 const paws = (...args: readonly string[]) => runCli([...args, ...projectArgs]);
 /** Counts the exclusive table locks. */
 const locks = () =>
@@ -128,10 +127,13 @@ test('dropped data is restored from a backup, and replication and passwords are 
 
 test('Ctrl+C during a backup leaves no file and no running pg_dump in the container', async () => {
   // The backup blocks on this lock, for up to the 10 s lock timeout that it passes to pg_dump.
-  const lock = inDatabase(leader, 'begin; lock table wares in access exclusive mode; select pg_sleep(9)').catch(
-    () => {},
-  );
-  await eventually(async () => ((await locks()) === '1' ? true : null), 5_000);
+  const hold = 'begin; lock table wares in access exclusive mode; select pg_sleep(120)';
+  const holder = await (await containerOf(leader)).exec({ Cmd: ['sh', '-c', psqlCommand(hold)] });
+  await holder.start({ Detach: true });
+  onTestFinished(async () => {
+    await sql(leader, "select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'");
+  });
+  await eventually(async () => ((await locks()) === '1' ? true : null), 30_000);
   const path = join(folder, 'interrupted.sql');
   const child = spawn(process.execPath, [cli, 'backup', path, ...projectArgs], {
     env: plainEnvironment(),
@@ -140,18 +142,13 @@ test('Ctrl+C during a backup leaves no file and no running pg_dump in the contai
   const exit = once(child, 'exit');
   const dumping = async (expected: boolean) =>
     ((await execInService(leader, 'pgrep pg_dump || true')) !== '') === expected || null;
-  await eventually(() => dumping(true), 10_000);
+  await eventually(() => dumping(true), 60_000);
   const interruptedAt = performance.now();
   child.kill('SIGINT');
   expect(await exit).toEqual([130, null]);
   expectWithinMs(performance.now() - interruptedAt, 1_000);
   expect((await readdir(folder)).filter((name) => name.startsWith('interrupted'))).toEqual([]);
   await eventually(() => dumping(false), 2_000);
-  await sql(
-    leader,
-    "select pg_terminate_backend(pid) from pg_stat_activity where query like '%pg_sleep(9)%' and pid <> pg_backend_pid()",
-  );
-  await lock;
 });
 
 test('etcdutl accepts a saved etcd snapshot', async () => {

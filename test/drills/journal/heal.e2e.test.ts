@@ -1,3 +1,4 @@
+// @module-tag slow
 // @module-tag smoke
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -73,20 +73,24 @@ export function testPodman({ version, suite, includedStack, podmanComposeStack }
       expect(containers.map(({ state }) => state)).toEqual(Array(containerCount).fill('running'));
     });
 
-    // The engine's part in a fault is the same for every system, and etcd fails over fastest.
-    test.each(['kill', 'isolate', 'partition'])(
-      'the fault %s causes a failover and is healed, and all containers keep their addresses',
-      async (fault) => {
+    // In the profile `minimal`, only etcd can fail over.
+    test.each([
+      ['kill', profile === 'full' ? 'patroni.leader' : 'etcd.leader'],
+      ['isolate', profile === 'full' ? 'redis.master' : 'etcd.leader'],
+      ['partition', 'etcd.leader'],
+    ])(
+      'the fault %s on %s causes a failover and is healed, and all containers keep their addresses',
+      async (fault, target) => {
         await status();
         const before = await addresses();
         expect(before.match(/ 172\.28\./g)).toHaveLength(containerCount);
         const report: DrillReport = JSON.parse(
-          await sh(`echo 'steps: [{ break: ${fault}, target: etcd.leader }]' >~/drill.yaml
+          await sh(`echo 'steps: [{ break: ${fault}, target: ${target} }]' >~/drill.yaml
             paws-top drill --file ~/drill.yaml --yes --json || true`),
         );
         expect(report, report.why).toMatchObject({ verdict: 'passed', healed: true });
-        const etcd = report.systems.find(({ system }) => system === 'etcd');
-        expect(etcd?.leaderAfter).not.toBe(etcd?.leaderBefore);
+        const result = report.systems.find(({ system }) => target.startsWith(system));
+        expect(result?.leaderAfter).not.toBe(result?.leaderBefore);
         expect(await addresses()).toBe(before);
       },
     );
