@@ -25,7 +25,12 @@ describeRows(
     async start(row, servers) {
       const { members, bin, postgresPorts } = await startPatroniCluster(servers, row);
       await runSql(postgresPorts[0], 'create table orders as select 1 as id');
-      return { stack: await watchStack(servers, members, row.node), bin, port: postgresPorts[0] };
+      return {
+        stack: await watchStack(servers, members, row.node),
+        bin,
+        port: postgresPorts[0],
+        standbyPort: postgresPorts[1],
+      };
     },
   },
   ({ postgres: { version } }, started) => {
@@ -44,6 +49,25 @@ describeRows(
         version: inLine(version),
         replication: [{ name: 'of-pg2', state: 'streaming', syncState: 'sync', replayLagBytes: expect.any(Number) }],
       });
+    });
+
+    test('WAL that the standby has received but not replayed counts as replay lag', async () => {
+      const { stack, port, standbyPort } = started();
+      await runSql(standbyPort, 'select pg_wal_replay_pause()');
+      try {
+        // The commit waits until the synchronous standby has flushed these 200 kB. Replay pauses only after the
+        // record that it is waiting for, so the first record is a small one.
+        await runSql(
+          port,
+          "select pg_logical_emit_message(true, 'lag', repeat('x', size)) from unnest('{1,200000}'::int[]) size",
+        );
+        await stack.until((_, { snapshot }) => {
+          const [standby] = snapshot.patroni?.[0]?.postgres.value?.replication ?? [];
+          return standby?.sentLagBytes === 0 && (standby.replayLagBytes ?? 0) >= 200_000;
+        });
+      } finally {
+        await runSql(standbyPort, 'select pg_wal_replay_resume()');
+      }
     });
 
     test('the doctor reads settings and replication slots', async () => {

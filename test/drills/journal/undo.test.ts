@@ -120,9 +120,10 @@ test('a removed network does not make the undo fail', async () => {
 
 test('network rules are cleared only if the namespace exists, and reported only if there were any', async () => {
   const clears = (output: string) => ({ runSidecar: async () => ({ exitCode: 0, output }) });
-  expect((await runUndo(stepFor('clear-network'), 'running', clears('cleared\n'))).message).toBe(
-    'redis1: network rules removed',
-  );
+  for (const state of ['running', 'paused'] as const) {
+    const { message } = await runUndo(stepFor('clear-network'), state, clears('cleared\n'));
+    expect(message, state).toBe('redis1: network rules removed');
+  }
   expect((await runUndo(stepFor('clear-network'), 'paused', clears(''))).message).toBe(null);
   const never = { runSidecar: async () => expect.fail('no helper may run') };
   expect((await runUndo(stepFor('clear-network'), 'exited', never)).message).toBe(null);
