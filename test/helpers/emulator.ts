@@ -10,8 +10,11 @@ export function createTerminalEmulator(cols: number, rows: number) {
       return false;
     });
   }
+  // xterm.js 6.0 drops a character if a chunk ends after its continuation byte 0x80, as in the middle of `–` or `…`.
+  const decoder = new TextDecoder();
   return {
-    write: (data: string | Uint8Array, done: () => void) => terminal.write(data, done),
+    write: (data: string | Uint8Array, done: () => void) =>
+      terminal.write(typeof data === 'string' ? data : decoder.decode(data, { stream: true }), done),
     resize: (columns: number, lines: number) => terminal.resize(columns, lines),
     /** Subscribes to the terminal's replies to the program's queries, such as status requests. */
     onReply: (listener: (data: string) => void) => {
