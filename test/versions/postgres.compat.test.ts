@@ -53,20 +53,17 @@ describeRows(
 
     test('WAL that the standby has received but not replayed counts as replay lag', async () => {
       const { stack, port, standbyPort } = started();
-      await runSql(standbyPort, 'select pg_wal_replay_pause()');
+      const [startup] = await runSql(standbyPort, "select pid from pg_stat_activity where backend_type = 'startup'");
+      process.kill(startup?.pid, 'SIGSTOP');
       try {
-        // The commit waits until the synchronous standby has flushed these 200 kB. Replay pauses only after the
-        // record that it is waiting for, so the first record is a small one.
-        await runSql(
-          port,
-          "select pg_logical_emit_message(true, 'lag', repeat('x', size)) from unnest('{1,200000}'::int[]) size",
-        );
+        // The commit waits until the synchronous standby has flushed these 200 kB.
+        await runSql(port, "select pg_logical_emit_message(true, 'lag', repeat('x', 200000))");
         await stack.until((_, { snapshot }) => {
           const [standby] = snapshot.patroni?.[0]?.postgres.value?.replication ?? [];
           return standby?.sentLagBytes === 0 && (standby.replayLagBytes ?? 0) >= 200_000;
         });
       } finally {
-        await runSql(standbyPort, 'select pg_wal_replay_resume()');
+        process.kill(startup?.pid, 'SIGCONT');
       }
     });
 
