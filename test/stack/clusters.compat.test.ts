@@ -83,7 +83,8 @@ test.each([
   ['cart', 'redis-master-kill', /^cart\d$/],
 ])('--cluster %s selects the target of the drill %s', async (cluster, drill, member) => {
   const argv = ['drill', drill, '--yes', '--json', '--project', project, '--cluster', cluster];
-  const { stdout, code } = await runCli(argv, { timeoutMs: 150_000 });
+  const { stdout, stderr, code } = await runCli(argv, { timeoutMs: 150_000 });
+  expect(stdout, stderr).not.toBe('');
   const report = JSON.parse(stdout);
   expect([code, report.verdict, report.why]).toEqual([0, 'passed', expect.any(String)]);
   expect(report.target).toMatch(member);
