@@ -114,7 +114,7 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
   });
   // Held open so that the terminal's settings can still be read when the program has ended.
   const { ptsName } = child as unknown as { ptsName: string };
-  const slave = openSync(ptsName, constants.O_RDWR | constants.O_NOCTTY);
+  const slave = openSync(ptsName, constants.O_RDWR | constants.O_NOCTTY | constants.O_NONBLOCK);
   let slaveOpen = true;
   const closeSlave = () => {
     if (slaveOpen) closeSync(slave);
@@ -245,7 +245,13 @@ const settingsOf = (terminal: string): string => execFileSync('stty', ['-a', '-F
 function inputOf(terminal: string, file: number): string {
   execFileSync('stty', ['-F', terminal, '-icanon', 'min', '0', 'time', '0']);
   const buffer = Buffer.alloc(4_096);
-  return buffer.toString('utf8', 0, readSync(file, buffer));
+  try {
+    return buffer.toString('utf8', 0, readSync(file, buffer));
+  } catch (error) {
+    // A process that outlived the program has restored line mode, in which a blocking read would never return.
+    if (error instanceof Error && 'code' in error && error.code === 'EAGAIN') return '';
+    throw error;
+  }
 }
 
 function isAlive(pid: number): boolean {
