@@ -6,7 +6,7 @@ import { memory } from './processes.ts';
 
 /**
  * Runs many drills in one process and prints its RSS after each. The stack must be up and otherwise unused. `npm run
- * soak -- --seed 7 --steps 20`. Exits 0 if every drill was healed, the stack is ok and nothing is left behind.
+ * bench -- soak --seed 7 --steps 20`. Exits 0 if every drill was healed, the stack is ok and nothing is left behind.
  */
 const { values } = parseArgs({
   options: { seed: { type: 'string', default: '7' }, steps: { type: 'string', default: '20' } },

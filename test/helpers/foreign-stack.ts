@@ -102,7 +102,7 @@ export async function waitForReport(
 
   for (let shouldWait = isStarting; ; ) {
     let report = await (shouldWait ? status('--wait', '--timeout', isStarting ? '6' : '3') : status());
-    // `--wait` prints the first healthy report, or any on timeout, which may have no rates yet.
+    // A report from `--wait` may be incomplete: it can lack rates, and on a timeout whole members.
     if (shouldWait && ['ok', 'unknown'].includes(report?.verdict.level ?? '')) report = await status();
     if (report !== null && predicate(report)) return report;
     if (performance.now() >= deadline) throw new Error(`not within ${withinMs} ms; last report:\n${output}`);
