@@ -35,6 +35,6 @@ export function predictDowntime(
 
 /** The default time for in-flight writes to finish after the injection, in ms. */
 const defaultStopMs = 1000;
-/** Returns the deadline for writes to stop, in ms since the injection. It applies to drills that block writes until healed. */
+/** Returns the deadline for writes to stop, in ms since the last fault. It applies to drills that block writes until healed. */
 export const writeStopDeadlineMs = (system: string, state: StackState): number =>
   drillSupportBySystem.get(backendSystemOf(system))?.stopsByMs?.(state) ?? defaultStopMs;

@@ -170,6 +170,8 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     recorder.enter('breaking', 'the fault to take effect');
     const shared = { ...options, plan: finalPlan, ledgers, recorder };
     const injection = await injectFaults({ ...shared, access, safety, stackState: before });
+    // Writes need not stop before the last fault has taken effect.
+    const allInjectedMs = performance.now() - injection.injectedAt;
     recorder.enter('recovering', 'writes to resume');
     const recovery = { ...shared, monitor, before, injectedAt: injection.injectedAt };
     await waitWhileFaultIsHeld(recovery);
@@ -197,7 +199,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
       ledger,
       read: reads[index] ?? null,
       durability: durability[index] ?? '',
-      stopsByMs: writeStopDeadlineMs(ledger.system, before),
+      stopsByMs: allInjectedMs + writeStopDeadlineMs(ledger.system, before),
       isLedgerFull: ledger.attempts().length >= maxAttempts,
     }));
     // If the user stopped the drill, do not require all members to have recovered.

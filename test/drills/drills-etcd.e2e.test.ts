@@ -1,5 +1,8 @@
 // @module-tag slow
-import { beforeAll, expect, test } from 'vitest';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, okReport } from '../helpers/stack.ts';
 
@@ -10,7 +13,7 @@ const nothingLost = { lost: 0, unexpected: 0 };
 
 test('quorum loss blocks all writes until it is healed, and then everything recovers', async () => {
   const run = await runDrillWithReport('etcd-quorum-loss');
-  expect(run).toMatchObject(passed);
+  expect(run, run.report.why).toMatchObject(passed);
   const healedAt = run.report.healedMs ?? 0;
   expect(healedAt).toBeGreaterThan(20_000);
   const [etcd, patroni] = [resultOf(run.report, 'etcd'), resultOf(run.report, 'patroni')];
@@ -25,4 +28,19 @@ test('quorum loss blocks all writes until it is healed, and then everything reco
   expect(run.report.why).toMatch(/ m?s after healing/);
   await okReport();
   expect(await findDrillLeftovers()).toEqual([]);
+});
+
+test('writes may continue until the last of the faults that break the quorum', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'paws-top-drill-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  const faults = [
+    { fault: 'kill', target: 'etcd.follower' },
+    { fault: 'kill', target: 'etcd.leader', after: '2s' },
+  ];
+  const file = join(folder, 'staggered.yaml');
+  await writeFile(file, JSON.stringify({ steps: [{ break: faults, hold: '2s', 'beyond-tolerance': true }] }));
+  const { report } = await runDrillWithReport(`--file=${file}`);
+  expect(resultOf(report, 'etcd'), report.why).toMatchObject({ failureCodes: [], writes: nothingLost });
+  expect(resultOf(report, 'etcd').outageMs).toBeGreaterThan(2_000);
+  await okReport();
 });

@@ -18,7 +18,7 @@ export type DrillSupport = {
   readonly preInjectionFacts?: (access: readonly MemberAccess[]) => Promise<Partial<DrillFacts>>;
   /** For a system that accepts writes: predicts the time from injection to the first durable write. */
   readonly predict?: (input: PredictionInput) => DowntimePrediction;
-  /** Returns the deadline for writes to stop in a drill that blocks them, in ms since the injection. The default is 1 s. */
+  /** Returns the deadline for writes to stop in a drill that blocks them, in ms since the last fault. The default is 1 s. */
   readonly stopsByMs?: (state: StackState) => number;
 };
 
