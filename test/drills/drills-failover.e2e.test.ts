@@ -18,7 +18,7 @@ test('a killed Patroni leader is replaced without data loss, and an independent 
   const after = await okReport();
   const acks = await client.stop();
 
-  expect(run).toMatchObject(passed);
+  expect(run, run.report.why).toMatchObject(passed);
   const { phases, writes, leaderBefore, leaderAfter, outageMs } = resultOf(run.report, 'patroni');
   expect(writes).toMatchObject({ ...nothingLost, durability: expect.stringMatching(/^synchronous/) });
   expect(run.report.target).toBe(leaderBefore);
@@ -44,7 +44,7 @@ test('a killed Patroni leader is replaced without data loss, and an independent 
 
 test('a Redis switchover has no data loss and no split brain', async () => {
   const run = await runDrillWithReport('redis-switchover');
-  expect(run).toMatchObject(passed);
+  expect(run, run.report.why).toMatchObject(passed);
   const { outageMs, writes, twoPrimariesMs, leaderBefore, leaderAfter } = resultOf(run.report, 'redis');
   checkSpeedGoal('downtime of redis-switchover', outageMs, 2_000);
   expect(writes).toMatchObject({ lost: 0, unexpected: 0 });
@@ -54,7 +54,7 @@ test('a Redis switchover has no data loss and no split brain', async () => {
 
 test('after the etcd leader is killed, etcd is writable again and Patroni keeps its leader', async () => {
   const run = await runDrillWithReport('etcd-leader-kill');
-  expect(run).toMatchObject(passed);
+  expect(run, run.report.why).toMatchObject(passed);
   const [etcd, patroni] = [resultOf(run.report, 'etcd'), resultOf(run.report, 'patroni')];
   checkSpeedGoal('writable after etcd-leader-kill', etcd.phases.writableMs, 4_000);
   expect(etcd.writes).toMatchObject(nothingLost);

@@ -22,7 +22,7 @@ test.each(['patroni-leader-partition', 'patroni-leader-pause'])(
 
     const { report, ...rest } = await first.finished;
     if (report === null) throw new Error(`no report, exit ${rest.code}:\n${rest.stderr}`);
-    expect({ ...rest, report }).toMatchObject({ code: 0, report: { verdict: 'passed', healed: true } });
+    expect({ ...rest, report }, report.why).toMatchObject({ code: 0, report: { verdict: 'passed', healed: true } });
     const { phases, writes } = resultOf(report, 'patroni');
     expect(writes).toMatchObject({ lost: 0, unexpected: 0 });
     const { attempted, acked, failed, indeterminate } = writes.viaOldPrimary;
@@ -37,13 +37,13 @@ test.each(['patroni-leader-partition', 'patroni-leader-pause'])(
 
 test('patroni-leader-stop hands over without waiting for the lease, and loses no data', async () => {
   const run = await runDrillWithReport('patroni-leader-stop');
-  expect(run).toMatchObject(passed);
+  expect(run, run.report.why).toMatchObject(passed);
   expectPlannedFailover(run.report);
 });
 
 test('patroni-postgres-crash measures an outage and keeps the same leader', async () => {
   const run = await runDrillWithReport('patroni-postgres-crash');
-  expect(run).toMatchObject(passed);
+  expect(run, run.report.why).toMatchObject(passed);
   const { phases, outageMs, writes, leaderBefore, leaderAfter } = resultOf(run.report, 'patroni');
   expect(leaderAfter).toBe(leaderBefore);
   expect(phases.writableMs).toBeGreaterThan(0);

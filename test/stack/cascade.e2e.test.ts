@@ -29,7 +29,7 @@ test('killing all leaders at once is measured, recorded, reported as incidents, 
   const after = await okReport();
   const acks = await outsider.stop();
   const { report } = run;
-  expect(run).toMatchObject({ code: 0, report: { verdict: 'passed', healed: true } });
+  expect(run, run.report.why).toMatchObject({ code: 0, report: { verdict: 'passed', healed: true } });
 
   expectMeasured(report);
   const [patroni, redis] = [resultOf(report, 'patroni'), resultOf(report, 'redis')];

@@ -184,7 +184,7 @@ test('a pool that still points at the former leader is reported', async () => {
 test('in a switchover, the downtime through each proxy is within its prediction', async () => {
   await waitUntilHealthy();
   const run = await runDrillWithReport('patroni-switchover');
-  expect(run).toMatchObject({ code: 0, report: { verdict: 'passed' } });
+  expect(run, run.report.why).toMatchObject({ code: 0, report: { verdict: 'passed' } });
   for (const system of ['haproxy', 'pgbouncer'] as const) {
     const { outageMs, predicted } = resultOf(run.report, system);
     expect(predicted.maxMs).toBeLessThanOrEqual(10_000);
@@ -202,7 +202,7 @@ test('when the leader is killed, the measured downtime through each proxy matche
   );
   for (const { client } of externalClients) onTestFinished(() => client.remove());
   const run = await runDrillWithReport('patroni-leader-kill');
-  expect(run).toMatchObject({ code: 0, report: { verdict: 'passed' } });
+  expect(run, run.report.why).toMatchObject({ code: 0, report: { verdict: 'passed' } });
   await okReport();
   const direct = resultOf(run.report, 'patroni').outageMs ?? 0;
   for (const { system, client } of externalClients) {

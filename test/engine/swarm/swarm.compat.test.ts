@@ -23,6 +23,8 @@ const reasons = async (machine: Machine): Promise<string[]> =>
 
 /** Runs a drill through both engines. Swarm replaces tasks itself, so the undo must not start a container as well. */
 async function expectDrillToPass(drill: string): Promise<void> {
+  // A Sentinel that stalled for 2 s during an earlier fault stays in TILT mode for 30 s.
+  expect((await status(a, '--wait --timeout 120')).verdict).toEqual(ok);
   const report: DrillReport = JSON.parse(
     await sh(workstation, `paws-top drill ${drill} ${both} --yes --yes-remote --json || true`),
   );
