@@ -13,6 +13,7 @@ const layers = [
   'stack',
   'monitor',
   'logs',
+  'evidence',
   'actions',
   'drills',
   'heartbeat',

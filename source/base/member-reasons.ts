@@ -1,5 +1,5 @@
 import type { Level, Reason, ReasonCode } from '../stack/report.ts';
-import type { ProbedMember } from '../stack/snapshot.ts';
+import type { ProbedMember, Snapshot } from '../stack/snapshot.ts';
 import { formatList } from './format.ts';
 import { isStartingOrPending, type MemberWithAvailability, memberProblemOf } from './presence.ts';
 import type { SystemName } from './topology.ts';
@@ -65,3 +65,7 @@ function startupReasons(system: SystemName, members: readonly AnyMember[], isUnk
 
 const toleranceSuffix = (canLose: number | null, group = 'the cluster'): string =>
   canLose ? `; ${group} can lose ${canLose} more` : `; ${group} cannot lose another member`;
+
+/** Whether the last inspection found that a member cannot play its part in a failover. */
+export const hasFailoverObstacle = ({ evidence }: Snapshot, system: SystemName, name: string): boolean =>
+  evidence?.reasons.some(({ code, member }) => code === `${system}.failover-obstacle` && member === name) ?? false;

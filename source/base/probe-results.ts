@@ -55,6 +55,8 @@ export type PatroniProbeResult = {
   /** According to this member, no member holds the leader key. */
   readonly clusterUnlocked: boolean;
   readonly failsafe: boolean;
+  /** A watchdog is required but cannot be used. */
+  readonly isWatchdogFailed?: true;
   /** When this member last reached the DCS (the distributed configuration store, such as etcd). */
   readonly dcsLastSeen: number | null;
   readonly tags: Readonly<Record<string, unknown>>;
@@ -148,6 +150,10 @@ export type PostgresProbeResult = {
   readonly slots?: readonly Readonly<{ name: string; bytes: number | null; limitBytes: number | null }>[];
   /** On a primary: the databases that an in-place restore has not finished restoring; absent if there are none. */
   readonly partlyRestored?: readonly string[];
+  /** The permanent logical replication slots; absent if there are none. */
+  readonly logicalSlots?: readonly string[];
+  /** A standby's recovery_min_apply_delay, such as `1h`; absent if it is 0. */
+  readonly applyDelay?: string;
   /** Time since this standby's WAL receiver last heard from the primary; absent if it is under a few seconds. */
   readonly unheardMs?: number;
   readonly sizeBytes: number | null;

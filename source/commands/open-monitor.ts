@@ -53,6 +53,7 @@ export function openMonitor({
           loadTestWrite: async () => (await import('../heartbeat/test-write.ts')).sendTestWrite,
           writesToAnyStack: flags.heartbeat,
         },
+    inspector: { load: async () => (await import('../evidence/inspector.ts')).createInspector, isContinuous },
     readUnhealed: async (stack, engine) =>
       ignoresJournal || !hasJournalEntries(env, stack)
         ? []

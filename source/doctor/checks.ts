@@ -2,6 +2,7 @@ import type { DoctorCheck } from '../systems/kit/check.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { containerChecks } from './checks-containers.ts';
+import { recurringLogLineCheck } from './checks-logs.ts';
 import { journalChecks, machineChecks } from './checks-machine.ts';
 import { crashLoopChecks } from './checks-restarts.ts';
 import { unverifiedConnectionCheck } from './checks-tls.ts';
@@ -11,7 +12,12 @@ const systemChecks = await Promise.all(
 );
 
 /** The checks based on what the members report, the containers' last log lines, and the fault journal. */
-export const stackChecks: readonly DoctorCheck[] = [...systemChecks.flat(), ...crashLoopChecks, ...journalChecks];
+export const stackChecks: readonly DoctorCheck[] = [
+  ...systemChecks.flat(),
+  ...crashLoopChecks,
+  recurringLogLineCheck,
+  ...journalChecks,
+];
 
 export const doctorChecks: readonly DoctorCheck[] = [
   ...machineChecks,

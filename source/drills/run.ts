@@ -44,6 +44,7 @@ import {
 import { startHostLoadSampling } from './report/host-load.ts';
 import { enforceDrillLimits } from './report/limits.ts';
 import { buildAbortedReport, buildDrillReport, buildNotRunReport } from './report/results.ts';
+import { addStateLossToReport } from './state-loss.ts';
 
 export type DrillRunOptions = {
   readonly plan: DrillPlan;
@@ -206,7 +207,8 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     const healed = undone !== 'failed' && (isRedundant || signal.aborted);
     const ending = { healed, healingAt, stopped: signal.aborted, wasHealedExternally: undone === 'already-undone' };
     const measurements = { observations, probes, before, after, perSecond, writtenUntil };
-    const report = buildDrillReport({ ...identity, plan: finalPlan, ...measurements, ...ending });
+    const measured = buildDrillReport({ ...identity, plan: finalPlan, ...measurements, ...ending });
+    const report = await addStateLossToReport(measured, before, after);
     const clientContext = { ...context, connections: access, signal, note: recorder.note };
     return await addRemediesToReport(await addStrandedClientsToReport(report, after, clientContext));
   } catch (error) {

@@ -20,6 +20,7 @@ import { createEventLog } from './event-log.ts';
 import { restrictAccessToCluster, selectClusterInSnapshot } from './focus.ts';
 import { createHeartbeatController } from './heartbeat.ts';
 import { createMetricHistory } from './history.ts';
+import { loadInspectorLazily } from './lazy-inspector.ts';
 import { createMemberPollers, isContainerUp } from './members/members.ts';
 import { createTunnelProblemCheck } from './members/poller.ts';
 import { mergeDiscovery, updateContainerStates } from './merge-discovery.ts';
@@ -66,6 +67,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   });
   const getState = () => ({ ...watch, discovered, snapshot: store.get()?.snapshot });
   const stranded = createStrandedClientTracker(getState, addEvent);
+  const inspector = loadInspectorLazily(options, { getState, onEvidence: () => publish([]), emit: addEvent, now });
   let discovered: DiscoveredStack | null = null;
   let unhealed: readonly UnhealedFault[] = [];
   let sampledContainers: ReadonlySet<string> | null = null;
@@ -152,6 +154,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       ...(topology?.graphs === undefined ? {} : { graphs: topology.graphs }),
       ...heartbeat.read(),
       ...stranded.read(),
+      ...inspector.read(),
       ...(unhealed.length === 0 ? {} : { unhealed }),
     };
   }
@@ -171,6 +174,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       heartbeat.updateTargets(report);
       scheduler.onReport(report);
       stranded.follow(report, current);
+      inspector.follow({ snapshot: current, report });
     }
     scheduleAging(at);
     const before = fingerprint;
@@ -268,6 +272,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       await stranded.waitForSample();
       publish([]);
     },
+    inspect: inspector.inspect,
     sampleOnly(names) {
       sampledContainers = names;
     },
@@ -277,7 +282,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       if (watch !== null) publish([]);
     },
     async stop() {
-      for (const part of [scheduler, retryDiscovery, stranded, publishLate]) part.stop();
+      for (const part of [scheduler, retryDiscovery, stranded, inspector, publishLate]) part.stop();
       cancelAging();
       watch?.stop();
       watch = null;

@@ -3,7 +3,9 @@ import type { ContainerDetails, DiscoveredStack, Engine } from '../engine/types.
 import type { Incident } from '../stack/incidents.ts';
 import type { Report } from '../stack/report.ts';
 import type { Snapshot, UnhealedFault } from '../stack/snapshot.ts';
+import type { StackState } from '../systems/kit/types.ts';
 import type { InitiatorLookup } from './attribution.ts';
+import type { EngineWatcher } from './engine-watch.ts';
 import type { PastIncidentLookup } from './event-log.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
 import type { OpenMemberProbe } from './members/members.ts';
@@ -100,6 +102,8 @@ export type Monitor = {
   refresh(): Promise<void>;
   /** Sends one test write to each leader; the next snapshot has the result. Does nothing if writes are not permitted. */
   sendTestWrites(): Promise<void>;
+  /** Inspects the stack now; the next snapshot has the evidence. Does nothing if the monitor has no inspector. */
+  inspect(): Promise<void>;
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
   /** The snapshots retained since the start. */
@@ -126,6 +130,8 @@ export type MonitorOptions = {
   readonly loadSubscriptions?: LoadSubscriptions;
   /** Enables heartbeat writes, which verify that a client can write. Default: no writes. */
   readonly heartbeat?: HeartbeatOptions | null;
+  /** Loads the inspector on the first `inspect` call, or after the first poll if it is to run on a schedule. */
+  readonly inspector?: { readonly load: () => Promise<CreateInspector>; readonly isContinuous: boolean };
   /** Whether to keep a history of metrics. Default: true. A one-off report does not need it. */
   readonly keepsMetrics?: boolean;
   /** Whether to keep past snapshots. Default: false. */
@@ -138,3 +144,23 @@ export type MonitorOptions = {
   readonly timeoutMs: number;
   readonly now: () => number;
 };
+
+/** Gathers evidence beyond polling for a monitor. */
+export type Inspector = {
+  /** Takes note of each published state. */
+  follow(state: StackState): void;
+  /** Never rejects. */
+  inspect(): Promise<void>;
+  read(): Pick<Snapshot, 'evidence'>;
+  stop(): void;
+};
+
+export type CreateInspector = (options: {
+  readonly isContinuous: boolean;
+  readonly getState: () => Partial<Pick<EngineWatcher, 'engine' | 'details' | 'view'>> & {
+    readonly discovered: DiscoveredStack | null;
+  };
+  readonly onEvidence: () => void;
+  readonly emit: (event: EventInput) => void;
+  readonly now: () => number;
+}) => Inspector;

@@ -1,5 +1,6 @@
 import { errorFieldsOf } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
+import { worstLevelOf } from '../base/levels.ts';
 import { createReason } from '../base/member-reasons.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import { buildRecordBySystem, systemNames } from '../systems/by-system.ts';
@@ -23,6 +24,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     ),
   );
   const { engine } = snapshot;
+  const { reasons: evidenceReasons = [], ...evidence } = snapshot.evidence ?? {};
   const isStale = isSnapshotStale(snapshot);
   const several = [...assessed].filter(([, clusters]) => clusters.length > 1);
   const clusterReports = several.flatMap(([system, clusters]) =>
@@ -39,6 +41,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     verdict: overallVerdict(snapshot, [
       ...unreachableHostReasons(snapshot),
       ...reasons,
+      ...evidenceReasons.filter(({ system }) => system === 'engine'),
       ...containers.reasons,
       ...strandedClientReasons(snapshot),
       ...unhealedReasons(snapshot),
@@ -47,6 +50,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     containers: containers.rows,
     ...(snapshot.stranded === undefined ? {} : { stranded: snapshot.stranded }),
     ...(snapshot.unhealed === undefined ? {} : { unhealed: snapshot.unhealed.map(withErrorCode) }),
+    ...('at' in evidence ? { evidence } : {}),
     ...(several.length === 0 ? {} : { clusters: clusterReports }),
     ...buildRecordBySystem<ReportsBySystem>((name) => withUnknownIfStale(assessed.get(name)?.[0]?.assessment, isStale)),
   };
@@ -79,7 +83,8 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
     const assessDependency = (other: Name) =>
       system.clusters === undefined ? assessAllClusters(other) : assess(other, clusterSnapshot);
     const dependencies = Object.fromEntries((system.dependsOn ?? []).map((other) => [other, assessDependency(other)]));
-    const assessment = system.assess(clusterSnapshot, dependencies as DependencyAssessments);
+    const polled = system.assess(clusterSnapshot, dependencies as DependencyAssessments);
+    const assessment = polled && withEvidence(name, polled, clusterSnapshot);
     assessments.set(name, assessment);
     return assessment;
   };
@@ -91,6 +96,27 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
   const assessEachCluster = (name: Name): readonly AssessedCluster[] =>
     clustersOf(name).map((cluster) => ({ name: cluster.name, assessment: assess(name, cluster.snapshot) }));
   return new Map(systemNames.map((name) => [name, assessEachCluster(name)]));
+}
+
+/** Adds the last inspection's reasons about a cluster's running members. If clients cannot write, nothing is tolerated. */
+function withEvidence(name: Name, assessment: SystemAssessment, { evidence }: Snapshot): SystemAssessment {
+  const { report } = assessment;
+  const added = (evidence?.reasons ?? []).filter(
+    ({ system, member }) =>
+      system === name && report.members.some((row) => row.name === member && row.reading !== 'absent'),
+  );
+  if (added.length === 0) return assessment;
+  const isDown = worstLevelOf(added) === 'down';
+  return {
+    ...assessment,
+    reasons: [...assessment.reasons, ...added],
+    report: {
+      ...report,
+      verdict: worstLevelOf([{ level: report.verdict }, ...added]),
+      ...(isDown && 'writable' in report && { writable: false }),
+      ...(isDown && 'canLose' in report && { canLose: 0 }),
+    },
+  };
 }
 
 /** Tags reasons with their cluster. The cluster's name is prepended to any reason that is not about a member. */

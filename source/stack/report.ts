@@ -1,8 +1,10 @@
 /** These types define the output of `status --json` and the data that the UI renders. Times are ms, sizes are bytes. */
+
 import type { ErrorFields } from '../base/errors.ts';
 import type { ReadingStatus } from '../base/reading.ts';
 import type { ConnectionRoute, ContainerHealth, ContainerState, SystemName } from '../base/topology.ts';
 import type { BySystem, ReportsBySystem } from '../systems/systems.ts';
+import type { Evidence } from './evidence.ts';
 import type { StrandedClient, UnhealedFault } from './snapshot.ts';
 
 export type Level = 'ok' | 'degraded' | 'down' | 'unknown';
@@ -189,6 +191,8 @@ export type Report = {
   readonly stranded?: readonly StrandedClient[];
   /** Faults and temporary changes whose undo has not been confirmed; absent if there are none. */
   readonly unhealed?: readonly UnhealedFault[];
+  /** The result of the last inspection, whose reasons are in the verdict; absent if there has been none. */
+  readonly evidence?: Omit<Evidence, 'reasons'>;
   /** All clusters of the systems that have more than one; absent if no system does. */
   readonly clusters?: readonly ClusterReport[];
 } & BySystem<ReportsBySystem>;

@@ -5,6 +5,7 @@ import type { Reading } from '../base/reading.ts';
 import type { ConnectionRoute, Container, DashboardServer, Member, SystemName } from '../base/topology.ts';
 import type { HostStatus } from '../engine/types.ts';
 import type { BySystem, MembersBySystem } from '../systems/systems.ts';
+import type { Evidence } from './evidence.ts';
 
 export type ProbedMember<T> = Omit<Member, 'system'> & Readonly<{ via: ConnectionRoute | null; reading: Reading<T> }>;
 
@@ -60,6 +61,8 @@ export type Snapshot = {
   readonly graphs?: DashboardServer;
   /** Maps client addresses, as the members report them, to container names. */
   readonly clients?: Readonly<Record<string, string>>;
+  /** The result of the last inspection; absent if there has been none. */
+  readonly evidence?: Evidence;
   /** Results of the heartbeat writes; absent if none are sent. */
   readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
 } & BySystem<MembersBySystem>;

@@ -14,6 +14,7 @@ import type { LedgerStore } from './kit/drills/ledger-store.ts';
 import type { PredictionInput } from './kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, DrillExpectation, DrillTarget, StackState, UndoStep } from './kit/drills/types.ts';
 import type { OpenHeartbeatConnection, OpenWriteTest } from './kit/heartbeat.ts';
+import type { SystemInspection } from './kit/inspection.ts';
 import type { RowMetric } from './kit/metrics.ts';
 import type { ListPeerReports, SystemPane } from './kit/pane.ts';
 import type { ReadFailureCollector } from './kit/read-failures.ts';
@@ -98,6 +99,8 @@ export type System<S extends SystemTypes = SystemTypes> = {
   readonly writes?: DirectWriteSupport | ProxyWriteSupport;
   /** The actions available for the system, and their impact on its clients. */
   readonly operations: () => Promise<SystemOperations>;
+  /** Checks beyond polling: client probes, limits, the preconditions of a failover, and the log. */
+  readonly inspection?: () => Promise<SystemInspection>;
   readonly doctor?: () => Promise<SystemDoctor<NonNullable<S['doctorFacts']>>>;
   /** Faults that are injected by a request to the system, keyed by the names used in journals and drill files. */
   readonly requests?: Readonly<Record<string, SystemRequestFault>>;

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
 import { stackChecks } from '../../source/doctor/checks.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
+import { evidenceCases } from './evidence-cases.ts';
 import { healthyFacts, recordedMember, recordedStatusOf } from './healthy.ts';
 import { proxyCases } from './proxy-cases.ts';
 import { stackCases as recorded, recoveredSlowReplica } from './stack-cases.ts';
 
-const cases = [...recorded, ...proxyCases];
+const cases = [...recorded, ...proxyCases, ...evidenceCases];
 
 const findings = (facts: DoctorFacts) =>
   stackChecks.flatMap((check) => check.find(facts).map(({ text }) => `${check.id}: ${text}`));

@@ -201,14 +201,6 @@ export const stackCases: readonly DoctorCase[] = [
     },
   ),
   doctorCase(
-    'patroni.nofailover',
-    'one replica has failover priority 0',
-    ['warning', null, /^not every replica\D* patroni\d$/],
-    (facts) => {
-      recordedStatusOf(facts, 'patroni', replica).tags = { failover_priority: 0 };
-    },
-  ),
-  doctorCase(
     'patroni.patronictl',
     'a Python module is missing',
     ['warning', 'patroni1', /Python module cdiff/],

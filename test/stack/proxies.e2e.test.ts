@@ -1,4 +1,5 @@
 // @module-tag slow
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
@@ -7,6 +8,7 @@ import { patroniAccessOf, sendPatroniChange } from '../../source/systems/patroni
 import { longestGap, startIndependentClient } from '../drills/independent-client.ts';
 import { withActions } from '../helpers/action-driver.ts';
 import { runCli } from '../helpers/cli.ts';
+import { matchingCode } from '../helpers/code-matchers.ts';
 import { execInService, resultOf, runDrillWithReport, sql } from '../helpers/drill.ts';
 import {
   containerOf,
@@ -14,6 +16,7 @@ import {
   okReport,
   project,
   projectArgs,
+  status,
   subnetPrefix,
   waitUntilHealthy,
 } from '../helpers/stack.ts';
@@ -60,6 +63,21 @@ test('writes go to the leader and reads to the replicas, both in the report and 
   expect([await isInRecoveryAt(5000), await isInRecoveryAt(5001), await isInRecoveryAt(6432)]).toEqual(['f', 't', 'f']);
   const { pgbouncer } = await watcher.waitForReport((now) => now.pgbouncer?.members[0]?.to.length === 1);
   expect(pgbouncer?.members[0]).toMatchObject({ paused: false, to: ['haproxy'] });
+});
+
+test('each port and pool is probed, and a pooler that has reached max_client_conn is down', async () => {
+  const probed = (await okReport()).evidence?.entryPoints.filter(({ system }) => system in proxies);
+  expect(probed).toMatchObject([
+    { member: 'haproxy', purpose: 'writes', login: 'paws@paws', result: 'ok' },
+    { member: 'haproxy', purpose: 'reads', login: 'paws@paws', result: 'ok' },
+    { member: 'pgbouncer', purpose: 'writes', login: 'paws', result: 'ok' },
+  ]);
+  const setLimit = (limit: number) =>
+    execInService('patroni1', psql(6432, `set max_client_conn = ${limit}`, 'pgbouncer', 'postgres'));
+  onTestFinished(async () => void (await setLimit(200)));
+  await setLimit(1);
+  const { reasons } = (await status()).report.verdict;
+  expect(reasons).toContainEqual(matchingCode('pgbouncer.entry-point-failed', 'no more connections allowed'));
 });
 
 test('a server can be drained, put into maintenance and made ready again', async () => {

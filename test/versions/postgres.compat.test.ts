@@ -37,7 +37,9 @@ describeRows(
     test('status reports the primary and its synchronous standby', async () => {
       const { stack } = started();
       const metrics = { reading: 'ok', maxConnections: 100 };
-      const { verdict, patroni } = await stack.status();
+      const { verdict, patroni, evidence } = await stack.status();
+      expect(evidence?.entryPoints).toContainEqual(expect.objectContaining({ system: 'patroni', result: 'ok' }));
+      expect(evidence?.limits.map(({ name }) => name)).toContain('transaction IDs');
       expect(verdict).toEqual({ level: 'ok', reasons: [] });
       expect(patroni).toMatchObject({ leader: 'pg1', writable: true, syncMode: 'on', canLose: 1 });
       expect(patroni?.members).toMatchObject([

@@ -29,7 +29,8 @@ describeRows(
 
     test('status and the doctor read every member', async () => {
       const { stack } = started();
-      const { verdict, redis, sentinel } = await stack.status();
+      const { verdict, redis, sentinel, evidence } = await stack.status();
+      expect(evidence).toMatchObject({ entryPoints: Array(4).fill({ result: 'ok' }), unchecked: [] });
       expect(verdict).toEqual({ level: 'ok', reasons: [] });
       expect(redis).toMatchObject({ masterName: 'shop', master: 'redis1', canLose: 2 });
       expect(redis?.members.map(({ role, link }) => `${role} ${link}`)).toEqual([

@@ -22,6 +22,7 @@ export async function doctor({ flags, env, stdout, openDrillMonitor }: CommandDe
       await monitor.refresh();
       // Poll twice: lock waits and their blockers are only queried over an already open connection.
       await monitor.refresh();
+      await monitor.inspect?.();
       return monitor.latest();
     } finally {
       await monitor.stop();

@@ -68,6 +68,7 @@ export function startDrillMonitor(monitor: Monitor): DrillMonitor {
   return {
     latest,
     refresh: () => monitor.refresh(),
+    inspect: () => monitor.inspect(),
     stop: () => monitor.stop(),
     until(isMet, timeoutMs, signal) {
       return new Promise((resolve, reject) => {

@@ -19,6 +19,7 @@ import {
   type TextOptions,
   wrapWords,
 } from '../../text/plain-table.ts';
+import { evidenceBlocks } from './status-evidence.ts';
 
 /**
  * Formats the report for `paws-top status`: verdict, tolerances, reasons and one table per system. Lines are at most
@@ -35,6 +36,7 @@ export async function formatStatusReport(report: Report, options: TextOptions): 
   const blocks = [
     verdictLines(report, opts),
     ...parts.filter((lines) => lines.length > 0),
+    ...evidenceBlocks(report, opts),
     ...(report.containers.length === 0 ? [] : [containerLines(report.containers, opts)]),
   ];
   return joinBlocks(blocks, options);

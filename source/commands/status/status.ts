@@ -40,7 +40,7 @@ export async function printReport(report: Report, { json, write, ...options }: P
 async function sampleReport(monitor: Monitor): Promise<Report> {
   await monitor.refresh();
   if (latestReport(monitor).verdict.level !== 'unknown') {
-    await Promise.all([sleep(rateSampleMs), monitor.sendTestWrites()]);
+    await Promise.all([sleep(rateSampleMs), monitor.sendTestWrites(), monitor.inspect()]);
     // Do not wait again for members that already timed out.
     const timeoutMs = secondPollTimeoutMs * latencyMultiplier();
     await Promise.race([monitor.refresh(), sleep(timeoutMs, undefined, { ref: false })]);
@@ -51,7 +51,7 @@ async function sampleReport(monitor: Monitor): Promise<Report> {
 const rateSampleMs = 250;
 const secondPollTimeoutMs = 900;
 
-/** Resolves with the first report that is ok after a full poll and a test write, or with the latest report on timeout. */
+/** Resolves with the first report that is ok after a full poll, a test write and an inspection, or with the latest report on timeout. */
 async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report> {
   const deadline = performance.now() + waitMs;
   const isOk = (): boolean => monitor.store.get()?.report.verdict.level === 'ok';
@@ -71,9 +71,9 @@ async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report
   monitor.start();
   await waitForOk(waitMs);
   if (!isOk()) return monitor.store.get()?.report ?? engineTimeoutReport(waitMs);
-  // The verdict can be ok before every member has responded, and a failed test write keeps it from being ok until
-  // another one succeeds.
-  const confirm = (): Promise<void> => monitor.refresh().then(() => monitor.sendTestWrites());
+  // The verdict can be ok before every member has responded, and a failed test write or probe keeps it from being ok
+  // until another one succeeds.
+  const confirm = () => monitor.refresh().then(() => Promise.all([monitor.sendTestWrites(), monitor.inspect()]));
   for (await confirm(); !isOk() && performance.now() < deadline; await confirm()) {
     await waitForOk(Math.min(retryMs, deadline - performance.now()));
   }

@@ -12,12 +12,16 @@ import { parseAddressPort } from '../find/ports.ts';
 const isClientCertAuthFlag = (arg: string): boolean => /^--?client-cert-auth(=true)?$/.test(arg);
 
 /** Reads a setting from the command line, else from its `ETCD_` variable, else from `section` of the config file. */
-const setting = ({ args, env, file }: MemberConfig, name: string, ...section: readonly string[]): string | null =>
+export const etcdSetting = (
+  { args, env, file }: MemberConfig,
+  name: string,
+  ...section: readonly string[]
+): string | null =>
   optionValue(args, name) ??
   env[`ETCD_${name.toUpperCase().replaceAll('-', '_')}`] ??
   stringAtPath(file, ...section, name);
 
-const tlsSetting = (config: MemberConfig, name: string) => setting(config, name, 'client-transport-security');
+const tlsSetting = (config: MemberConfig, name: string) => etcdSetting(config, name, 'client-transport-security');
 
 export const etcdDiscovery: DiscoveryRules = {
   matchesCommand: ({ program }) => program === 'etcd',
@@ -31,8 +35,8 @@ export const etcdDiscovery: DiscoveryRules = {
       await readFirstExisting(keepIfAbsolutePath(optionValue(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read),
     ),
   names(config) {
-    const advertised = (setting(config, 'advertise-client-urls') ?? '').split(',');
-    return [setting(config, 'name'), ...advertised.map((url) => URL.parse(url.trim())?.hostname ?? null)];
+    const advertised = (etcdSetting(config, 'advertise-client-urls') ?? '').split(',');
+    return [etcdSetting(config, 'name'), ...advertised.map((url) => URL.parse(url.trim())?.hostname ?? null)];
   },
   port: 2379,
   certificates(config) {
@@ -52,7 +56,7 @@ export const etcdDiscovery: DiscoveryRules = {
   },
   listenConfig(config) {
     const { env } = config;
-    const urls = (setting(config, 'listen-client-urls') ?? '').split(',').map((text) => text.trim());
+    const urls = (etcdSetting(config, 'listen-client-urls') ?? '').split(',').map((text) => text.trim());
     // Prefer a non-loopback URL, because we cannot reach the container's loopback address.
     const url = urls.find((text) => !/\/\/(127\.|localhost)/.test(text)) ?? urls[0] ?? '';
     const [name, ...rest] = (env.ETCDCTL_USER ?? '').split(':');

@@ -93,6 +93,7 @@ export const etcd: System<Etcd> = {
     loss: 'none',
   },
   operations: async () => (await import('./operations.ts')).etcdOperations,
+  inspection: async () => (await import('./inspection.ts')).etcdInspection,
   doctor: async () => (await import('./doctor/checks.ts')).etcdDoctor,
   requests: {
     'etcd-move-leader': {

@@ -39,6 +39,8 @@ export type BackendConfiguration = {
   readonly markUpMs: number;
   /** The port that clients connect to. */
   readonly port: number | null;
+  /** A plain connection to the port may be refused by design, so it says nothing about clients. */
+  readonly isRestricted?: true;
   /** The servers that the configuration itself puts into maintenance. */
   readonly disabled?: readonly string[];
 };
@@ -90,11 +92,13 @@ function routeOf(section: HaproxySection, all: readonly HaproxySection[]): Backe
   const servers = serversOf(section);
   if (servers.length === 0) return null;
   const disabled = servers.filter(({ options }) => options.lastIndexOf('disabled') > options.lastIndexOf('enabled'));
+  const [listener] = listenersLeadingTo(section, all);
   return {
     role: roleSelectedByHealthCheck(section.lines),
     servers: Object.fromEntries(servers.map(({ name, address }) => [name, address])),
     markUpMs: Math.max(...servers.map(({ options }) => maxTimeToMarkUpMs(options))),
-    port: listenersLeadingTo(section, all)[0]?.port ?? null,
+    port: listener?.port ?? null,
+    ...(listener?.isRestricted ? { isRestricted: true } : {}),
     ...(disabled.length === 0 ? {} : { disabled: disabled.map(({ name }) => name) }),
   };
 }

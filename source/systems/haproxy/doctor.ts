@@ -1,6 +1,6 @@
 import { formatDuration, sanitizeLine } from '../../base/format.ts';
 import type { DoctorCheck } from '../kit/check.ts';
-import { probeResultsOf } from '../kit/facts-state.ts';
+import { inspectionCheck, probeResultsOf } from '../kit/facts-state.ts';
 import type { SystemDoctor } from '../system.ts';
 
 const manual = 'https://docs.haproxy.org/3.0/configuration.html';
@@ -28,6 +28,7 @@ const checks: readonly DoctorCheck[] = [
       );
     },
   },
+  inspectionCheck('haproxy', 'new clients can connect, and no limit is nearly reached'),
 ];
 
 export const haproxyDoctor: SystemDoctor<object> = { checks };

@@ -72,5 +72,6 @@ export const haproxy: System<Haproxy> = {
   },
   operations: async () => (await import('./actions.ts')).haproxyOperations,
   undo: { 'restore-state': async () => (await import('./admin-state.ts')).runAdminStateUndo },
+  inspection: async () => (await import('./inspection.ts')).haproxyInspection,
   doctor: async () => (await import('./doctor.ts')).haproxyDoctor,
 };

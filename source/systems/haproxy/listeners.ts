@@ -5,6 +5,8 @@ export type HaproxyListener = {
   readonly port: number;
   readonly options: HaproxyConfigLine;
   readonly isLoopback: boolean;
+  /** Whether it accepts only some addresses or protocols, or chooses the backend by more than the port. */
+  readonly isRestricted: boolean;
 };
 
 /** Lists the listeners that route to a proxy, those that always do first (manual, "use_backend" and "default_backend"). */
@@ -24,7 +26,7 @@ export function listenersLeadingTo(target: HaproxySection, all: readonly Haproxy
       if (frontend === target ? frontend.kind === 'frontend' || chosen === target.name : isBackend(target, chosen)) {
         certain.push(listener);
       } else if (reached.some(({ backend, applies }) => applies === null && isBackend(target, backend))) {
-        possible.push(listener);
+        possible.push({ ...listener, isRestricted: true });
       }
     }
   }
@@ -36,12 +38,17 @@ const isBackend = ({ kind, name }: HaproxySection, chosen: string | null | undef
   kind !== 'frontend' && name === chosen;
 
 /** Parses `bind :80,10.0.0.1:8000-8010 ssl`. A range yields its first port; Unix sockets are skipped. */
-const bindsOf = ({ ownLines }: HaproxySection): readonly HaproxyListener[] =>
+const bindsOf = ({ lines, ownLines }: HaproxySection): readonly HaproxyListener[] =>
   directiveArguments(ownLines, 'bind').flatMap(([addresses = '', ...options]) =>
     addresses.split(',').flatMap((address) => {
       const port = /:(\d+)(?:-\d+)?$/.exec(address)?.[1];
       const isLoopback = /^(\w+@)?(127\.|localhost:|\[?::1\]?:)/.test(address);
-      return port === undefined ? [] : [{ port: Number(port), options, isLoopback }];
+      const isRestricted =
+        !/^(\w+@)?(\*|0\.0\.0\.0|\[?::\]?)?:\d/.test(address) ||
+        options.some((option) => option === 'ssl' || option === 'accept-proxy') ||
+        directiveArguments(lines, 'mode').at(-1)?.[0] === 'http' ||
+        directiveArguments(lines, 'tcp-request').length > 0;
+      return port === undefined ? [] : [{ port: Number(port), options, isLoopback, isRestricted }];
     }),
   );
 

@@ -7,6 +7,8 @@ export type HaproxyServer = {
   /** `UP`, `DOWN`, `MAINT`, `DRAIN`, `NOLB`, `no check`, or a transitional state such as `UP 1/3`. */
   readonly status: string;
   readonly sessions: number;
+  /** The server's maxconn; absent if it has none. */
+  readonly maxSessions?: number;
   /** A backup server gets traffic only when no other server is available. */
   readonly backup: boolean;
   /** The result of the last health check, such as `L7STS 503`; null if the server is not checked. */
@@ -28,7 +30,11 @@ export type HaproxyBackend = {
   readonly inAfterMs: number | null;
 };
 
-export type HaproxyStatus = { readonly routes: readonly HaproxyBackend[] };
+export type HaproxyStatus = {
+  readonly routes: readonly HaproxyBackend[];
+  /** Absent in older recordings. */
+  readonly frontends?: readonly Readonly<{ name: string; sessions: number; maxSessions: number }>[];
+};
 
 /** Parses the CSV of `show stat`, whose first line names the fields (HAProxy management guide, 9.1 "CSV format"). */
 export function parseHaproxyStats(
@@ -63,6 +69,7 @@ export function parseHaproxyStats(
           address: server('addr') || known?.servers[server('svname')] || null,
           status: server('status'),
           sessions: Number(server('scur')),
+          ...(Number(server('slim')) > 0 ? { maxSessions: Number(server('slim')) } : {}),
           backup: server('bck') === '1',
           check: [server('check_status'), server('check_code')].filter(Boolean).join(' ') || null,
           ...(known?.disabled?.includes(server('svname')) ? { isSpare: true as const } : {}),
@@ -70,6 +77,9 @@ export function parseHaproxyStats(
         inAfterMs: known?.markUpMs ?? null,
       };
     }),
+    frontends: ofType('0')
+      .map((row) => ({ name: row('pxname'), sessions: Number(row('scur')), maxSessions: Number(row('slim')) }))
+      .filter(({ maxSessions }) => maxSessions > 0),
   };
 }
 

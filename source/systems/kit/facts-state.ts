@@ -4,7 +4,7 @@ import type { ProbedMember } from '../../stack/snapshot.ts';
 import type { RedisFacts } from '../redis/doctor/examine.ts';
 import { findRedisReplicationSets } from '../redis/replication-sets.ts';
 import type { ProbeResults } from '../systems.ts';
-import type { CheckProblem } from './check.ts';
+import type { CheckProblem, DoctorCheck } from './check.ts';
 
 /** Returns the latest probe results of a system's members, by name. Unresponsive and absent members are skipped. */
 export function probeResultsOf<S extends SystemName>(
@@ -31,8 +31,27 @@ export function redisFactsByReplicationSet(facts: Pick<DoctorFacts, 'stackState'
 
 /** Converts a system's verdict reasons to doctor problems. Only the reasons that come with a suggested fix are included. */
 export const fixableVerdictProblems = ({ stackState }: DoctorFacts, system: SystemName): readonly CheckProblem[] =>
-  (stackState?.report.verdict.reasons ?? []).flatMap(({ system: source, member = null, level, text, mend }) =>
+  (stackState?.report.verdict.reasons ?? []).flatMap(({ system: source, member = null, code, level, text, mend }) =>
     source !== system || mend === undefined
       ? []
-      : [{ level: level === 'down' ? 'bad' : 'warning', subject: member, text, how: 'see paws-top status', fix: mend }],
+      : [
+          {
+            level: level === 'down' || code.endsWith('.failover-obstacle') ? 'bad' : 'warning',
+            subject: member,
+            text,
+            how: 'see paws-top status',
+            fix: mend,
+          },
+        ],
   );
+
+/** Creates the check that reports what an inspection found wrong with a system. */
+export const inspectionCheck = (system: SystemName, what: string): DoctorCheck => ({
+  id: `${system}.inspection`,
+  area: system,
+  what,
+  why: 'A member can answer status queries on an open connection while it fails its clients or its peers.',
+  fix: 'Read the log of the member.',
+  source: 'paws-top help evidence',
+  find: (facts) => fixableVerdictProblems(facts, system),
+});

@@ -1,6 +1,7 @@
-import { formatBytes, formatList } from '../../base/format.ts';
+import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
+import { createReason } from '../../base/member-reasons.ts';
 import { parseSyncStandbyNames, patroniFailureTolerance } from '../../base/tolerance.ts';
-import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
+import type { PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
 import { type PatroniNode, reportsPrimary } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
 
@@ -21,9 +22,62 @@ function failoverLagOf({ status }: PatroniNode, { lagBytes }: PatroniRow, leader
   return Math.min(lagBytes ?? 0, newest === null || own === 0 ? Number.POSITIVE_INFINITY : newest - own);
 }
 
+/**
+ * Returns an unintended reason why a replica cannot win the leader race (patroni/ha.py, is_healthiest_node). A member
+ * that cannot write to the DCS loses its member key, and could not take the leader key either.
+ */
+function promotionObstacleOf({ status }: PatroniNode, leader: PatroniNode | null): { why: string; fix: string } | null {
+  if (status?.isWatchdogFailed) {
+    const fix =
+      'Give the member a watchdog device that it can open, or set watchdog.mode to automatic and restart Patroni';
+    return { why: 'its watchdog is required but cannot be used', fix };
+  }
+  const view = leader?.presence === 'current' ? leader.status?.cluster : null;
+  const lists = (cluster: typeof view) => cluster?.members.some(({ name }) => name === status?.name) === true;
+  if (!status?.name || view == null || lists(view) || lists(status.cluster)) return null;
+  const fix = "Read the member's log, and check its DCS addresses, credentials and permissions";
+  return { why: 'it is not registered in the DCS', fix };
+}
+
+/** Reports the streaming replicas that cannot be promoted. Deliberate settings are notes, with the level ok. */
+export function promotionReasons(
+  nodes: readonly PatroniNode[],
+  members: readonly PatroniRow[],
+  leader: PatroniNode | null,
+  isDcsLost: boolean,
+): readonly Reason[] {
+  return nodes.flatMap((node, index): Reason[] => {
+    const { name, presence, status, database } = node;
+    if (node === leader || presence !== 'current' || reportsPrimary(status)) return [];
+    const isTagged = hasNofailoverTag(members[index] ?? { tags: {} });
+    const delay = database.status?.applyDelay;
+    const intents = [
+      ...(delay === undefined ? [] : [`delayed by ${sanitizeLine(delay)} (recovery_min_apply_delay)`]),
+      ...(isTagged ? ['excluded from failovers by its tags'] : []),
+    ];
+    const notes =
+      intents.length === 0
+        ? []
+        : [createReason('patroni.restricted-replica', 'ok', name, `${name} is ${formatList(intents)}`)];
+    const obstacle = isTagged
+      ? null
+      : promotionObstacleOf(node, isDcsLost || !isStreaming(node, leader) ? null : leader);
+    if (obstacle === null) return notes;
+    const reason = createReason(
+      'patroni.failover-obstacle',
+      'degraded',
+      name,
+      `${name} cannot be promoted: ${obstacle.why}`,
+    );
+    return [...notes, { ...reason, mend: obstacle.fix }];
+  });
+}
+
 /** Whether Patroni would promote the replica, not considering synchronous mode. */
 const isFailoverCandidate = (node: PatroniNode, row: PatroniRow, leader: PatroniNode, maxLagBytes: number): boolean =>
-  !hasNofailoverTag(row) && failoverLagOf(node, row, leader) <= maxLagBytes;
+  !hasNofailoverTag(row) &&
+  promotionObstacleOf(node, leader) === null &&
+  failoverLagOf(node, row, leader) <= maxLagBytes;
 
 /**
  * Explains why no responsive replica can replace a lost leader, and what to do, as a sentence fragment; null if one
@@ -41,6 +95,7 @@ export function noFailoverCandidateReason(
   if (replicas.length === 0) return null;
   const obstacles = replicas.map(({ node, row }) => {
     if (hasNofailoverTag(row)) return `${node.name} is tagged nofailover`;
+    if (node.status?.isWatchdogFailed) return `${node.name} has no usable watchdog`;
     const lag = failoverLagOf(node, row, null);
     return lag > maximumLagBytes ? `${node.name} is ${formatBytes(lag)} behind` : null;
   });
@@ -49,8 +104,9 @@ export function noFailoverCandidateReason(
     return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload CLUSTER`;
   const remedy = 'start the last leader, or promote a replica manually (patronictl failover), which may lose data';
   const reasons = obstacles.filter((text) => text !== null);
-  if (reasons.length === replicas.length)
-    return `no failover candidate: ${formatList(reasons)} (maximum_lag_on_failover is ${formatBytes(maximumLagBytes)}); ${remedy}`;
+  const isLagging = reasons.some((text) => text.endsWith(' behind'));
+  const limit = isLagging ? ` (maximum_lag_on_failover is ${formatBytes(maximumLagBytes)})` : '';
+  if (reasons.length === replicas.length) return `no failover candidate: ${formatList(reasons)}${limit}; ${remedy}`;
   const hasSyncStandby = replicas.some(({ node }) => node.status?.syncStandby === true);
   if (syncMode !== 'on' || hasSyncStandby || replicas.length === nodes.length) return null;
   return `only the last leader or its sync standby can be promoted, not ${names}; ${remedy}`;

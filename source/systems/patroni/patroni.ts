@@ -87,6 +87,7 @@ export const patroni: System<Patroni> = {
     testWrite: async () => (await import('./heartbeat.ts')).openPostgresWriteTest,
   },
   operations: async () => (await import('./operations.ts')).patroniOperations,
+  inspection: async () => (await import('./inspection/inspection.ts')).patroniInspection,
   doctor: async () => (await import('./doctor/examine.ts')).patroniDoctor,
   requests: {
     crash: {

@@ -53,6 +53,9 @@ function roleOf(node: PatroniNode, leader: PatroniNode | null, listed: PatroniCl
   if (node.status?.syncStandby) return 'sync_standby';
   if (node.status?.quorumStandby) return 'quorum_standby';
   if (listed !== undefined && !listed.role.includes('leader')) return listed.role;
+  // In failsafe mode nothing can be read from the DCS, but the leader's Postgres still knows its sync standbys.
+  const stream = leader?.status?.failsafe ? streamOf(node, leader.database.status?.replication ?? []) : undefined;
+  if (stream?.syncState === 'sync' || stream?.syncState === 'quorum') return `${stream.syncState}_standby`;
   const role = (node.status ?? node.reading.value)?.role ?? null;
   return node.status === null && (role === 'primary' || role === 'master') ? null : role;
 }
@@ -67,6 +70,10 @@ function lagOf(node: PatroniNode, leader: PatroniNode | null, listed: PatroniClu
   const to = node.status?.replayedLsn ?? null;
   return from === null || to === null ? null : Math.max(0, from - to);
 }
+
+/** Returns how much WAL a member has not been sent yet, which is the only lag that a delayed replica should not have. */
+export const sendLagOf = (node: PatroniNode, leader: PatroniNode | null): number | null =>
+  streamOf(node, leader?.database.status?.replication ?? [])?.sentLagBytes ?? null;
 
 /** Whether commits wait for a member with this role. */
 export const isSyncRole = (role: string | null | undefined): boolean =>

@@ -10,7 +10,7 @@ import type { Level, PatroniReport, PatroniRow, Reason } from '../../stack/repor
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { EtcdQuorumState } from '../etcd/rules.ts';
 import { findPostgresClientProblems } from './client-problems.ts';
-import { failureTolerance, noFailoverCandidateReason } from './failover-candidates.ts';
+import { failureTolerance, noFailoverCandidateReason, promotionReasons } from './failover-candidates.ts';
 import {
   assessWritability,
   determineLeaderKeyState,
@@ -23,7 +23,7 @@ import {
   responsiveNodesOf,
   type Writability,
 } from './leader.ts';
-import { buildPatroniRow, isStreamDropped, isStreaming, isSyncRole } from './rows.ts';
+import { buildPatroniRow, isStreamDropped, isStreaming, isSyncRole, sendLagOf } from './rows.ts';
 
 const lagWarningBytes = 16 * 2 ** 20;
 /** Patroni's default `maximum_lag_on_failover`. */
@@ -98,6 +98,7 @@ export function assessPatroni(
       const problem = findReplicaProblem(node, members[index], leader, report.timeline);
       return problem === null ? [] : problemReason(node.name, members[index]?.role ?? null, 'degraded', problem);
     }),
+    ...promotionReasons(nodes, members, leader, dcsLost),
     ...nodes.flatMap(({ name, database: { status } }, index) => {
       const problems =
         status === null ? [] : findPostgresClientProblems(status, settings?.slots ?? [], snapshot.clients);
@@ -263,6 +264,12 @@ function findReplicaProblem(
   // A member tagged nostream deliberately replicates from the WAL archive.
   if (follows && status.tags.nostream !== true && !isStreaming(node, leader))
     return { code: 'patroni.not-streaming', text: `is not streaming: its state is ${row.state ?? status.state}` };
+  if (follows && node.database.status?.applyDelay !== undefined) {
+    const lag = sendLagOf(node, leader) ?? 0;
+    return lag > lagWarningBytes
+      ? { code: 'patroni.replica-lagging', text: `has not received ${formatBytes(lag)} of WAL` }
+      : null;
+  }
   if (follows && timeline !== null && status.timeline !== null && status.timeline < timeline) {
     const text = `is on timeline ${status.timeline}, but the leader is on ${timeline}: it has not followed the last failover`;
     return { code: 'patroni.old-timeline', text };

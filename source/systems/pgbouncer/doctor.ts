@@ -1,6 +1,6 @@
 import { formatDuration, plural } from '../../base/format.ts';
 import type { DoctorCheck } from '../kit/check.ts';
-import { probeResultsOf } from '../kit/facts-state.ts';
+import { inspectionCheck, probeResultsOf } from '../kit/facts-state.ts';
 import type { SystemDoctor } from '../system.ts';
 
 const docs = 'https://www.pgbouncer.org/config.html';
@@ -56,6 +56,7 @@ const checks: readonly DoctorCheck[] = [
       });
     },
   },
+  inspectionCheck('pgbouncer', 'new clients can connect, and no limit is nearly reached'),
 ];
 
 export const pgbouncerDoctor: SystemDoctor<object> = { checks };

@@ -32,6 +32,8 @@ export type PgbouncerStatus = {
   readonly isGlobalPauseUnknown?: true;
   /** The reconnect delays from SHOW CONFIG; absent in older recordings. */
   readonly reconnect?: ReconnectSettings;
+  /** max_client_conn; absent in older recordings. */
+  readonly maxClients?: number;
   readonly databases: readonly PgbouncerDatabase[];
   readonly pools: readonly PgbouncerPool[];
   /** The number of server connections, keyed by `address:port`. */
@@ -55,10 +57,12 @@ export function parsePgbouncerStatus(results: PgbouncerShowResults): PgbouncerSt
   const open = servers.filter((row) => isUserDatabase(row) && stringOrEmpty(row.addr) !== '');
   const byAddress = Map.groupBy(open, (row) => `${stringOrEmpty(row.addr)}:${stringOrEmpty(String(row.port ?? ''))}`);
   const reconnect = reconnectSettings(config);
+  const maxClients = numberOrZero(config.find((row) => row.key === 'max_client_conn')?.value);
   return {
     paused: (state ?? []).some((row) => (row.key === 'paused' || row.key === 'suspended') && row.value === 'yes'),
     ...(state === null ? { isGlobalPauseUnknown: true } : {}),
     ...(reconnect === null ? {} : { reconnect }),
+    ...(maxClients > 0 ? { maxClients } : {}),
     databases: databases
       .filter((row) => row.name !== adminConsoleDatabase)
       .map((row) => ({

@@ -45,5 +45,6 @@ export const pgbouncer: System<Pgbouncer> = {
   },
   operations: async () => (await import('./actions.ts')).pgbouncerOperations,
   undo: { resume: async () => (await import('./pause.ts')).runPauseUndo },
+  inspection: async () => (await import('./inspection.ts')).pgbouncerInspection,
   doctor: async () => (await import('./doctor.ts')).pgbouncerDoctor,
 };

@@ -61,6 +61,7 @@ export const redis: System<Redis> = {
     testWrite: async () => (await import('./heartbeat.ts')).openRedisWriteTest,
   },
   operations: async () => (await import('./operations.ts')).redisOperations,
+  inspection: async () => (await import('./inspection/inspection.ts')).redisInspection,
   doctor: async () => (await import('./doctor/checks.ts')).redisDoctor,
   cleanUp: async (undo: RedisSwitchoverUndo, connections) =>
     (await import('./actions/switchover-cleanup.ts')).cleanUpRedisSwitchover(undo, connections),

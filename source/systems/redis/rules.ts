@@ -1,7 +1,7 @@
-import { formatBytes, formatDuration, formatList } from '../../base/format.ts';
+import { formatBytes, formatList } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, unwrittenMsField } from '../../base/heartbeat.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberProblemReasons, nameWithRole } from '../../base/member-reasons.ts';
+import { createReason, hasFailoverObstacle, memberProblemReasons, nameWithRole } from '../../base/member-reasons.ts';
 import { findMemberByAddress, mostFrequent } from '../../base/members.ts';
 import { addMemberAvailability, isKnownDown, isStartingOrPending } from '../../base/presence.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
@@ -9,7 +9,7 @@ import type { Reason, ReasonCode, RedisReport } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { findRedisReplicationSets } from './replication-sets.ts';
 import { buildRedisRow, type RedisNode, redisLagBytes } from './rows.ts';
-import type { SentinelConsensus } from './sentinel/rules.ts';
+import { describeStuckFailover, type SentinelConsensus } from './sentinel/rules.ts';
 import { assessRedisCluster } from './shards.ts';
 
 /** Replication lag above this many bytes is reported. */
@@ -39,7 +39,9 @@ export function assessRedis(
   const master = pickMaster(nodes, masters, expected);
   const hasLiveMaster = master !== null && !isKnownDown(master);
   const inSync = master === null ? [] : nodes.filter((node) => isInSync(node, master, nodes));
-  const failoverCandidates = inSync.filter(({ status }) => status?.neverMaster !== true);
+  const failoverCandidates = inSync.filter(
+    ({ name, status }) => status?.neverMaster !== true && !hasFailoverObstacle(snapshot, 'redis', name),
+  );
   const isMultiMaster = isActiveActive(masters);
   const canFailOver = hasLiveMaster && sentinels?.canElect === true && masters.length < 2;
   const canLose = isMultiMaster ? masters.length - 1 : canFailOver ? failoverCandidates.length : 0;
@@ -57,7 +59,9 @@ export function assessRedis(
       isSystemUnknown,
       canLose: hasLiveMaster && (sentinels !== null || isMultiMaster) && !isSystemUnknown ? canLose : null,
       override: (node) =>
-        node.name === requiredMaster && masters.length === 0 ? masterDownReason(node, sentinels, nodes) : null,
+        node.name === requiredMaster && masters.length === 0
+          ? masterDownReason(node, sentinels, nodes, snapshot)
+          : null,
     }),
     ...memberProblemReasons(standalone, { system: 'redis', role: () => null, isSystemUnknown: false, canLose: null }),
     ...(hasLiveMaster ? replicaReasons(nodes, master, sentinels !== null) : []),
@@ -162,23 +166,30 @@ function masterReasons(
   return [];
 }
 
-/** After this long, the Sentinels have agreed that a dead master is down and, if able, have begun a failover. */
-const electionMs = 15_000;
+/** Time to agree and to vote after the failure is detected. A vote times out after 10 s (sentinel.c, SENTINEL_ELECTION_TIMEOUT). */
+const electionMs = 13_000;
 
-/** Explains why a failed master has not been replaced yet. Until it is replaced, the verdict for Redis is "down". */
-function masterDownReason(node: RedisNode, sentinels: SentinelConsensus | null, nodes: readonly RedisNode[]) {
+/** Explains why a failed master has not been replaced. Until it is replaced, the verdict for Redis is "down". */
+function masterDownReason(
+  node: RedisNode,
+  sentinels: SentinelConsensus | null,
+  nodes: readonly RedisNode[],
+  snapshot: Snapshot,
+) {
   const down = (detail: string) => ({ code: 'redis.leader-down', level: 'down', ending: `; ${detail}` }) as const;
-  if (!isKnownDown(node)) return sentinels?.odown ? down('the Sentinels agree that it is down') : null;
+  if (!isKnownDown(node)) {
+    if (sentinels?.odown) return down('the Sentinels agree that it is down');
+    // The Sentinels may still get answers on their open connections, so no failover is promised.
+    return node.reading.problem?.kind === 'rejected' ? ({ level: 'degraded', ending: '' } as const) : null;
+  }
   if (sentinels === null) return down('there are no Sentinels to perform a failover');
   if (!sentinels.canElect) return down('too few Sentinels are available to fail over');
   const replicas = nodes.filter((other) => other !== node && other.presence === 'current');
   if (replicas.length > 0 && replicas.every(({ status }) => status?.neverMaster === true))
     return down('no replica can be promoted (replica-priority 0)');
-  if (sentinels.nextAttemptMs !== null && (node.silentMs ?? 0) > electionMs)
-    return down(
-      `the Sentinels have not promoted a replica and will retry within ${formatDuration(sentinels.nextAttemptMs)}`,
-    );
-  return down('the Sentinels have not elected a new master yet');
+  const downMs = node.silentMs ?? snapshot.at - (node.containerInfo?.finishedAt ?? snapshot.at);
+  const isOverdue = downMs > sentinels.downAfterMs + electionMs;
+  return down(isOverdue ? describeStuckFailover(sentinels) : 'the Sentinels have not elected a new master yet');
 }
 
 function roleOf(node: RedisNode, master: RedisNode | null, expected: string | null): string | null {

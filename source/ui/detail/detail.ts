@@ -15,6 +15,7 @@ import { drawScrollable } from '../frame/scroll.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { containerKeyOf } from '../overview/containers.ts';
 import { paneById } from '../overview/panes.ts';
+import { evidenceBlocks } from './detail-evidence.ts';
 import { drawMetricGraphs, formatMetricValue, type GraphTarget } from './detail-graphs.ts';
 import { type DetailBlock, type DetailEntry, type DetailTable, toDetailBlocks } from './values.ts';
 
@@ -122,6 +123,7 @@ function memberParts(view: StackView, system: SystemName, name: string, now: num
   const blocks = [
     { title: 'Member', entries: memberEntries(member) },
     ...(peerEntries.length === 0 ? [] : [{ title: 'Reported by other members', entries: peerEntries }]),
+    ...evidenceBlocks(snapshot.evidence, system, name, now),
     ...readingBlocks('Status', member.reading, system, now),
     ...(postgres === null ? [] : readingBlocks('PostgreSQL', postgres, system, now)),
   ];

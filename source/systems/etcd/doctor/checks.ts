@@ -1,7 +1,7 @@
 import { formatBytes, formatDuration, formatList, plural } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
-import { probeResultsOf } from '../../kit/facts-state.ts';
+import { inspectionCheck, probeResultsOf } from '../../kit/facts-state.ts';
 import { etcdRejoinFix } from '../../kit/restart-causes.ts';
 import type { SystemDoctor } from '../../system.ts';
 import { type EtcdFacts, readEtcdFacts } from './examine.ts';
@@ -74,6 +74,7 @@ export const etcdChecks: readonly DoctorCheck[] = [
     source: `${docs}/learning/design-learner/`,
     find: ({ etcd }) => learners(etcd),
   },
+  inspectionCheck('etcd', 'no disk or quota is nearly full'),
 ];
 
 function slowDisks(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {

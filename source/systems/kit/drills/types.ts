@@ -175,6 +175,8 @@ export type DrillMonitor = {
   /** Resolves with the first state that satisfies the predicate, or with null on timeout. Rejects when aborted. */
   until(isMet: (state: StackState) => boolean, timeoutMs: number, signal?: AbortSignal): Promise<StackState | null>;
   refresh(): Promise<void>;
+  /** Adds evidence beyond polling to the next state. */
+  inspect?(): Promise<void>;
   stop(): Promise<void>;
 };
 

@@ -5,6 +5,7 @@ import { createMemberTarget } from '../../kit/actions/targets.ts';
 import { createActionPreview, refusedPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
+import { describeSlotLoss } from '../logical-slots.ts';
 import { formatPatroniRequest } from './rest.ts';
 
 export const patroniSwitchoverAction: Action = {
@@ -30,6 +31,7 @@ export const patroniSwitchoverAction: Action = {
       effects: [
         `${leader} steps down: writes stop for about 1.5 s, and clients of ${leader} are disconnected.`,
         ...(others.length === 0 ? [] : [onlySyncStandby]),
+        ...describeSlotLoss(stackState).map((text) => `Warning: ${text}.`),
       ],
       commands: candidates.map((candidate) => formatPatroniRequest('POST', '/switchover', { leader, candidate })),
       choices: candidates.map((name) => ({

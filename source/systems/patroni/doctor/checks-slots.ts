@@ -2,6 +2,7 @@ import { formatBytes, formatDuration } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { recordOrEmpty } from '../../kit/fields.ts';
+import { describeSlotLoss, slotsLostByFailover } from '../logical-slots.ts';
 import type { PatroniFacts } from './examine.ts';
 
 const walSegmentBytes = 16 * 2 ** 20;
@@ -10,7 +11,6 @@ const abandonedSlotBytes = 4 * walSegmentBytes;
 /** The threshold for a member's slot is higher, because even a few minutes of downtime make the slot retain WAL. */
 const memberSlotBytes = 16 * walSegmentBytes;
 
-/** Warns about replication slots that retain WAL, long before the disk is full or the limit is reached. */
 export const patroniSlotChecks: readonly DoctorCheck[] = [
   {
     id: 'patroni.slots',
@@ -20,6 +20,21 @@ export const patroniSlotChecks: readonly DoctorCheck[] = [
     fix: 'Start the consumer of the slot, or drop the slot.',
     source: 'postgresql.org/docs/current/view-pg-replication-slots.html (wal_status); max_slot_wal_keep_size',
     find: findSlotsRetainingWal,
+  },
+  {
+    id: 'patroni.logical-slots',
+    area: 'patroni',
+    what: 'logical replication slots survive a failover',
+    why: 'Without its slot, a subscriber or a change data capture tool misses changes and must start over from a new snapshot.',
+    fix: 'Add the slot to the `slots` setting: patronictl edit-config',
+    source: 'https://patroni.readthedocs.io/en/latest/dynamic_configuration.html (slots)',
+    find({ stackState }) {
+      if (stackState === null) return [];
+      const slot = `slots.${slotsLostByFailover(stackState)[0]}`;
+      const fix = `Let Patroni copy the slot to the replicas:\npatronictl edit-config --set ${slot}.type=logical --set ${slot}.database=DATABASE --set ${slot}.plugin=PLUGIN`;
+      const how = 'select * from pg_replication_slots; GET /config: slots';
+      return describeSlotLoss(stackState).map((text) => ({ level: 'warning', subject: null, text, how, fix }));
+    },
   },
 ];
 

@@ -4,6 +4,7 @@ import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import { countSystemMembers, fixableVerdictProblems, probeResultsOf } from '../../kit/facts-state.ts';
 import { isUnknownRecord } from '../../kit/fields.ts';
+import { hasNofailoverTag } from '../failover-candidates.ts';
 import { parsePatroniSettings } from '../probes/settings.ts';
 import type { PatroniFacts } from './examine.ts';
 
@@ -76,7 +77,7 @@ export const patroniChecks: readonly DoctorCheck[] = [
   {
     id: 'patroni.nofailover',
     area: 'patroni',
-    what: 'the replicas are failover candidates',
+    what: 'a replica is a failover candidate',
     why: 'A member tagged nofailover is never promoted. If all replicas have the tag, failover is impossible.',
     fix: 'Remove the nofailover tag from the configuration of a replica and reload it: patronictl reload CLUSTER MEMBER.',
     source: `${docs}/yaml_configuration.html (tags)`,
@@ -94,8 +95,8 @@ export const patroniChecks: readonly DoctorCheck[] = [
   {
     id: 'patroni.writes',
     area: 'patroni',
-    what: 'database clients are not blocked',
-    why: 'Blocked clients wait without an error, so the application appears to hang.',
+    what: 'database clients can write, and a replica can replace the leader',
+    why: 'Patroni reports a member as running even if clients wait or fail there.',
     fix: 'Find the blocking sessions: select pid, pg_blocking_pids(pid), state, query from pg_stat_activity',
     source: 'postgresql.org/docs/current/monitoring-stats.html (wait_event SyncRep, Lock)',
     find: (facts) => fixableVerdictProblems(facts, 'patroni'),
@@ -181,15 +182,14 @@ function checkMaintenanceMode(facts: DoctorFacts): readonly CheckProblem[] {
 function checkFailoverCandidates(facts: DoctorFacts): readonly CheckProblem[] {
   const leads = (role: string) => /^(primary|master|standby_leader)$/.test(role);
   const replicas = probeResultsOf(facts, 'patroni').filter(({ status }) => !leads(status.role));
-  // Patroni treats failover_priority 0 like nofailover (patroni/tags.py).
-  const ineligible = replicas.filter(
-    ({ status: { tags } }) => tags.nofailover === true || (tags.failover_priority === 0 && tags.nofailover !== false),
-  );
-  if (ineligible.length === 0) return [];
-  const all = ineligible.length === replicas.length;
-  const names = formatList(ineligible.map(({ member }) => member));
-  const text = `${all ? 'no' : 'not every'} replica can be promoted: nofailover is set on ${names}`;
-  return [{ level: all ? 'bad' : 'warning', subject: null, text, how: 'GET /patroni: tags' }];
+  // The tag is deliberate, so it is a problem only if no other replica could take over.
+  const isSomeMemberSilent =
+    probeResultsOf(facts, 'patroni').length < countSystemMembers(facts, 'patroni') &&
+    facts.stackState?.report.patroni?.leader != null;
+  if (replicas.length === 0 || isSomeMemberSilent || !replicas.every(({ status }) => hasNofailoverTag(status)))
+    return [];
+  const text = `no replica can be promoted: nofailover is set on ${formatList(replicas.map(({ member }) => member))}`;
+  return [{ level: 'bad', subject: null, text, how: 'GET /patroni: tags' }];
 }
 
 function checkPatronictl({ member, patronictl }: PatroniFacts): readonly CheckProblem[] {

@@ -19,6 +19,7 @@ import {
   sumPredictionSteps,
 } from '../../kit/drills/prediction-steps.ts';
 import type { DowntimePrediction, Fault } from '../../kit/drills/types.ts';
+import { describeSlotLoss } from '../logical-slots.ts';
 import { effectivePatroniSettings } from '../probes/settings.ts';
 import { isSyncRole } from '../rows.ts';
 
@@ -43,7 +44,8 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
   const fatal = leader.map(({ fault }) => fault).find(losesLease);
   if (fatal !== undefined) return predictLeaderLoss(fatal, settings, input, etcd.leaderFault !== null);
   const kinds = leader.map(({ fault }) => fault.kind);
-  if (kinds.includes('patroni-switchover') || kinds.includes('patroni-failover')) return sumPredictionSteps(handover);
+  if (kinds.includes('patroni-switchover') || kinds.includes('patroni-failover'))
+    return sumPredictionSteps([...handover, ...slotLossNotes(input)]);
   if (kinds.includes('crash')) return predictCrash(settings, input);
   const standby = predictSyncStandbyLoss(input, settings);
   if (standby !== null) return standby;
@@ -66,6 +68,9 @@ export function predictPatroniDowntime(input: PredictionInput): DowntimePredicti
 const losesLease = (fault: Fault): boolean =>
   makesMemberUnavailable(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('etcd'));
 
+const slotLossNotes = ({ stackState }: PredictionInput): readonly PredictionStep[] =>
+  describeSlotLoss(stackState).map(note);
+
 const handover = [
   predictionStep(300, 3000, 'the leader stops Postgres gracefully and releases the leader key in 0.3–3 s'),
   predictionStep(0, 2000, 'up to 2 s to promote'),
@@ -80,14 +85,23 @@ function predictLeaderLoss(
   if (input.stackState.report.patroni?.members.length === 1) {
     return sumPredictionSteps([note('no other member can take over'), healingPredictionStep(input), restartStep]);
   }
-  if (fault.kind === 'stop' || fault.kind === 'restart') return sumPredictionSteps(handover);
+  if (fault.kind === 'stop' || fault.kind === 'restart')
+    return sumPredictionSteps([...handover, ...slotLossNotes(input)]);
   const condition = causesPeerTimeouts(fault) ? 'unresponsive' : 'dead';
   const peerQuery = predictionStep(0, peerQueryTimeoutMs, `up to 2 s to query the ${condition} leader`);
   const lease = isEtcdLeaderLost ? renewedLeaseSteps(settings, input) : [leaseExpiryStep(fault, settings, input)];
   const demotes = `the old primary steps down by itself within ${formatSecondsRange(settings.retryTimeoutMs + settings.loopWaitMs)}`;
   const cut = fault.kind === 'partition' || fault.kind === 'isolate' ? [note(demotes)] : [];
   const leaseCheck = predictionStep(0, leaseCheckMs, 'etcd detects that within 0.5 s');
-  return sumPredictionSteps([...assumedDefaultsNote(settings), ...lease, leaseCheck, peerQuery, promote, ...cut]);
+  return sumPredictionSteps([
+    ...assumedDefaultsNote(settings),
+    ...lease,
+    leaseCheck,
+    peerQuery,
+    promote,
+    ...cut,
+    ...slotLossNotes(input),
+  ]);
 }
 
 /** The lease is renewed once per cycle, so up to one cycle of it has already elapsed. */

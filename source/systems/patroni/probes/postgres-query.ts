@@ -36,6 +36,8 @@ export type PostgresStatusRow = {
   readonly replication: unknown;
   readonly slots: unknown;
   readonly partly_restored?: unknown;
+  readonly logical_slots?: unknown;
+  readonly apply_delay?: string | null;
 };
 
 /** SQL condition for a transaction that has written or holds a snapshot. Excludes pg_dump and VACUUM, which may run long. */
@@ -64,6 +66,9 @@ select pg_is_in_recovery() as in_recovery,
   (select json_agg(datname order by datname) from pg_db_role_setting join pg_database as db on db.oid = setdatabase
     where setconfig::text like '%${incompleteRestoreSetting}=%' and datname !~ '^(template1$|paws_top_restore_)'
       and not pg_is_in_recovery()) as partly_restored,
+  (select json_agg(slot_name order by slot_name) from pg_replication_slots
+    where slot_type = 'logical' and not temporary) as logical_slots,
+  case when pg_is_in_recovery() then nullif(current_setting('recovery_min_apply_delay'), '0') end as apply_delay,
   current_setting('max_connections')::int as max_connections,
   current_setting('synchronous_standby_names') as synchronous_standby_names,
   current_setting('synchronous_commit') as synchronous_commit,
@@ -118,6 +123,8 @@ export function parsePostgresStatus(
       ...(silenceMs > primarySilenceThresholdMs ? { unheardMs: Math.round(silenceMs) } : {}),
       ...(isNonEmptyList(fields.slots) ? { slots: fields.slots.filter(isUnknownRecord).map(parseSlot) } : {}),
       ...(isNonEmptyList(fields.partly_restored) ? { partlyRestored: fields.partly_restored.map(stringOrEmpty) } : {}),
+      ...(isNonEmptyList(fields.logical_slots) ? { logicalSlots: fields.logical_slots.map(stringOrEmpty) } : {}),
+      ...(typeof fields.apply_delay === 'string' ? { applyDelay: fields.apply_delay } : {}),
       replication: arrayOrEmpty(fields.replication)
         .filter(isUnknownRecord)
         .map((stream) => ({

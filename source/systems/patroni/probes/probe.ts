@@ -120,6 +120,7 @@ export function parsePatroniStatus(body: unknown, subject = 'patroni'): PatroniP
     paused: own.pause === true,
     clusterUnlocked: own.cluster_unlocked === true,
     failsafe: own.failsafe_mode_is_active === true,
+    ...(own.watchdog_failed === true ? { isWatchdogFailed: true } : {}),
     dcsLastSeen: lastSeen === null || lastSeen === 0 ? null : lastSeen * 1000,
     tags: recordOrEmpty(own.tags),
     streams: arrayOrEmpty(own.replication).filter(isUnknownRecord).map(parseStream),

@@ -1,4 +1,4 @@
-import { formatList } from '../../../base/format.ts';
+import { formatDuration, formatList } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
 import {
@@ -43,6 +43,15 @@ export const redisChecks: readonly DoctorCheck[] = [
     find: (facts) => redisFactsByReplicationSet(facts).flatMap(findMissingPersistence),
   },
   {
+    id: 'redis.restarted-empty',
+    area: 'redis',
+    what: 'no master has restarted without its data in the last 5 minutes',
+    why: 'A master that is back before the Sentinels replace it stays master, and its replicas discard their data to copy it.',
+    fix: 'Restore the data from a backup. Keep the files of Redis on a volume, with appendonly yes.',
+    source: `${replication} (safety of replication when master has persistence turned off)`,
+    find: (facts) => redisFactsByReplicationSet(facts).flatMap((nodes) => findEmptyRestart(nodes, facts)),
+  },
+  {
     id: 'redis.replica-writable',
     area: 'redis',
     what: 'replicas are read-only',
@@ -72,8 +81,8 @@ export const redisChecks: readonly DoctorCheck[] = [
   {
     id: 'redis.writes',
     area: 'redis',
-    what: 'the Redis master accepts writes',
-    why: 'A master in this state still serves reads and appears healthy, but it rejects every write.',
+    what: 'the Redis master accepts writes, and a replica can replace it',
+    why: 'A server in this state still serves reads and appears healthy.',
     fix: 'Check the log of the master for the cause.',
     source:
       'redis.io/docs/latest/operate/oss_and_stack/management/persistence/; redis.conf (stop-writes-on-bgsave-error, min-replicas-to-write)',
@@ -103,6 +112,24 @@ function findMissingPersistence(redis: readonly RedisFacts[]): readonly CheckPro
   return redis
     .filter(({ config }) => config.appendonly === 'no' && config.save === '')
     .map(({ member }) => ({ level: 'bad', subject: member, text, how: 'CONFIG GET appendonly; CONFIG GET save' }));
+}
+
+const recentStartMs = 300_000;
+/** Replicas that start together with their master also copy an empty data set, and lose nothing. */
+const minHeadStartMs = 10_000;
+
+/** Finds a new master that could not continue the history of its older replicas, and sent them no keys instead. */
+function findEmptyRestart(redis: readonly RedisFacts[], facts: DoctorFacts): readonly CheckProblem[] {
+  const masters = probeResultsOf(facts, 'redis').filter(({ status }) => status.role === 'master');
+  const master = redis.find(({ member }) => masters.some((other) => other.member === member));
+  const { uptimeMs = Number.POSITIVE_INFINITY, refusedPartialSyncs = 0 } = master?.history ?? {};
+  const emptied = redis.filter(
+    ({ history }) => history?.keysLoaded === 0 && history.uptimeMs > uptimeMs + minHeadStartMs,
+  );
+  if (master === undefined || uptimeMs > recentStartMs || refusedPartialSyncs === 0 || emptied.length === 0) return [];
+  const names = formatList(emptied.map(({ member }) => member));
+  const text = `the master restarted empty ${formatDuration(uptimeMs)} ago, and ${names} copied that: any earlier keys are lost`;
+  return [{ level: 'bad', subject: master.member, text, how: 'INFO: uptime_in_seconds, rdb_last_load_keys_loaded' }];
 }
 
 function findMissingFailoverCandidate(redis: readonly RedisFacts[], facts: DoctorFacts): readonly CheckProblem[] {

@@ -1,5 +1,5 @@
 import type { MemberAccess } from '../../../engine/types.ts';
-import { stringOrEmpty } from '../../kit/fields.ts';
+import { numberOrNull, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { openRedisSession } from '../probes/session.ts';
@@ -25,7 +25,8 @@ export async function readRedisFacts(access: MemberAccess): Promise<RedisFacts> 
     // One command per setting: CONFIG GET accepts several names only since Redis 7.
     const names = [...settings, ...secrets];
     const commands = names.map((name) => ['config', 'get', name] as const);
-    const [info, ...replies] = await session.send(['info', 'server'], ...commands);
+    const [info, ...replies] = await session.send(['info'], ...commands);
+    const fields = parseInfoReply(stringOrEmpty(info));
     const found = Object.fromEntries(replies.flatMap((reply) => Object.entries(redisReplyToObject(reply))));
     return {
       member: access.member.name,
@@ -34,7 +35,12 @@ export async function readRedisFacts(access: MemberAccess): Promise<RedisFacts> 
       ),
       masterauthSet: stringOrEmpty(found.masterauth) !== '',
       requirepassSet: stringOrEmpty(found.requirepass) !== '',
-      configFile: parseInfoReply(stringOrEmpty(info)).get('config_file') || null,
+      configFile: fields.get('config_file') || null,
+      history: {
+        uptimeMs: 1_000 * numberOrZero(fields.get('uptime_in_seconds')),
+        keysLoaded: numberOrNull(fields.get('rdb_last_load_keys_loaded')),
+        refusedPartialSyncs: numberOrZero(fields.get('sync_partial_err')),
+      },
     };
   } finally {
     session.close();
@@ -49,4 +55,6 @@ export type RedisFacts = {
   readonly masterauthSet: boolean;
   readonly requirepassSet: boolean;
   readonly configFile: string | null;
+  /** `keysLoaded` counts the keys of the last snapshot or full resync; null before Redis 7.0. */
+  readonly history?: Readonly<{ uptimeMs: number; keysLoaded: number | null; refusedPartialSyncs: number }>;
 };

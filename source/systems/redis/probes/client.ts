@@ -52,7 +52,9 @@ export function openRedisClient(endpoint: Endpoint, access: MemberAccess, timeou
   });
 
   const run = async (commands: readonly RedisCommand[]): Promise<readonly (unknown | Error)[]> => {
-    const results = await redis.pipeline(commands.map((command) => [...command])).exec();
+    // ioredis would take over a transaction that begins with its own `multi` method.
+    const calls = commands.map((command) => (command[0] === 'multi' ? ['call', ...command] : [...command]));
+    const results = await redis.pipeline(calls).exec();
     return (results ?? []).map(([error, reply]) => error ?? reply);
   };
   // Send AUTH and SETNAME ourselves: ioredis sets the name too early, and prints a warning if no password is needed.

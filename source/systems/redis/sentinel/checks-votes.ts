@@ -1,6 +1,7 @@
 import { formatList, plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { CheckProblem, DoctorCheck } from '../../kit/check.ts';
+import { inspectionCheck } from '../../kit/facts-state.ts';
 import type { SentinelFacts } from './examine.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
@@ -55,6 +56,7 @@ export const sentinelQuorumChecks: readonly DoctorCheck[] = [
       ...findDifferingSetting(sentinel, 'failoverTimeoutMs', 'failover-timeout'),
     ],
   },
+  inspectionCheck('sentinel', 'clients can discover the master, and every Sentinel can vote'),
 ];
 
 type MonitorView = SentinelFacts['monitors'][number] & { readonly member: string };

@@ -1,6 +1,6 @@
-import { formatList, plural } from '../../../base/format.ts';
+import { formatDuration, formatList, plural } from '../../../base/format.ts';
 import { worstLevelOf } from '../../../base/levels.ts';
-import { createReason, memberProblemReasons } from '../../../base/member-reasons.ts';
+import { createReason, hasFailoverObstacle, memberProblemReasons } from '../../../base/member-reasons.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
 import {
   addMemberAvailability,
@@ -28,6 +28,11 @@ export type SentinelConsensus = {
   /** Whether enough Sentinels are available to run a failover. */
   readonly canElect: boolean;
   readonly odown: boolean;
+  /** How many Sentinels consider the master down, and how many must agree on that. */
+  readonly sdownCount: number;
+  readonly quorum: number;
+  /** The longest down-after-milliseconds. */
+  readonly downAfterMs: number;
   /** If the master is o_down and no failover is running, the longest wait in ms until the next attempt; otherwise null. */
   readonly nextAttemptMs: number | null;
 };
@@ -49,7 +54,9 @@ export function assessSentinel(
   const majority = majorityOf(size);
   const needed = mostFrequent(usableViews.map((view) => view.master?.quorum ?? null))?.value ?? majority;
   const agreeing = current.filter((view) => view.master !== null && view.reportedMaster === master);
-  const able = agreeing.filter((view) => !view.node.status?.tilt);
+  const able = agreeing.filter(
+    ({ node }) => !node.status?.tilt && !hasFailoverObstacle(snapshot, 'sentinel', node.name),
+  );
   const enough = Math.max(needed, majority);
   const canLose = spareVotes(able.length, enough);
   const lost = isQuorumLost(nodes, able.length, size, enough);
@@ -83,7 +90,22 @@ export function assessSentinel(
   const timeouts = current.flatMap((view) => view.master?.failoverTimeoutMs ?? []);
   // After a failed failover, Sentinels wait for twice the timeout (sentinel.c, sentinelStartFailoverIfNeeded).
   const nextAttemptMs = odown && !failing && timeouts.length > 0 ? 2 * Math.max(...timeouts) : null;
-  return { report, consensus: { masterName, master, canElect: able.length >= enough, odown, nextAttemptMs }, reasons };
+  const detection = {
+    sdownCount: agreeing.filter((view) => view.master?.sdown === true).length,
+    quorum: needed,
+    downAfterMs: Math.max(0, ...current.map((view) => view.master?.downAfterMs ?? 0)),
+  };
+  const consensus = { masterName, master, canElect: able.length >= enough, odown, nextAttemptMs, ...detection };
+  return { report, consensus, reasons };
+}
+
+/** Names the step at which an overdue failover is stuck. */
+export function describeStuckFailover({ sdownCount, quorum, odown, nextAttemptMs }: SentinelConsensus): string {
+  if (nextAttemptMs !== null)
+    return `the Sentinels have not promoted a replica and will retry within ${formatDuration(nextAttemptMs)}`;
+  if (odown) return 'the failover is overdue: a Sentinel has started it, but no replica has become master';
+  const detection = `the failover is overdue: ${plural(sdownCount, 'Sentinel')} detected the failure (quorum ${quorum})`;
+  return sdownCount < quorum ? detection : `${detection}, but they cannot ask each other to agree on it`;
 }
 
 /** The master name that most Sentinels monitor, preferring masters whose address belongs to a member of this stack. */

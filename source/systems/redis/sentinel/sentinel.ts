@@ -35,6 +35,7 @@ export const sentinel: System<Sentinel> = {
   operations: async () => (await import('./operations.ts')).sentinelOperations,
   // Sentinels learn of a new master from their peers' messages, sent every 2 s (sentinel.c, SENTINEL_PUBLISH_PERIOD).
   reportingDelay: { ms: 3_000 },
+  inspection: async () => (await import('../inspection/sentinel.ts')).sentinelInspection,
   doctor: async () => (await import('./checks.ts')).sentinelDoctor,
   requests: {
     'sentinel-failover': {

@@ -1,0 +1,56 @@
+import { formatDuration, missingValue } from '../../base/format.ts';
+import { formatAmount } from '../../evidence/limits.ts';
+import type { LimitRow } from '../../stack/evidence.ts';
+import type { Report } from '../../stack/report.ts';
+import {
+  cell,
+  formatHeading,
+  formatTable,
+  rightAlignedCell,
+  type TextOptions,
+  wrapWithHangingIndent,
+} from '../../text/plain-table.ts';
+
+/** Formats the entry points, the limits and what was not checked, as one block of lines each. */
+export function evidenceBlocks({ evidence }: Report, options: TextOptions): string[][] {
+  const { entryPoints = [], limits = [], unchecked = [] } = evidence ?? {};
+  const entryPointRows = entryPoints.map(({ member, name, login, purpose, result, detail }) => [
+    ...[member, name, login ?? missingValue, purpose].map((text) => cell(text)),
+    cell(result.replace('-', ' '), result === 'failed' ? 'red' : undefined),
+    cell(detail ?? ''),
+  ]);
+  const limitRows = fullestOfEachKind(limits).map((row) => [
+    cell(row.member),
+    cell(row.name),
+    ...[row.used, row.limit].map((amount) => rightAlignedCell(formatAmount(row, amount))),
+    cell(row.fullInMs === null ? '' : `full in ${formatDuration(row.fullInMs)}`),
+  ]);
+  const limitColumns = ['MEMBER', 'RESOURCE', rightAlignedCell('USED'), rightAlignedCell('LIMIT'), 'NOTE'];
+  const blocks = [
+    [
+      formatHeading('entry points', null, ['probed with new connections'], options),
+      ...(entryPoints.length === 0
+        ? []
+        : formatTable(['MEMBER', 'ENTRY POINT', 'LOGIN', 'FOR', 'RESULT', 'NOTE'], entryPointRows, options)),
+    ],
+    [
+      formatHeading('limits', null, ['the fullest member for each'], options),
+      ...(limits.length === 0 ? [] : formatTable(limitColumns, limitRows, options)),
+    ],
+    [
+      formatHeading('not checked', null, [String(unchecked.length)], options),
+      ...unchecked.flatMap((text) => wrapWithHangingIndent('  - ', text, options.width)),
+    ],
+  ];
+  return blocks.filter((lines) => lines.length > 1);
+}
+
+/** Keeps one row per system and resource, and omits empty backlogs. `--json` has all rows. */
+function fullestOfEachKind(limits: readonly LimitRow[]): readonly LimitRow[] {
+  const fullness = ({ used, limit }: LimitRow): number => used / (limit ?? Number.MAX_SAFE_INTEGER);
+  const kinds = Map.groupBy(
+    limits.filter(({ used, limit }) => used > 0 || limit !== null),
+    ({ system, name }) => `${system} ${name}`,
+  );
+  return [...kinds.values()].flatMap((rows) => rows.toSorted((a, b) => fullness(b) - fullness(a)).slice(0, 1));
+}

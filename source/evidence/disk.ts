@@ -1,0 +1,53 @@
+import { statfs } from 'node:fs/promises';
+import { StackError } from '../base/errors.ts';
+import type { ContainerDetails, Engine } from '../engine/types.ts';
+import { systemErrorCodeOf } from '../systems/kit/failures.ts';
+import { type Gauge, nearLimitRatio } from '../systems/kit/inspection.ts';
+
+export type DiskSpace = { readonly usedBytes: number; readonly availableBytes: number };
+
+/** A large disk with this much free space is not nearly full, whatever the percentage. */
+const ampleBytes = 2 ** 30;
+/** File systems reject writes shortly before the last block is used. */
+const negligibleBytes = 2 ** 20;
+
+export function toDiskGauge(member: string, directory: string, { usedBytes, availableBytes }: DiskSpace): Gauge {
+  const limit = usedBytes + (availableBytes < negligibleBytes ? 0 : availableBytes);
+  const alarm = {
+    from: Math.max(nearLimitRatio * limit, limit - ampleBytes),
+    consequence: 'cannot write data, because its disk is full',
+    fix: `Free up space on the disk that holds ${directory}, or enlarge it. Do not delete files from the data directory.`,
+  };
+  return { member, name: 'disk space', unit: 'bytes', used: usedBytes, limit, alarm };
+}
+
+/** A member with a single volume keeps its data there. */
+export function onlyVolumeOf({ mounts = [] }: ContainerDetails): string | null {
+  const [first, second] = mounts.filter(({ type }) => type === 'volume');
+  return second === undefined ? (first?.destination ?? null) : null;
+}
+
+/** Reads the disk through /proc, at almost no cost. Returns null unless the engine is local and permissions allow it. */
+export async function readLocalDiskSpace(
+  engine: Engine,
+  { pid, container }: ContainerDetails,
+  directory: string,
+): Promise<DiskSpace | null> {
+  if (pid === null || !(engine.hosts?.of(container.id) ?? engine).local || engine.swarm !== undefined) return null;
+  const path = directory.startsWith('/') ? `/proc/${pid}/root${directory}` : `/proc/${pid}/cwd/${directory}`;
+  try {
+    const { bsize, blocks, bfree, bavail } = await statfs(path);
+    return { usedBytes: (blocks - bfree) * bsize, availableBytes: bavail * bsize };
+  } catch (error) {
+    if (['EACCES', 'EPERM', 'ENOENT', 'ESRCH'].includes(systemErrorCodeOf(error))) return null;
+    throw error;
+  }
+}
+
+/** Runs `df` in the container. POSIX defines the columns of `df -Pk`. @throws StackError */
+export async function runDf(engine: Engine, { container }: ContainerDetails, directory: string): Promise<DiskSpace> {
+  const { output } = await engine.control.command(container.id, ['df', '-Pk', '--', directory]);
+  const [, used, available] = /\s\d+\s+(\d+)\s+(\d+)\s+\d+%/.exec(output) ?? [];
+  if (used === undefined) throw new StackError('rejected', `df failed in the container: ${output.trim()}`);
+  return { usedBytes: Number(used) * 1_024, availableBytes: Number(available) * 1_024 };
+}

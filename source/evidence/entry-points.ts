@@ -1,0 +1,82 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError, toProblem } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
+import { createReason } from '../base/member-reasons.ts';
+import type { SystemName } from '../base/topology.ts';
+import { clustersIn } from '../stack/clusters.ts';
+import type { EntryPointRow } from '../stack/evidence.ts';
+import type { Reason } from '../stack/report.ts';
+import {
+  type EntryPoint,
+  type InspectionContext,
+  type KnownError,
+  notProbed,
+  type ProbeOutcome,
+  probeFailed,
+} from '../systems/kit/inspection.ts';
+import type { System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
+
+/** A failed probe is repeated after this delay, because one connection can be caught by a restart or a burst. */
+const retryDelayMs = 300;
+
+type Context = Pick<InspectionContext, 'report' | 'hasKnownProblem'>;
+
+/** Probes an entry point, unless polling already explains why clients would fail there. */
+export async function probeEntryPoint(system: SystemName, entry: EntryPoint, context: Context): Promise<EntryPointRow> {
+  const { member, name, login, purpose } = entry;
+  const skipped = reasonToSkip(system, entry, context);
+  const outcome = skipped === null ? await probeWithRetry(entry) : notProbed(skipped);
+  return { system, member, name, login, purpose, ...outcome, detail: outcome.detail && sanitizeLine(outcome.detail) };
+}
+
+function reasonToSkip(system: SystemName, entry: EntryPoint, { report, hasKnownProblem }: Context): string | null {
+  const { member, backend, purpose } = entry;
+  if (hasKnownProblem(system, member)) return `${member} is not healthy`;
+  if (backend === undefined) return null;
+  const { title, leader }: System = systems[backend];
+  const isServing = clustersIn(report, backend).every(({ report: cluster }) => {
+    const name = leader?.(cluster) ?? null;
+    const acceptsWrites = cluster.verdict === 'degraded' && name !== null && !hasKnownProblem(backend, name);
+    return cluster.verdict === 'ok' || (purpose === 'writes' && acceptsWrites);
+  });
+  return isServing ? null : `${title} is not healthy`;
+}
+
+async function probeWithRetry({ probe }: EntryPoint): Promise<ProbeOutcome> {
+  try {
+    const outcome = await probe();
+    if (outcome.result !== 'failed') return outcome;
+  } catch (error) {
+    // After a timeout, a second attempt would double the wait and add to the queue.
+    if (!(error instanceof StackError) || error.kind === 'timeout') return outcomeOfError(error);
+  }
+  await sleep(retryDelayMs);
+  return probe().catch(outcomeOfError);
+}
+
+function outcomeOfError(error: unknown): ProbeOutcome {
+  if (!(error instanceof StackError)) throw error;
+  const { kind, message, cause } = toProblem(error);
+  // A missing route, an untrusted certificate or our own mistake says nothing about the applications.
+  return ['unreachable', 'precondition', 'internal'].includes(kind)
+    ? notProbed(message)
+    : probeFailed(cause ?? message);
+}
+
+const defaultFix = 'Read the log of the member for the cause of this error: paws-top logs';
+
+/** Returns a reason for each failed entry point of one system. A member is down if none of its ways to write works. */
+export function entryPointReasons(rows: readonly EntryPointRow[], knownErrors: readonly KnownError[]): Reason[] {
+  return rows
+    .filter(({ result }) => result === 'failed')
+    .map(({ system, member, name, login, purpose, detail }) => {
+      const canWrite = rows.some((row) => row.member === member && row.purpose === 'writes' && row.result === 'ok');
+      const level = purpose === 'writes' && !canWrite ? 'down' : 'degraded';
+      const known = knownErrors.find(({ pattern }) => pattern.test(detail ?? ''));
+      const where = [name, login].filter((part) => part !== null).join(', ');
+      const text = `${member} (${where}): ${known?.cause ?? 'a new client fails'}: ${detail}`;
+      const reason = createReason(`${system}.entry-point-failed`, level, member, sanitizeLine(text));
+      return { ...reason, mend: known?.fix ?? `${defaultFix} ${member}` };
+    });
+}

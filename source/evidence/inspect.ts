@@ -1,0 +1,193 @@
+import { StackError } from '../base/errors.ts';
+import { sanitizeLine } from '../base/format.ts';
+import { createReason } from '../base/member-reasons.ts';
+import type { SystemName } from '../base/topology.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
+import { clustersIn } from '../stack/clusters.ts';
+import type { Evidence, RecurringLogLine } from '../stack/evidence.ts';
+import type { Report } from '../stack/report.ts';
+import type { ProbedMember } from '../stack/snapshot.ts';
+import { systemNames } from '../systems/by-system.ts';
+import type { Gauge, InspectionContext, SystemInspection } from '../systems/kit/inspection.ts';
+import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
+import type { StackState } from '../systems/kit/types.ts';
+import type { ExaminedMember, System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
+import { type DiskSpace, onlyVolumeOf, readLocalDiskSpace, runDf, toDiskGauge } from './disk.ts';
+import { entryPointReasons, probeEntryPoint } from './entry-points.ts';
+import { createTrendTracker, limitReasons } from './limits.ts';
+import { findRecurrences, type Recurrence, readRecentLines, recurringLineReason } from './recurring-lines.ts';
+
+/** The state has the results of polling only. */
+export type InspectionInput = StackState & {
+  readonly engine: Engine;
+  readonly access: readonly MemberAccess[];
+  readonly containers: readonly ContainerDetails[];
+};
+export type Inspections = ReadonlyMap<SystemName, SystemInspection>;
+
+/** While they show no problem, logs and `df` are read only this often, because each costs the engine tens of ms. */
+const logMaxAgeMs = 60_000;
+const dfMaxAgeMs = 120_000;
+const engineTimeoutMs = 2_000;
+
+/** Loads the inspections of the systems that the stack has. */
+export async function loadInspections({ snapshot }: StackState): Promise<Inspections> {
+  const present = systemNames.filter((system) => snapshot[system]?.length);
+  return new Map(
+    await Promise.all(
+      present.map(async (name) => [name, (await systems[name].inspection?.()) ?? { log: {} }] as const),
+    ),
+  );
+}
+
+/** Returns a function that inspects a stack. It remembers earlier results, for trends and to skip expensive reads. */
+export function createStackInspection(now: () => number) {
+  const addTrends = createTrendTracker();
+  const cachedDisks = createCache<DiskSpace>(dfMaxAgeMs, now);
+  const cachedLogs = createCache<readonly Recurrence[]>(logMaxAgeMs, now);
+
+  async function readDisk(system: SystemName, inspection: SystemInspection, context: Context, target: ExaminedMember) {
+    const { engine, details, access } = target;
+    const { name } = access.member;
+    const read = async (): Promise<Gauge | null> => {
+      if (details === null || inspection.dataDirectory === undefined) return null;
+      const directory = (await inspection.dataDirectory(engine, details)) ?? onlyVolumeOf(details);
+      if (directory === null) throw new StackError('rejected.setting-unknown', 'its data directory is unknown');
+      const toGauge = (space: DiskSpace): Gauge => toDiskGauge(name, directory, space);
+      const local = await readLocalDiskSpace(engine, details, directory);
+      if (local !== null) return toGauge(local);
+      // An exec costs the engine about 0.1 s, so it is spent only where a full disk would matter most.
+      if (!leadersOf(context.report, system).includes(name) && !context.hasKnownProblem(system, name)) return null;
+      const hasRoom = (space: DiskSpace): boolean => space.usedBytes < (toGauge(space).alarm?.from ?? 0);
+      return toGauge(await cachedDisks(`${system} ${name}`, () => runDf(engine, details, directory), hasRoom));
+    };
+    return context.unchecked.attempt(`the disk of ${name}`, read, engineTimeoutMs);
+  }
+
+  async function inspectSystem(system: SystemName, inspection: SystemInspection, shared: Context) {
+    const members = membersOf(system, shared);
+    const context = { ...shared, members: members.filter((member) => isResponding(system, member, shared)) };
+    const probe = async () => {
+      const { entryPoints = [], gauges = [], obstacles = [] } = (await inspection.inspect?.(context)) ?? {};
+      const rows = await Promise.all(entryPoints.map((entry) => probeEntryPoint(system, entry, context)));
+      return { rows, gauges, obstacles };
+    };
+    const [{ rows, gauges, obstacles }, disks] = await Promise.all([
+      probe(),
+      Promise.all(members.map((member) => readDisk(system, inspection, context, member))),
+    ]);
+    const obstacleReasons = obstacles.map(({ member, text, fix }) => ({
+      ...createReason(`${system}.failover-obstacle`, 'degraded', member, sanitizeLine(`${member} ${text}`)),
+      mend: fix,
+    }));
+    return {
+      rows,
+      gauges: [...gauges, ...disks.filter((disk) => disk !== null)].map((gauge) => ({ ...gauge, system })),
+      reasons: [...entryPointReasons(rows, inspection.knownErrors ?? []), ...obstacleReasons],
+    };
+  }
+
+  async function readLogs(inspections: Inspections, context: Context): Promise<readonly RecurringLogLine[]> {
+    const { engine, snapshot, report, unchecked } = context;
+    // Members log errors while a peer starts, so earlier lines say nothing about the stack as it is now.
+    const lastStartAt = Math.max(0, ...snapshot.containers.map(({ role, startedAt }) => (role && startedAt) || 0));
+    const members = [...inspections.keys()].flatMap((system) => membersOf(system, context));
+    const byContainer = [...Map.groupBy(members, ({ details }) => details)].map(async ([details, inside]) => {
+      const own = inside.map(({ access }) => access.member);
+      const [first] = own;
+      if (details === null || first === undefined || !own.every(({ system }) => looksHealthy(system, report)))
+        return [];
+      const { id } = details.container;
+      const rules = own.flatMap(({ system }) => inspections.get(system)?.log ?? []);
+      const read = async (): Promise<readonly Recurrence[]> => {
+        const skew = await (engine.hosts?.of(id) ?? engine).skew();
+        const engineNow = now() + skew.ms;
+        const lines = await readRecentLines(engine, id, lastStartAt, engineNow);
+        const found = findRecurrences(lines, rules, details.env, engineNow);
+        return found.map((each) => ({ ...each, since: Math.round(each.since - skew.ms) }));
+      };
+      const readIfDue = () => cachedLogs(`${first.system} ${first.name}`, read, (found) => found.length === 0);
+      const found = await unchecked.attempt(`the log of ${first.name}`, readIfDue, engineTimeoutMs);
+      return (found ?? []).map((each) => ({ system: first.system, member: first.name, ...each }));
+    });
+    return (await Promise.all(byContainer)).flat();
+  }
+
+  return async (input: InspectionInput, inspections: Inspections): Promise<Evidence> => {
+    const unchecked = createReadFailureCollector();
+    const context = { ...input, unchecked, hasKnownProblem: knownProblemTest(input.report) };
+    const [found, recurringLogLines] = await Promise.all([
+      Promise.all([...inspections].map(([system, inspection]) => inspectSystem(system, inspection, context))),
+      readLogs(inspections, context),
+    ]);
+    const at = now();
+    const gauges = found.flatMap((each) => each.gauges);
+    const limits = addTrends(gauges, at);
+    const reasons = [
+      ...limits.flatMap((row, index) => limitReasons(gauges[index] ?? row, row)),
+      ...found.flatMap((each) => each.reasons),
+      ...recurringLogLines.filter((line) => line.affectsVerdict).map((line) => recurringLineReason(line, at)),
+    ];
+    const entryPoints = found.flatMap(({ rows }) => rows);
+    return { at, entryPoints, limits, recurringLogLines, unchecked: unchecked.messages().map(sanitizeLine), reasons };
+  };
+}
+
+type Context = Omit<InspectionContext, 'members'>;
+
+export const leadersOf = (report: Report, system: SystemName): readonly string[] =>
+  clustersIn(report, system).flatMap((cluster) => (systems[system] as System).leader?.(cluster.report) ?? []);
+
+/** A member that answers the poll with an error is probed all the same, to show what that error means for clients. */
+const knownProblemTest =
+  ({ verdict }: Report): Context['hasKnownProblem'] =>
+  (system, member) =>
+    verdict.reasons.some(
+      (reason) =>
+        reason.system === system &&
+        reason.level !== 'ok' &&
+        (reason.member === member
+          ? reason.code !== `${system}.member-error`
+          : reason.level !== 'degraded' && !reason.member),
+    );
+
+/** Whether polling finds nothing wrong with a system, nor with those that it depends on or that depend on it. */
+function looksHealthy(system: SystemName, { verdict }: Report): boolean {
+  const dependsOn = (name: SystemName, other: SystemName) => (systems[name] as System).dependsOn?.includes(other);
+  const isRelated = (other: SystemName) =>
+    other === system || dependsOn(system, other) || (dependsOn(other, system) && !(systems[system] as System).leader);
+  return !systemNames
+    .filter(isRelated)
+    .some((other) => verdict.reasons.some((r) => r.system === other && r.level !== 'ok'));
+}
+
+/** Lists the monitored members of a system that are running or have no container. */
+function membersOf(system: SystemName, { engine, access, containers, snapshot }: Context): readonly ExaminedMember[] {
+  return (snapshot[system] ?? []).flatMap(({ name, container }): ExaminedMember[] => {
+    const own = access.find(({ member }) => member.system === system && member.name === name);
+    const details = containers.find((each) => each.container.name === container) ?? null;
+    const isRunning = container === '' || details?.container.state === 'running';
+    return own !== undefined && isRunning ? [{ engine, access: own, details }] : [];
+  });
+}
+
+function isResponding(system: SystemName, { access }: ExaminedMember, { snapshot }: Context): boolean {
+  const rows: readonly ProbedMember<unknown>[] = snapshot[system] ?? [];
+  const reading = rows.find(({ name }) => name === access.member.name)?.reading;
+  return reading?.status === 'ok' || reading?.problem?.kind === 'rejected';
+}
+
+/** Reuses a result for `maxAgeMs` if it is unremarkable. Any other result is read again on the next call. */
+function createCache<T>(maxAgeMs: number, now: () => number) {
+  const entries = new Map<string, { readonly at: number; readonly value: T }>();
+  return async (key: string, read: () => Promise<T>, isUnremarkable: (value: T) => boolean): Promise<T> => {
+    for (const [other, { at }] of entries) if (now() - at >= maxAgeMs) entries.delete(other);
+    const known = entries.get(key);
+    if (known !== undefined) return known.value;
+    const at = now();
+    const value = await read();
+    if (isUnremarkable(value)) entries.set(key, { at, value });
+    return value;
+  };
+}

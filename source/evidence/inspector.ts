@@ -1,0 +1,115 @@
+import { toProblem } from '../base/errors.ts';
+import type { EventInput } from '../base/events.ts';
+import { formatList, sanitizeLine } from '../base/format.ts';
+import { createDeferredCall } from '../monitor/deferred-call.ts';
+import type { CreateInspector } from '../monitor/types.ts';
+import { assessSnapshot } from '../stack/assess.ts';
+import { clustersIn } from '../stack/clusters.ts';
+import type { Evidence } from '../stack/evidence.ts';
+import type { Reason } from '../stack/report.ts';
+import { systemNames } from '../systems/by-system.ts';
+import { describeLosses, type Inventory } from '../systems/kit/inspection.ts';
+import type { StackState } from '../systems/kit/types.ts';
+import type { System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
+import { createStackInspection, type Inspections, leadersOf, loadInspections } from './inspect.ts';
+
+/** The time between inspections: normally, while the last one found a problem, and after polling shows a change. */
+const intervalMs = { healthy: 20_000, unhealthy: 5_000, changed: 2_000 };
+
+/** Inspects a monitor's stack on request and, if the monitor is continuous, on a schedule. */
+export const createInspector: CreateInspector = ({ isContinuous, getState, onEvidence, emit, now }) => {
+  const inspectStack = createStackInspection(now);
+  const next = createDeferredCall(() => void inspect());
+  let inspections: Inspections = new Map();
+  let inventories: ReadonlyMap<string, Inventory> = new Map();
+  let evidence: Evidence | null = null;
+  let polled: StackState | null = null;
+  let polledKey = '';
+  let running: Promise<void> | null = null;
+  let isChangePending = false;
+  let isStopped = false;
+
+  async function run(): Promise<void> {
+    const { engine, details = [], view, discovered } = getState();
+    const [state, key] = [polled, polledKey];
+    isChangePending = false;
+    if (state === null || engine == null || view?.state !== 'connected') return;
+    const names = new Set(state.snapshot.containers.map(({ name }) => name));
+    const containers = details.filter(({ container }) => names.has(container.name));
+    inspections = await loadInspections(state);
+    const found = await inspectStack({ ...state, engine, containers, access: discovered?.access ?? [] }, inspections);
+    // A probe that failed while the stack was changing may only have seen that change, which polling reports.
+    const isKnown = ({ code, member }: Reason) => evidence?.reasons.some((r) => r.code === code && r.member === member);
+    if (key === polledKey || found.reasons.every(isKnown)) evidence = found;
+  }
+
+  function inspect(): Promise<void> {
+    running ??= run()
+      .catch((error: unknown) => {
+        const unchecked = [`everything beyond polling: ${toProblem(error).message}`];
+        const reason: Reason = { system: 'engine', code: 'engine.inspection-failed', level: 'unknown', text: '' };
+        const reasons = [{ ...reason, text: `cannot inspect the stack: ${toProblem(error).message}` }];
+        evidence = { at: now(), entryPoints: [], limits: [], recurringLogLines: [], unchecked, reasons };
+      })
+      .then(() => {
+        running = null;
+        if (isStopped) return;
+        if (isContinuous) next.schedule(evidence?.reasons.length ? intervalMs.unhealthy : intervalMs.healthy);
+        onEvidence();
+      });
+    return running;
+  }
+
+  /** Reports what a leader lacks that its predecessor had. An inventory is kept while there is no leader. */
+  function compareInventories({ snapshot, report }: StackState): readonly EventInput[] {
+    const before = inventories;
+    const current = new Map<string, Inventory>();
+    inventories = current;
+    return [...inspections].flatMap(([system, { inventory }]) =>
+      clustersIn(report, system).flatMap((cluster): EventInput[] => {
+        const key = `${system} ${cluster.name}`;
+        const leader = (systems[system] as System).leader?.(cluster.report) ?? null;
+        const was = before.get(key);
+        const is = (leader === null ? null : inventory?.(snapshot, leader)) ?? was;
+        if (is !== undefined) current.set(key, is);
+        const losses = was === undefined || is === undefined ? [] : describeLosses(was, is);
+        if (losses.length === 0) return [];
+        const text = sanitizeLine(`data loss: after a failover or restart, ${leader} lacks ${formatList(losses)}`);
+        const code = `${system}.state-lost` as const;
+        return [{ at: snapshot.at, source: 'paws-top', system, subject: leader, level: 'bad', code, text }];
+      }),
+    );
+  }
+
+  return {
+    follow(state) {
+      const { evidence: shown, ...snapshot } = state.snapshot;
+      polled = { snapshot, report: shown?.reasons.length ? assessSnapshot(snapshot) : state.report };
+      const before = polledKey;
+      polledKey = keyOf(polled);
+      if (!isContinuous) return;
+      if (polledKey !== before && !isChangePending) {
+        isChangePending = true;
+        next.stop();
+      }
+      if (isChangePending) next.schedule(intervalMs.changed);
+      // The monitor is publishing now, and an event makes it publish again.
+      for (const event of compareInventories(polled)) queueMicrotask(() => emit(event));
+    },
+    inspect,
+    read: () => (evidence === null ? {} : { evidence }),
+    stop() {
+      isStopped = true;
+      next.stop();
+    },
+  };
+};
+
+/** Changes whenever polling shows something that could change the result of an inspection. */
+const keyOf = ({ snapshot, report }: StackState): string =>
+  JSON.stringify([
+    report.verdict.reasons.flatMap(({ code, member, level }) => (level === 'ok' ? [] : [code, member])),
+    systemNames.map((system) => leadersOf(report, system)),
+    snapshot.containers.map(({ startedAt }) => startedAt),
+  ]);

@@ -1,0 +1,90 @@
+import { clip, formatDuration, sanitizeLine } from '../base/format.ts';
+import { createReason } from '../base/member-reasons.ts';
+import { createLogRedactor } from '../engine/compose/log-redactor.ts';
+import type { ContainerDetails, Engine } from '../engine/types.ts';
+import { parseLogLevel } from '../logs/levels.ts';
+import { parseLogLine } from '../logs/parse-line.ts';
+import type { RecurringLogLine } from '../stack/evidence.ts';
+import type { Reason } from '../stack/report.ts';
+import { readLogText } from '../systems/kit/facts-logs.ts';
+import type { LogRules } from '../systems/kit/inspection.ts';
+
+export type TimedLine = { readonly at: number; readonly text: string };
+export type Recurrence = Omit<RecurringLogLine, 'system' | 'member'>;
+
+const windowMs = 600_000;
+const maxLines = 1_000;
+const maxLineLength = 240;
+const maxRecurrences = 3;
+/** A line recurs if it was logged in at least this many different seconds, over at least `minSpanMs`. */
+const minSeconds = 5;
+const minSpanMs = 10_000;
+/** PostgreSQL retries a failed archive command every 60 s (src/backend/postmaster/pgarch.c). */
+const maxPauseMs = 70_000;
+/** A rarer line stays out of the verdict, which could not clear promptly after a fix. */
+const maxVerdictPauseMs = 10_000;
+
+/** Reads a container's last lines since `since`, by the engine's clock. @throws StackError */
+export async function readRecentLines(engine: Engine, id: string, since: number, now: number): Promise<TimedLine[]> {
+  const range = { since: `${Math.floor(Math.max(since, now - windowMs) / 1_000)}.0`, tail: maxLines };
+  return (await readLogText({ engine, id }, range)).split(/\r?\n/).flatMap((line) => {
+    const space = line.indexOf(' ');
+    const at = Date.parse(line.slice(0, space));
+    return Number.isNaN(at) ? [] : [{ at, text: line.slice(space + 1) }];
+  });
+}
+
+/** Finds the warnings and errors that are still recurring at `now`: those for the verdict first, then the most frequent. */
+export function findRecurrences(
+  lines: readonly TimedLine[],
+  rules: readonly LogRules[],
+  env: ContainerDetails['env'],
+  now: number,
+): readonly Recurrence[] {
+  const matches = (rule: keyof LogRules, text: string): boolean => rules.some((each) => each[rule]?.test(text));
+  const isProblem = (text: string): boolean =>
+    ['warning', 'error', 'fatal'].includes(parseLogLevel(text) ?? '') || matches('alsoProblems', text);
+  const problems = lines.filter(({ text }) => isProblem(text) && !matches('noise', text));
+  const redact = createLogRedactor(env);
+  const recurrences = [...Map.groupBy(problems, ({ text }) => templateOf(text)).values()].flatMap((group) => {
+    const run = ongoingRun(group, now);
+    const [first, last] = [run?.lines[0], run?.lines.at(-1)];
+    if (run === null || first === undefined || last === undefined) return [];
+    const affectsVerdict = run.pauseMs <= maxVerdictPauseMs && matches('machinery', last.text);
+    const line = clip(redact(sanitizeLine(summaryOf(last.text))), maxLineLength);
+    return [{ line, count: run.lines.length, since: first.at, affectsVerdict }];
+  });
+  return recurrences
+    .sort((a, b) => Number(b.affectsVerdict) - Number(a.affectsVerdict) || b.count - a.count)
+    .slice(0, maxRecurrences);
+}
+
+/** Returns a line without its time and level. A structured line keeps its error field. */
+function summaryOf(text: string): string {
+  const { message, fields } = parseLogLine(text);
+  return [message, ...fields.filter(([name]) => name === 'error').map(([, value]) => value)].join(': ');
+}
+
+/** Removes what differs between occurrences: every word with a digit, such as a time, an address or an ID. */
+const templateOf = (text: string): string =>
+  parseLogLine(text)
+    .message.slice(0, maxLineLength)
+    .replace(/\w+/g, (word) => (/\d/.test(word) ? '0' : word));
+
+/** Returns the latest unbroken run of occurrences and its usual pause; null if it is too short or has stopped. */
+function ongoingRun(group: readonly TimedLine[], now: number) {
+  const start = group.findLastIndex(({ at }, index) => at - (group[index - 1]?.at ?? -Infinity) > maxPauseMs);
+  const lines = group.slice(start);
+  const seconds = [...new Set(lines.map(({ at }) => Math.floor(at / 1_000)))];
+  const pausesMs = seconds.slice(1).map((second, index) => (second - (seconds[index] ?? second)) * 1_000);
+  const spanMs = pausesMs.reduce((sum, pauseMs) => sum + pauseMs, 0);
+  if (seconds.length < minSeconds || spanMs < minSpanMs) return null;
+  // The longest pause is ignored, because it may separate two incidents that are both over.
+  const [, pauseMs = 0] = pausesMs.slice(-8).sort((a, b) => b - a);
+  return now - (lines.at(-1)?.at ?? 0) <= pauseMs + 2_000 ? { lines, pauseMs } : null;
+}
+
+export function recurringLineReason({ system, member, line, count, since }: RecurringLogLine, now: number): Reason {
+  const text = `${member} has logged this ${count} times in ${formatDuration(now - since)}: ${line}`;
+  return createReason(`${system}.recurring-error`, 'degraded', member, text);
+}

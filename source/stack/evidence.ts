@@ -1,0 +1,53 @@
+/** Evidence is what an inspection finds out beyond the members' own status. It is JSON-serialisable and free of secrets. */
+import type { SystemName } from '../base/topology.ts';
+import type { Reason } from './report.ts';
+
+type AboutMember = { readonly system: SystemName; readonly member: string };
+
+/** A place where applications connect, and the result of connecting there. */
+export type EntryPointRow = AboutMember & {
+  /** Distinguishes a member's entry points: `direct`, `port 5000 (primary)`, `database shop`. */
+  readonly name: string;
+  /** `ROLE@DATABASE` or a user name; null for the default user. */
+  readonly login: string | null;
+  readonly purpose: 'writes' | 'reads' | 'discovery';
+  readonly result: 'ok' | 'failed' | 'not-probed';
+  /** The server's error, why there was no probe, or what the probe could not cover. */
+  readonly detail: string | null;
+};
+
+/** A resource that can run out, or a backlog that can grow. */
+export type LimitRow = AboutMember & {
+  readonly name: string;
+  readonly unit: 'count' | 'bytes';
+  readonly used: number;
+  /** Null if there is no limit or it is unknown. */
+  readonly limit: number | null;
+  /** The growth over the last few minutes; null until there are two samples. */
+  readonly perSecond: number | null;
+  /** Null unless the use grows towards a known limit. */
+  readonly fullInMs: number | null;
+};
+
+/** A warning or error that a member keeps logging. */
+export type RecurringLogLine = AboutMember & {
+  /** The latest occurrence, redacted. */
+  readonly line: string;
+  readonly count: number;
+  /** The first occurrence among the lines that were read, in epoch ms. */
+  readonly since: number;
+  /** Whether the line is about the cluster's own machinery, such as the DCS or replication. */
+  readonly affectsVerdict: boolean;
+};
+
+export type Evidence = {
+  /** When the inspection ended, in epoch ms. */
+  readonly at: number;
+  readonly entryPoints: readonly EntryPointRow[];
+  readonly limits: readonly LimitRow[];
+  readonly recurringLogLines: readonly RecurringLogLine[];
+  /** What could not be inspected, and why. */
+  readonly unchecked: readonly string[];
+  /** What the evidence adds to the verdict. Each reason names a member. */
+  readonly reasons: readonly Reason[];
+};

@@ -1,0 +1,101 @@
+import type { SystemName } from '../../base/topology.ts';
+import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
+import type { EntryPointRow, LimitRow } from '../../stack/evidence.ts';
+import type { Snapshot } from '../../stack/snapshot.ts';
+import type { ExaminedMember } from '../system.ts';
+import type { ReadFailureCollector } from './read-failures.ts';
+import type { StackState } from './types.ts';
+
+/** How a system is inspected: checks that are too expensive for every poll. None of them changes anything. */
+export type SystemInspection = {
+  inspect?(context: InspectionContext): Promise<SystemFindings>;
+  /** Returns the directory in the container whose disk must not fill up; null if it is unknown. */
+  dataDirectory?(engine: Engine, details: ContainerDetails): Promise<string | null>;
+  /** Returns what a leader holds that a failover could lose; null if that is not known right now. Pure. */
+  inventory?(snapshot: Snapshot, leader: string): Inventory | null;
+  /** Adds a cause and a fix to an error. The first match wins, and an error without a match counts all the same. */
+  readonly knownErrors?: readonly KnownError[];
+  readonly log: LogRules;
+};
+
+/** The state has the results of polling only, without earlier evidence. */
+export type InspectionContext = StackState & {
+  readonly engine: Engine;
+  readonly access: readonly MemberAccess[];
+  /** The stack's containers, including those of its applications. */
+  readonly containers: readonly ContainerDetails[];
+  /** The system's members that responded to the last poll, even if with an error. */
+  readonly members: readonly ExaminedMember[];
+  /** Whether polling has already found a problem with a member, so that probing it would only add to its log. */
+  readonly hasKnownProblem: (system: SystemName, member: string) => boolean;
+  readonly unchecked: ReadFailureCollector;
+};
+
+export type SystemFindings = {
+  readonly entryPoints?: readonly EntryPoint[];
+  readonly gauges?: readonly Gauge[];
+  readonly obstacles?: readonly FailoverObstacle[];
+};
+
+export type EntryPoint = Pick<EntryPointRow, 'member' | 'name' | 'login' | 'purpose'> & {
+  /** For a proxy: the system behind it. */
+  readonly backend?: SystemName;
+  /** Connects as a client would. @throws StackError with the error that a client would get */
+  probe(): Promise<ProbeOutcome>;
+};
+export type ProbeOutcome = Pick<EntryPointRow, 'result' | 'detail'> & Partial<Pick<EntryPointRow, 'purpose'>>;
+
+export const probeTimeoutMs = 3_000;
+export const probePassed: ProbeOutcome = { result: 'ok', detail: null };
+export const probeFailed = (detail: string): ProbeOutcome => ({ result: 'failed', detail });
+export const notProbed = (detail: string): ProbeOutcome => ({ result: 'not-probed', detail });
+
+export type Gauge = Pick<LimitRow, 'member' | 'name' | 'unit' | 'used' | 'limit'> & {
+  /** Absent if reaching the limit is harmless, or if polling already reports it. */
+  readonly alarm?: {
+    /** The use from which the verdict is degraded. */
+    readonly from: number;
+    /** What happens at the limit, worded to follow the member's name. */
+    readonly consequence: string;
+    readonly fix: string;
+  };
+};
+
+/** The usual fraction of a limit from which the verdict is degraded. */
+export const nearLimitRatio = 0.9;
+
+/** A precondition of a failover that a member does not meet. `text` is worded to follow the member's name. */
+export type FailoverObstacle = { readonly member: string; readonly text: string; readonly fix: string };
+
+export type KnownError = { readonly pattern: RegExp; readonly cause: string; readonly fix: string };
+
+export type LogRules = {
+  /** Lines that count although their level is below a warning. */
+  readonly alsoProblems?: RegExp;
+  /** Lines that a healthy stack logs too, and errors that only concern an application's own statements. */
+  readonly noise?: RegExp;
+  /** Lines about the cluster's own machinery, which also affect the verdict. */
+  readonly machinery?: RegExp;
+};
+
+export type Inventory = {
+  /** Changes when another server, or another run of the same server, leads. */
+  readonly instance: string;
+  /** Things that are counted, such as `keys`, by their plural name. */
+  readonly counts?: Readonly<Record<string, number>>;
+  /** Things that have a name, such as `the logical slot cdc`. */
+  readonly names?: readonly string[];
+};
+
+/** Smaller counts can halve through expiry or the application's own deletes. */
+const minComparableCount = 20;
+
+/** Describes what the leader had before a failover or restart and no longer has. */
+export function describeLosses(before: Inventory, after: Inventory): readonly string[] {
+  if (before.instance === after.instance) return [];
+  const shrunk = Object.entries(before.counts ?? {}).flatMap(([name, was]) => {
+    const is = after.counts?.[name] ?? 0;
+    return was >= minComparableCount && is < was / 2 ? [`at least ${was - is} of ${was} ${name}`] : [];
+  });
+  return [...shrunk, ...(before.names ?? []).filter((name) => !after.names?.includes(name))];
+}

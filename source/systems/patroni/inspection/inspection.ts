@@ -1,0 +1,153 @@
+import { fallbackOnStackError } from '../../../base/errors.ts';
+import { plural } from '../../../base/format.ts';
+import type { PatroniReport } from '../../../stack/report.ts';
+import { readMemberConfig, stringAtPath } from '../../find/config.ts';
+import {
+  type EntryPoint,
+  type Gauge,
+  type InspectionContext,
+  type ProbeOutcome,
+  probeFailed,
+  probeTimeoutMs,
+  type SystemFindings,
+  type SystemInspection,
+} from '../../kit/inspection.ts';
+import type { ExaminedMember } from '../../system.ts';
+import { patroniDiscovery } from '../discovery.ts';
+import { withPostgresClient } from '../probes/query-once.ts';
+import { type CatalogLogin, type LeaderFacts, readLeaderFacts } from './catalogs.ts';
+import { knownPostgresErrors, outcomeOfReadOnly, probeAsClient } from './client-probe.ts';
+import { applicationLoginsTo, distinctLogins, formatLogin, type Login } from './logins.ts';
+
+const maxLogins = 20;
+/** PostgreSQL stops assigning transaction IDs shortly before this age (manual, "Preventing Transaction ID Wraparound"). */
+const maxTransactionIdAge = 2 ** 31 - 3_000_000;
+/** The default of vacuum_failsafe_age, at which PostgreSQL itself treats the age as an emergency. */
+const failsafeAge = 1_600_000_000;
+
+export const patroniInspection: SystemInspection = {
+  async inspect(context) {
+    const { report, snapshot, members } = context;
+    const several = (report.clusters ?? []).filter((cluster) => cluster.system === 'patroni');
+    const clusters: readonly (PatroniReport | null)[] = several.length > 0 ? several : [report.patroni];
+    const leaders = await Promise.all(
+      clusters.flatMap((cluster) => {
+        const leader = members.find(({ access }) => access.member.name === cluster?.leader);
+        return leader === undefined || cluster?.writable !== true ? [] : inspectLeader(leader, cluster, context);
+      }),
+    );
+    const connections = (snapshot.patroni ?? []).flatMap(({ name: member, postgres: { status, value } }): Gauge[] =>
+      status !== 'ok' || value === null
+        ? []
+        : [{ member, name: 'connections', unit: 'count', used: value.connections, limit: value.maxConnections }],
+    );
+    return {
+      entryPoints: leaders.flatMap(({ entryPoints = [] }) => entryPoints),
+      gauges: [...connections, ...leaders.flatMap(({ gauges = [] }) => gauges)],
+    };
+  },
+  async dataDirectory(engine, details) {
+    const { env, file } = await readMemberConfig(engine, details, patroniDiscovery);
+    return env.PATRONI_POSTGRESQL_DATA_DIR ?? stringAtPath(file, 'postgresql', 'data_dir') ?? env.PGDATA ?? null;
+  },
+  inventory(snapshot, leader) {
+    const { status, value } = snapshot.patroni?.find(({ name }) => name === leader)?.postgres ?? {};
+    if (status !== 'ok' || value == null || value.inRecovery) return null;
+    return { instance: leader, names: (value.logicalSlots ?? []).map((name) => `the logical slot ${name}`) };
+  },
+  knownErrors: knownPostgresErrors,
+  // PostgreSQL puts two spaces after a line's level, and Patroni one.
+  log: {
+    alsoProblems: /LOG: {2}(?:archive command failed|could not (?!receive data from client|send data to client))/,
+    noise: new RegExp(
+      [
+        // Errors and warnings about statements, unless the server itself is the cause.
+        '(?:ERROR|WARNING): {2}(?!could not (?:write|extend|read|open|fsync|access|start WAL)|out of (?:shared )?memory|requested WAL|replication slot|database .* (?:must be vacuumed|is not accepting)|invalid page)',
+        'FATAL: {2}(?:terminating connection|the database system is|connection to client lost)',
+        // Health checks, such as HAProxy's, reset their connections.
+        'Exception happened during processing of request|could not accept SSL connection',
+        'Traceback \\(most recent|^[\\w.]+(?:Error|Exception)\\b|^\\s',
+        'Loop time exceeded',
+      ].join('|'),
+    ),
+    machinery:
+      /\b(?:DCS|etcd\w*|consul|zookeeper|lease|watchdog|pg_rewind|replication|WAL|primary server|archive command|No space left)\b|Request to server|could not (?:write|extend|fsync)/i,
+  },
+};
+
+async function inspectLeader(
+  { access }: ExaminedMember,
+  cluster: PatroniReport,
+  context: InspectionContext,
+): Promise<SystemFindings> {
+  const { postgres } = access;
+  const member = access.member.name;
+  if (postgres === null) return {};
+  const { username, password } = postgres.credentials;
+  const own: Login = { role: username ?? 'postgres', database: postgres.database, password };
+  const { certificate: _, ...withoutCertificate } = postgres;
+  const connectAs = (login: Login) => {
+    const settings = login.role === own.role ? postgres : withoutCertificate;
+    return probeAsClient({ access, postgres: settings, login, wants: 'writes', isPasswordInUse: true });
+  };
+  const entryPoint = (login: Omit<Login, 'password'>, probe: EntryPoint['probe']): EntryPoint => ({
+    ...{ member, name: 'direct', login: formatLogin(login), purpose: 'writes' },
+    probe,
+  });
+  const names = cluster.members.map(({ name }) => name);
+  // Another port of a member's host may be a pooler with database names of its own.
+  const configured = distinctLogins(applicationLoginsTo('patroni', names, context)).filter(({ hosts }) =>
+    hosts.some((host) => /^[^:]+(:5432)?$/.test(host)),
+  );
+  const facts = context.hasKnownProblem('patroni', member)
+    ? null
+    : await withPostgresClient(access, probeTimeoutMs, (client) => readLeaderFacts(client, configured)).catch(
+        fallbackOnStackError(null), // the probe below reports the error
+      );
+  if (facts === null) return { entryPoints: [entryPoint(own, () => connectAs(own))] };
+
+  const judge = (login: Omit<Login, 'password'>) => {
+    const known = facts.logins.find((other) => formatLogin(other) === formatLogin(login));
+    return known && outcomeFromCatalogs(known);
+  };
+  const withPassword = configured.filter((login) => login.password !== null);
+  const others = facts.logins.filter((login) => !withPassword.map(formatLogin).includes(formatLogin(login)));
+  const entryPoints = [
+    ...withPassword.map((login) =>
+      entryPoint(login, async () => {
+        const outcome = await connectAs(login);
+        return outcome.result === 'not-probed' ? (judge(login) ?? outcome) : outcome;
+      }),
+    ),
+    ...others.map((login) =>
+      entryPoint(login, async () => outcomeFromCatalogs(login, formatLogin(login) === formatLogin(own))),
+    ),
+  ];
+  if (entryPoints.length > maxLogins)
+    context.unchecked.add(`${plural(entryPoints.length - maxLogins, 'more login')} of ${member}: too many to probe`);
+  return { entryPoints: entryPoints.slice(0, maxLogins), gauges: leaderGauges(member, facts) };
+}
+
+/** Applies the checks that PostgreSQL makes at login (src/backend/utils/init/postinit.c and miscinit.c). */
+function outcomeFromCatalogs(login: CatalogLogin, hasLoggedIn = false): ProbeOutcome {
+  if (login.rejection !== null && !hasLoggedIn) return probeFailed(login.rejection);
+  const outcome = outcomeOfReadOnly(login.readOnlySource, login.database);
+  return hasLoggedIn ? outcome : { ...outcome, detail: outcome.detail ?? 'checked in the catalogs, without a login' };
+}
+
+function leaderGauges(member: string, facts: LeaderFacts): readonly Gauge[] {
+  const { transactionIdAge, retainedWalBytes, retainedWalLimitBytes, unarchivedWalBytes } = facts;
+  const alarm = {
+    from: failsafeAge,
+    consequence: 'rejects writes to prevent transaction ID wraparound',
+    fix: 'End old transactions, drop unused replication slots, then run: vacuumdb --all --freeze',
+  };
+  const gauges: readonly (Gauge | null)[] = [
+    { member, name: 'transaction IDs', unit: 'count', used: transactionIdAge, limit: maxTransactionIdAge, alarm },
+    { member, name: 'WAL retained by slots', unit: 'bytes', used: retainedWalBytes, limit: retainedWalLimitBytes },
+    unarchivedWalBytes === null
+      ? null
+      : { member, name: 'WAL waiting to be archived', unit: 'bytes', used: unarchivedWalBytes, limit: null },
+  ];
+  return gauges.filter((gauge) => gauge !== null);
+}

@@ -1,0 +1,105 @@
+import { fallbackOnStackError } from '../../base/errors.ts';
+import { readMemberConfig } from '../find/config.ts';
+import {
+  type EntryPoint,
+  type Gauge,
+  type InspectionContext,
+  nearLimitRatio,
+  notProbed,
+  type SystemInspection,
+} from '../kit/inspection.ts';
+import { knownPostgresErrors, probeAsClient } from '../patroni/inspection/client-probe.ts';
+import { applicationLoginsTo, distinctLogins, type Login } from '../patroni/inspection/logins.ts';
+import type { ExaminedMember } from '../system.ts';
+import type { PgbouncerConfigFile } from './configuration.ts';
+import { pgbouncerDiscovery } from './discovery.ts';
+import { findPlaintextLogins } from './logins.ts';
+import type { PgbouncerStatus } from './parse-status.ts';
+
+const maxLogins = 20;
+const raiseClientLimit =
+  'Find the clients that stay connected (SHOW CLIENTS), or raise max_client_conn and run RELOAD.';
+
+export const pgbouncerInspection: SystemInspection = {
+  async inspect(context) {
+    const poolers = context.members.flatMap((pooler) => {
+      const { reading } = context.snapshot.pgbouncer?.find(({ name }) => name === pooler.access.member.name) ?? {};
+      return reading?.status === 'ok' && reading.value !== null ? [{ pooler, status: reading.value }] : [];
+    });
+    const entryPoints = await Promise.all(poolers.map(({ pooler, status }) => entryPointsOf(pooler, status, context)));
+    return {
+      entryPoints: entryPoints.flat(),
+      gauges: poolers.flatMap(({ pooler, status }) => gaugesOf(pooler.access.member.name, status)),
+    };
+  },
+  // The messages are from PgBouncer's src/client.c and src/janitor.c.
+  knownErrors: [
+    { pattern: /max_client_conn/, cause: 'it accepts no new clients', fix: raiseClientLimit },
+    {
+      pattern: /server_login_retry|cannot connect to server/,
+      cause: 'it cannot log in to PostgreSQL',
+      fix: "Check the database's address and the password in PgBouncer's configuration, then run RELOAD.",
+    },
+    ...knownPostgresErrors,
+  ],
+  log: { noise: /got packet 'E' from server when not linked/, machinery: /server login failed|DNS lookup failed/ },
+};
+
+function gaugesOf(member: string, { pools, maxClients }: PgbouncerStatus): readonly Gauge[] {
+  const sum = (field: 'clients' | 'waiting') => pools.reduce((all, pool) => all + pool[field], 0);
+  const limit = maxClients ?? null;
+  const alarm = {
+    from: nearLimitRatio * (limit ?? 0),
+    consequence: 'has reached max_client_conn',
+    fix: raiseClientLimit,
+  };
+  return [
+    { member, name: 'client connections (max_client_conn)', unit: 'count', used: sum('clients'), limit, alarm },
+    { member, name: 'waiting clients', unit: 'count', used: sum('waiting'), limit: null },
+  ];
+}
+
+/** Probing creates a pool, so only logins that applications use, or could use in place of a direct one, are probed. */
+async function entryPointsOf(
+  { engine, access, details }: ExaminedMember,
+  { pools, databases }: PgbouncerStatus,
+  context: InspectionContext,
+): Promise<readonly EntryPoint[]> {
+  const member = access.member.name;
+  const config =
+    details && (await readMemberConfig(engine, details, pgbouncerDiscovery).catch(fallbackOnStackError(null)));
+  const users = config === null ? [] : findPlaintextLogins(config);
+  const served = [
+    ...databases.map(({ name }) => name),
+    ...((config?.file as PgbouncerConfigFile | null)?.databases ?? []),
+  ];
+  const configured = applicationLoginsTo('pgbouncer', [member], context);
+  const servers = (context.snapshot.patroni ?? []).map(({ name }) => name);
+  const direct = applicationLoginsTo('patroni', servers, context).filter(
+    ({ role, database }) =>
+      users.some(({ username }) => username === role) && (served.includes('*') || served.includes(database)),
+  );
+  const withPassword = ({ role, database }: Omit<Login, 'password'>): Login => {
+    const password = configured.find((login) => login.role === role)?.password;
+    return { role, database, password: password ?? users.find(({ username }) => username === role)?.password ?? null };
+  };
+  const active = pools.filter(({ clients }) => clients > 0).map(({ user, database }) => ({ role: user, database }));
+  const logins = distinctLogins([...configured, ...active, ...direct].map(withPassword)).slice(0, maxLogins);
+  const entryPoint = (database: string, login: string | null, probe: EntryPoint['probe']): EntryPoint => ({
+    ...{ member, name: `database ${database}`, login, purpose: 'writes', backend: 'patroni' },
+    probe,
+  });
+  const unused = databases.filter(({ name }) => !logins.some(({ database }) => database === name)).slice(0, maxLogins);
+  return [
+    ...logins.map((login) =>
+      entryPoint(login.database, login.role, async () => {
+        if (login.password === null) return notProbed('the password of the role is unknown');
+        const { endpoint, credentials } = access;
+        const postgres = { endpoint, credentials, database: login.database, pooled: true } as const;
+        const isPasswordInUse = configured.some(({ role, password }) => role === login.role && password !== null);
+        return probeAsClient({ access, postgres, login, wants: 'any', isPasswordInUse });
+      }),
+    ),
+    ...unused.map(({ name }) => entryPoint(name, null, async () => notProbed('no client is known to use it'))),
+  ];
+}

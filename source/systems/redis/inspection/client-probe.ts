@@ -1,0 +1,67 @@
+import { StackError } from '../../../base/errors.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { errorMessageOf } from '../../kit/failures.ts';
+import {
+  type EntryPoint,
+  type KnownError,
+  notProbed,
+  type ProbeOutcome,
+  probePassed,
+  probeTimeoutMs,
+} from '../../kit/inspection.ts';
+import { openRedisSession, type RedisSession } from '../probes/session.ts';
+
+/** Uses a new connection and closes it afterwards. @throws StackError */
+export async function withRedisSession<T>(
+  access: MemberAccess,
+  use: (session: RedisSession) => Promise<T>,
+): Promise<T> {
+  const session = openRedisSession(access, probeTimeoutMs);
+  try {
+    return await use(session);
+  } finally {
+    session.close();
+  }
+}
+
+/**
+ * Opens a new connection and checks that it could write. Redis makes all its checks when it queues a command in a
+ * transaction (src/server.c, processCommand), so the write is discarded without ever running. @throws StackError
+ */
+export const probeRedisAsClient = (access: MemberAccess, purpose: EntryPoint['purpose']): Promise<ProbeOutcome> =>
+  withRedisSession(access, async (session) => {
+    await session.send(purpose === 'writes' ? ['multi'] : ['ping']);
+    if (purpose === 'writes') await session.send(['set', 'paws-top:probe', '1', 'xx'], ['discard']);
+    return probePassed;
+  }).catch(skipIfNotPermitted);
+
+/** The user that paws-top monitors with may have fewer rights than the applications' users. Rethrows any other error. */
+export function skipIfNotPermitted(error: unknown): ProbeOutcome {
+  const text = error instanceof StackError ? errorMessageOf(error.cause) : '';
+  if (/^(NOPERM|MOVED|ERR unknown command)/.test(text)) return notProbed(`paws-top may not run the probe: ${text}`);
+  throw error;
+}
+
+export const raiseMaxClients =
+  'Find the clients that stay connected (CLIENT LIST on an open connection), then raise maxclients or set a timeout.';
+
+/** The messages are from Redis's src/networking.c and src/server.c. */
+export const knownRedisErrors: readonly KnownError[] = [
+  { pattern: /max number of clients/, cause: 'it accepts no new clients (maxclients)', fix: raiseMaxClients },
+  { pattern: /^OOM/, cause: 'its memory is full', fix: 'Delete keys or raise maxmemory.' },
+  {
+    pattern: /^BUSY/,
+    cause: 'a script blocks all commands',
+    fix: 'Run SCRIPT KILL or FUNCTION KILL. If the script has already written, only SHUTDOWN NOSAVE ends it.',
+  },
+  {
+    pattern: /^(WRONGPASS|NOAUTH)/,
+    cause: 'the password has changed',
+    fix: 'Restore the password, or give the new one to all clients, replicas and Sentinels.',
+  },
+  {
+    pattern: /did not answer within/,
+    cause: 'new clients hang',
+    fix: 'Look for a slow command (SLOWLOG GET), or end a pause with CLIENT UNPAUSE.',
+  },
+];

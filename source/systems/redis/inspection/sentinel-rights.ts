@@ -1,0 +1,30 @@
+import { stringOrEmpty } from '../../kit/fields.ts';
+import type { RedisCommand } from '../probes/client.ts';
+import type { RedisSession } from '../probes/session.ts';
+
+export type DeniedCommand = { readonly user: string; readonly command: RedisCommand };
+
+/**
+ * Returns a command that the server would deny to the Sentinels; null if there is none. They name their connections
+ * `sentinel-ID-cmd` and `sentinel-ID-pubsub` (src/sentinel.c, sentinelSetClientName). Needs Redis 7.0 for ACL DRYRUN.
+ * @throws StackError
+ */
+export async function findDeniedCommand(
+  session: RedisSession,
+  clientType: 'normal' | 'pubsub',
+  commands: readonly RedisCommand[],
+): Promise<DeniedCommand | null> {
+  const [clients] = await session.send(['client', 'list', 'type', clientType]);
+  const users = [...stringOrEmpty(clients).matchAll(/ name=sentinel-\w+-(?:cmd|pubsub) .* user=(\S+)/g)];
+  const attempts = [...new Set(users.map(([, user = '']) => user))].flatMap((user) =>
+    commands.map((command) => ({ user, command })),
+  );
+  if (attempts.length === 0) return null;
+  const replies = await session.send(
+    ...attempts.map(({ user, command }): RedisCommand => ['acl', 'dryrun', user, ...command]),
+  );
+  return attempts.find((_, index) => replies[index] !== 'OK') ?? null;
+}
+
+export const supportsAclDryrun = (info: ReadonlyMap<string, string>): boolean =>
+  Number.parseInt(info.get('redis_version') ?? '', 10) >= 7;

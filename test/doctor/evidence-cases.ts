@@ -1,0 +1,44 @@
+import { createReason } from '../../source/base/member-reasons.ts';
+import type { SystemName } from '../../source/base/topology.ts';
+import { recordedMember, recordedStatusOf } from './healthy.ts';
+import { type DoctorCase, doctorCase } from './stack-cases.ts';
+
+const inspected: readonly SystemName[] = ['etcd', 'sentinel', 'haproxy', 'pgbouncer'];
+
+/** Doctor test cases for what an inspection or a comparison finds. */
+export const evidenceCases: readonly DoctorCase[] = [
+  ...inspected.map((system) =>
+    doctorCase(`${system}.inspection`, 'a disk is full', ['warning', 'one', /disk/], (facts) => {
+      const reason = createReason(`${system}.limit-reached`, 'degraded', 'one', 'the disk of one is full');
+      facts.stackState?.report.verdict.reasons.push({ ...reason, mend: 'Free up space.' });
+    }),
+  ),
+  doctorCase(
+    'containers.recurring-errors',
+    'a line recurs',
+    ['warning', 'redis2', /7 times.* 30 s: cold$/],
+    (facts) => {
+      const line = { system: 'redis', member: 'redis2', line: 'cold', count: 7, since: 0, affectsVerdict: false };
+      Object.assign(facts.stackState?.snapshot ?? {}, { evidence: { at: 30_000, recurringLogLines: [line] } });
+    },
+  ),
+  doctorCase('patroni.logical-slots', 'only the leader has a slot', ['warning', null, /slot cdc /], (facts) => {
+    const leader = facts.stackState?.snapshot.patroni?.find(
+      ({ name }) => name === facts.stackState?.report.patroni?.leader,
+    );
+    Object.assign(leader?.postgres.value ?? {}, { logicalSlots: ['cdc'] });
+  }),
+  doctorCase(
+    'redis.restarted-empty',
+    'older replicas copied no keys',
+    ['bad', 'redis1', /20 s ago.* redis2 and redis3 /],
+    (facts) => {
+      for (const name of ['redis1', 'redis2', 'redis3']) {
+        const isMaster = name === 'redis1';
+        recordedStatusOf(facts, 'redis', name).role = isMaster ? 'master' : 'slave';
+        const history = { uptimeMs: isMaster ? 20_000 : 600_000, keysLoaded: 0, refusedPartialSyncs: isMaster ? 2 : 0 };
+        recordedMember(facts.redis, name).history = history;
+      }
+    },
+  ),
+];

@@ -1,0 +1,113 @@
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { Diagnosis } from '../../source/systems/kit/check.ts';
+import { runCli } from '../helpers/cli.ts';
+import { matchingCode } from '../helpers/code-matchers.ts';
+import { execInService, sql } from '../helpers/drill.ts';
+import { openTerminal } from '../helpers/pty.ts';
+import { containerOf, ensureStack, okReport, projectArgs, status } from '../helpers/stack.ts';
+
+// Every member answers its status queries, yet clients fail or no failover could succeed.
+
+let leader = '';
+let replicas: string[] = [];
+
+beforeAll(async () => {
+  await ensureStack();
+  const { patroni, redis } = await okReport();
+  leader = patroni?.leader ?? '';
+  replicas = redis?.members.map(({ name }) => name).filter((name) => name !== redis.master) ?? [];
+});
+
+const redisCli = (service: string, command: string): Promise<string> =>
+  execInService(
+    service,
+    `REDISCLI_AUTH=$REDIS_PASSWORD redis-cli --raw -p ${service.startsWith('sentinel') ? 26379 : 6379} ${command}`,
+  );
+
+/** Makes a change, and undoes it when the test ends. The stack must be healthy again at once. */
+async function change(apply: () => Promise<unknown>, undo: () => Promise<unknown>): Promise<void> {
+  onTestFinished(async () => {
+    await undo();
+    expect((await runCli(['status', '--wait', '--timeout', '15', ...projectArgs])).code).toBe(0);
+  });
+  await apply();
+}
+const changeOnLeader = (apply: string, undo: string) =>
+  change(
+    () => sql(leader, apply),
+    () => sql(leader, undo),
+  );
+const changeOnEach = (services: string[], apply: string, undo: string) =>
+  change(
+    () => Promise.all(services.map((service) => redisCli(service, apply))),
+    () => Promise.all(services.map((service) => redisCli(service, undo))),
+  );
+
+test("every entry point of a healthy stack is probed, with the application's own login and without leaking it", async () => {
+  const { stdout } = await runCli(['status', '--json', '--read-only', ...projectArgs]);
+  const { entryPoints, limits, recurringLogLines, unchecked } = JSON.parse(stdout).evidence;
+  expect(entryPoints).toMatchObject([
+    { system: 'patroni', member: leader, login: 'paws@paws', purpose: 'writes', result: 'ok', detail: null },
+    { system: 'redis', purpose: 'writes', result: 'ok' },
+    ...Array(3).fill({ system: 'sentinel', purpose: 'discovery', result: 'ok' }),
+  ]);
+  expect(limits).toEqual(
+    expect.arrayContaining([
+      expect.objectContaining({ member: leader, name: 'disk space', limit: expect.any(Number) }),
+      expect.objectContaining({ member: 'etcd1', name: 'database quota', limit: 256 * 2 ** 20 }),
+    ]),
+  );
+  expect({ recurringLogLines, unchecked }).toEqual({ recurringLogLines: [], unchecked: [] });
+  const { Config } = await (await containerOf('backend')).inspect();
+  expect(stdout).not.toContain(Config.Env.find((entry) => entry.startsWith('POSTGRES_PASSWORD='))?.split('=')[1]);
+});
+
+test.each([
+  [
+    'alter database paws set default_transaction_read_only = on',
+    'alter database paws reset default_transaction_read_only',
+    'default_transaction_read_only',
+  ],
+  ['alter role paws connection limit 0', 'alter role paws connection limit -1', 'too many connections for role'],
+  // No table of known errors has this one.
+  [
+    "alter role paws set session_preload_libraries = 'gone'",
+    'alter role paws reset session_preload_libraries',
+    'could not access file',
+  ],
+])('the verdict is down after: %s', async (apply, undo, error) => {
+  await changeOnLeader(apply, undo);
+  const { code, report } = await status();
+  expect(report.verdict.reasons).toContainEqual(matchingCode('patroni.entry-point-failed', leader, error));
+  expect({ code, ...report.patroni }).toMatchObject({ code: 2, writable: false, canLose: 0 });
+});
+
+test('the screen reports a failing entry point, and clears it after the undo', async () => {
+  const [apply, undo] = ['alter role paws nologin', 'alter role paws login'];
+  await changeOnLeader(apply, undo);
+  const terminal = openTerminal({ args: projectArgs, columns: 160, rows: 40 });
+  onTestFinished(async () => {
+    terminal.press('^C');
+    await terminal.exit;
+  });
+  await terminal.waitFor(/DOWN.*not permitted to log in/s, 30_000);
+  await sql(leader, undo);
+  await terminal.waitFor(/● OK/, 15_000);
+});
+
+test('Redis tolerates no failure while the Sentinels may not promote a replica', async () => {
+  await changeOnEach(replicas, 'acl setuser default -slaveof', 'acl setuser default +@all');
+  const { verdict, redis } = (await status()).report;
+  expect(verdict.reasons).toEqual(replicas.map((name) => matchingCode('redis.failover-obstacle', name, 'SLAVEOF')));
+  expect(redis?.canLose).toBe(0);
+});
+
+test('Redis tolerates no failure while the Sentinels may not ask for votes, and the doctor has the fix', async () => {
+  const sentinels = ['sentinel1', 'sentinel2', 'sentinel3'];
+  await changeOnEach(sentinels, "acl setuser default '-sentinel|is-master-down-by-addr'", 'acl setuser default +@all');
+  expect((await status()).report).toMatchObject({ redis: { canLose: 0 }, sentinel: { quorum: { healthy: 0 } } });
+  const { findings }: Diagnosis = JSON.parse((await runCli(['doctor', '--json', ...projectArgs])).stdout);
+  expect(findings.filter(({ check }) => check === 'sentinel.inspection')).toMatchObject(
+    sentinels.map((subject) => ({ subject, level: 'bad', mend: expect.stringContaining('ACL SETUSER default') })),
+  );
+});

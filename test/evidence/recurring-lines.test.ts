@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest';
+import { findRecurrences } from '../../source/evidence/recurring-lines.ts';
+import { etcdInspection } from '../../source/systems/etcd/inspection.ts';
+import type { SystemInspection } from '../../source/systems/kit/inspection.ts';
+import { patroniInspection } from '../../source/systems/patroni/inspection/inspection.ts';
+import { redisInspection } from '../../source/systems/redis/inspection/inspection.ts';
+import { sentinelInspection } from '../../source/systems/redis/inspection/sentinel.ts';
+
+const now = 1_000_000;
+const everyTwoSeconds = [20, 18, 16, 14, 12, 10, 8, 6, 4, 2, 0];
+
+/** Logs a line at each of these seconds before now. `%` becomes a number that differs each time. */
+const find = (inspection: SystemInspection, text: string, secondsAgo = everyTwoSeconds, env = {}) => {
+  const lines = secondsAgo.map((ago) => ({ at: now - ago * 1_000, text: text.replaceAll('%', `${4_000 + ago}`) }));
+  return findRecurrences(lines, [inspection.log], env, now);
+};
+const postgres = (text: string): string => `2026-01-15 21:04:11.000 UTC [%] ${text}`;
+const patroni = (text: string): string => `2026-01-15 21:04:11 ${text}`;
+const redis = (text: string): string => `%:M 15 Jan 2026 21:04:11.000 ${text}`;
+
+test('an error that no rule knows is reported with its count and start, whatever numbers it has', () => {
+  expect(find(patroniInspection, patroni('ERROR: the flux capacitor % is cold'))).toEqual([
+    { line: 'the flux capacitor 4000 is cold', count: 11, since: now - 20_000, affectsVerdict: false },
+  ]);
+});
+
+test.each<[SystemInspection, string, boolean]>([
+  [patroniInspection, patroni('ERROR: Error communicating with DCS'), true],
+  [patroniInspection, postgres('FATAL:  could not connect to the primary server: timeout expired'), true],
+  [patroniInspection, postgres('LOG:  archive command failed with exit code 1'), true],
+  [patroniInspection, postgres('shop@shop ERROR:  could not extend file "base/%": No space left on device'), true],
+  [patroniInspection, postgres('shop@shop FATAL:  password authentication failed for user "shop"'), false],
+  [redisInspection, redis('# Background saving error'), true],
+  [sentinelInspection, redis('# -failover-abort-no-good-slave master shop 10.0.0.1 6379'), true],
+  [
+    etcdInspection,
+    '{"level":"warn","caller":"rafthttp/probing_status.go:82","msg":"prober found high clock drift"}',
+    true,
+  ],
+])('%#: a recurring problem is reported', (inspection, text, affectsVerdict) => {
+  expect(find(inspection, text)).toMatchObject([{ affectsVerdict }]);
+});
+
+test.each<[SystemInspection, string]>([
+  [patroniInspection, postgres('shop@shop ERROR:  duplicate key value violates unique constraint "replication_key"')],
+  [patroniInspection, postgres('shop@shop WARNING:  there is no transaction in progress')],
+  [patroniInspection, postgres('LOG:  could not receive data from client: Connection reset by peer')],
+  [patroniInspection, patroni('WARNING: Exception happened during processing of request from 10.0.0.1:%')],
+  [patroniInspection, 'ConnectionResetError: [Errno 104] Connection reset by peer'],
+  [patroniInspection, patroni('INFO: no action. I am (pg1), the leader with the lock')],
+  [sentinelInspection, redis('# +set master shop 10.0.0.1 6379 down-after-milliseconds %')],
+  [etcdInspection, '{"level":"warn","msg":"apply request took too long","took":"%ms"}'],
+])('%#: the noise of a healthy stack is ignored', (inspection, text) => {
+  expect(find(inspection, text)).toEqual([]);
+});
+
+const dcsError = patroni('ERROR: Error communicating with DCS');
+
+test.each([
+  ['a burst', [3, 3, 2, 2, 1, 1, 0, 0]],
+  ['a line that has stopped', everyTwoSeconds.map((ago) => ago + 6)],
+  ['two incidents that are both over', [64, 62, 60, 14, 12, 10]],
+])('%s does not recur', (_, secondsAgo) => {
+  expect(find(patroniInspection, dcsError, secondsAgo)).toEqual([]);
+});
+
+test('a line that comes in bursts once a minute recurs, but stays out of the verdict', () => {
+  expect(find(patroniInspection, dcsError, [172, 171, 170, 112, 111, 110, 52, 51, 50])).toMatchObject([
+    { count: 9, affectsVerdict: false },
+  ]);
+});
+
+test('secrets and escape sequences are removed from the line', () => {
+  const text = patroni('ERROR: \x1b]0;title\x07cannot log in with hunter2');
+  expect(find(patroniInspection, text, everyTwoSeconds, { APP_PASSWORD: 'hunter2' })).toMatchObject([
+    { line: 'cannot log in with ***' },
+  ]);
+});

@@ -1,0 +1,90 @@
+import { expect, test } from 'vitest';
+import { createReason } from '../../source/base/member-reasons.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
+import type { Level, ReasonCode } from '../../source/stack/report.ts';
+import { describeSlotLoss } from '../../source/systems/patroni/logical-slots.ts';
+import { matchingCode } from '../helpers/code-matchers.ts';
+import * as h from '../helpers/snapshots.ts';
+
+const healthy = h.healthySnapshot();
+const assess = (...changes: h.Modifier[]) => assessSnapshot(h.withChanges(healthy, ...changes));
+const roleOf = (role: string): string => assess().patroni?.members.find((row) => row.role === role)?.name ?? '';
+const [leader, syncStandby, replica] = [roleOf('leader'), roleOf('sync_standby'), roleOf('replica')];
+const master = assess().redis?.master ?? '';
+
+const found =
+  (code: ReasonCode, level: Level, ...members: string[]): h.Modifier =>
+  (snapshot) => {
+    const reasons = members.map((member) => createReason(code, level, member, `${member} has a problem`));
+    return {
+      ...snapshot,
+      evidence: { at: h.now, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons },
+    };
+  };
+
+test('a leader that fails its clients is not writable, whatever it reports', () => {
+  const { verdict, patroni, redis } = assess(found('patroni.entry-point-failed', 'down', leader));
+  expect(verdict).toEqual({ level: 'down', reasons: [matchingCode('patroni.entry-point-failed', leader)] });
+  expect(patroni).toMatchObject({ verdict: 'down', writable: false, canLose: 0 });
+  expect(redis?.verdict).toBe('ok');
+});
+
+test('evidence about a member ends when the member stops', () => {
+  const { reasons } = assess(found('patroni.limit-near', 'degraded', replica), h.stopped(replica)).verdict;
+  expect(reasons.map(({ code }) => code)).toEqual(['patroni.member-down']);
+});
+
+test('each obstacle lowers the tolerance', () => {
+  const [first = '', second = ''] = ['redis1', 'redis2', 'redis3'].filter((name) => name !== master);
+  expect(assess(found('redis.failover-obstacle', 'degraded', first)).redis?.canLose).toBe(1);
+  expect(assess(found('redis.failover-obstacle', 'degraded', first, second)).redis?.canLose).toBe(0);
+  expect(assess(found('sentinel.failover-obstacle', 'degraded', 'sentinel1', 'sentinel2')).redis?.canLose).toBe(0);
+});
+
+test('a sync standby without its required watchdog cannot take over', () => {
+  const { verdict, patroni } = assess(
+    h.withMemberStatus('patroni', syncStandby, () => ({ isWatchdogFailed: true as const })),
+  );
+  expect(verdict.reasons).toEqual([matchingCode('patroni.failover-obstacle', syncStandby, 'watchdog')]);
+  expect(patroni?.canLose).toBe(0);
+});
+
+test('a streaming replica that has lost its key in the DCS cannot take over', () => {
+  const unlisted = [leader, syncStandby, replica].map((name) =>
+    h.withMemberStatus('patroni', name, ({ cluster }) => ({
+      cluster: cluster && { ...cluster, members: cluster.members.filter((row) => row.name !== replica) },
+    })),
+  );
+  expect(assess(...unlisted).verdict.reasons).toEqual([matchingCode('patroni.failover-obstacle', replica, 'DCS')]);
+});
+
+test('a delayed replica is ok with a note, as long as it receives the WAL', () => {
+  const withLag = (sentLagBytes: number) => {
+    const streams = healthy.patroni?.find(({ name }) => name === leader)?.postgres.value?.replication ?? [];
+    const lag = { sentLagBytes, replayLagBytes: 2 ** 30 };
+    const replication = streams.map((stream) => (stream.name === replica ? { ...stream, ...lag } : stream));
+    return assess(h.postgres(replica, { applyDelay: '1h' }), h.postgres(leader, { replication })).verdict;
+  };
+  expect(withLag(0)).toEqual({ level: 'ok', reasons: [matchingCode('patroni.restricted-replica', replica, '1h')] });
+  expect(withLag(2 ** 30).reasons).toContainEqual(matchingCode('patroni.replica-lagging', replica));
+});
+
+test('an overdue Redis failover names the step that is stuck', () => {
+  const detected = ['sentinel1', 'sentinel2', 'sentinel3'].map((name) =>
+    h.withMemberStatus('sentinel', name, ({ masters }) => ({
+      masters: masters.map((each) => ({ ...each, sdown: true })),
+    })),
+  );
+  const later: h.Modifier = (snapshot) => ({ ...snapshot, at: snapshot.at + 60_000 });
+  const { reasons } = assess(h.stopped(master), ...detected, later).verdict;
+  expect(reasons).toContainEqual(matchingCode('redis.leader-down', 'overdue', '3 Sentinels', 'quorum 2'));
+});
+
+test('a logical slot is at risk unless a replica has it too', () => {
+  const warnings = (...members: string[]) => {
+    const snapshot = h.withChanges(healthy, ...members.map((name) => h.postgres(name, { logicalSlots: ['cdc'] })));
+    return describeSlotLoss({ snapshot, report: assessSnapshot(snapshot) });
+  };
+  expect(warnings(leader)).toEqual([expect.stringContaining('slot cdc')]);
+  expect(warnings(leader, syncStandby, replica)).toEqual([]);
+});
