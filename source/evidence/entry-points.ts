@@ -72,8 +72,8 @@ export function entryPointReasons(rows: readonly EntryPointRow[], knownErrors: r
     .filter(({ result }) => result === 'failed')
     .map(({ system, member, name, login, purpose, detail }) => {
       const canWrite = rows.some((row) => row.member === member && row.purpose === 'writes' && row.result === 'ok');
-      const level = purpose === 'writes' && !canWrite ? 'down' : 'degraded';
       const known = knownErrors.find(({ pattern }) => pattern.test(detail ?? ''));
+      const level = purpose === 'writes' && !canWrite && !known?.mayBeIntended ? 'down' : 'degraded';
       const where = [name, login].filter((part) => part !== null).join(', ');
       const text = `${member} (${where}): ${known?.cause ?? 'a new client fails'}: ${detail}`;
       const reason = createReason(`${system}.entry-point-failed`, level, member, sanitizeLine(text));

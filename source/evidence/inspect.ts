@@ -96,8 +96,11 @@ export function createStackInspection(now: () => number) {
     const byContainer = [...Map.groupBy(members, ({ details }) => details)].map(async ([details, inside]) => {
       const own = inside.map(({ access }) => access.member);
       const [first] = own;
-      if (details === null || first === undefined || !own.every(({ system }) => looksHealthy(system, report)))
+      if (details === null || first === undefined) return [];
+      if (!own.every(({ system }) => looksHealthy(system, report))) {
+        unchecked.add(`the logs of ${systems[first.system].title}: errors are expected while the stack is not healthy`);
         return [];
+      }
       const { id } = details.container;
       const rules = own.flatMap(({ system }) => inspections.get(system)?.log ?? []);
       const read = async (): Promise<readonly Recurrence[]> => {

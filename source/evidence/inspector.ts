@@ -1,6 +1,7 @@
 import { toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
+import { createReason } from '../base/member-reasons.ts';
 import { createDeferredCall } from '../monitor/deferred-call.ts';
 import type { CreateInspector } from '../monitor/types.ts';
 import { assessSnapshot } from '../stack/assess.ts';
@@ -16,6 +17,8 @@ import { createStackInspection, type Inspections, leadersOf, loadInspections } f
 
 /** The time between inspections: normally, while the last one found a problem, and after polling shows a change. */
 const intervalMs = { healthy: 20_000, unhealthy: 5_000, changed: 2_000 };
+/** Without a schedule, an inspection during which the stack changed is repeated at once. */
+const maxOneShotAttempts = 3;
 
 /** Inspects a monitor's stack on request and, if the monitor is continuous, on a schedule. */
 export const createInspector: CreateInspector = ({ isContinuous, getState, onEvidence, emit, now }) => {
@@ -30,7 +33,7 @@ export const createInspector: CreateInspector = ({ isContinuous, getState, onEvi
   let isChangePending = false;
   let isStopped = false;
 
-  async function run(): Promise<void> {
+  async function run(attemptsLeft = isContinuous ? 1 : maxOneShotAttempts): Promise<void> {
     const { engine, details = [], view, discovered } = getState();
     const [state, key] = [polled, polledKey];
     isChangePending = false;
@@ -41,21 +44,22 @@ export const createInspector: CreateInspector = ({ isContinuous, getState, onEvi
     const found = await inspectStack({ ...state, engine, containers, access: discovered?.access ?? [] }, inspections);
     // A probe that failed while the stack was changing may only have seen that change, which polling reports.
     const isKnown = ({ code, member }: Reason) => evidence?.reasons.some((r) => r.code === code && r.member === member);
-    if (key === polledKey || found.reasons.every(isKnown)) evidence = found;
+    if (key !== polledKey && attemptsLeft > 1 && !isStopped) return run(attemptsLeft - 1);
+    if (key === polledKey || !isContinuous || found.reasons.every(isKnown)) evidence = found;
   }
 
   function inspect(): Promise<void> {
     running ??= run()
       .catch((error: unknown) => {
-        const unchecked = [`everything beyond polling: ${toProblem(error).message}`];
-        const reason: Reason = { system: 'engine', code: 'engine.inspection-failed', level: 'unknown', text: '' };
-        const reasons = [{ ...reason, text: `cannot inspect the stack: ${toProblem(error).message}` }];
-        evidence = { at: now(), entryPoints: [], limits: [], recurringLogLines: [], unchecked, reasons };
+        const text = sanitizeLine(`cannot inspect the stack: ${toProblem(error).message}`);
+        const reasons = [createReason('engine.inspection-failed', 'unknown', null, text)];
+        evidence = { at: now(), entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons };
       })
       .then(() => {
         running = null;
         if (isStopped) return;
-        if (isContinuous) next.schedule(evidence?.reasons.length ? intervalMs.unhealthy : intervalMs.healthy);
+        const state = isChangePending ? 'changed' : evidence?.reasons.length ? 'unhealthy' : 'healthy';
+        if (isContinuous) next.schedule(intervalMs[state]);
         onEvidence();
       });
     return running;

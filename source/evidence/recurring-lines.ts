@@ -14,6 +14,8 @@ export type Recurrence = Omit<RecurringLogLine, 'system' | 'member'>;
 
 const windowMs = 600_000;
 const maxLines = 1_000;
+/** The limit cuts off the newest lines, so it must allow for long ones. */
+const maxBytes = maxLines * 4_096;
 const maxLineLength = 240;
 const maxRecurrences = 3;
 /** A line recurs if it was logged in at least this many different seconds, over at least `minSpanMs`. */
@@ -27,7 +29,7 @@ const maxVerdictPauseMs = 10_000;
 /** Reads a container's last lines since `since`, by the engine's clock. @throws StackError */
 export async function readRecentLines(engine: Engine, id: string, since: number, now: number): Promise<TimedLine[]> {
   const range = { since: `${Math.floor(Math.max(since, now - windowMs) / 1_000)}.0`, tail: maxLines };
-  return (await readLogText({ engine, id }, range)).split(/\r?\n/).flatMap((line) => {
+  return (await readLogText({ engine, id }, range, maxBytes)).split(/\r?\n/).flatMap((line) => {
     const space = line.indexOf(' ');
     const at = Date.parse(line.slice(0, space));
     return Number.isNaN(at) ? [] : [{ at, text: line.slice(space + 1) }];

@@ -68,7 +68,11 @@ test.each([
     'alter database paws reset default_transaction_read_only',
     'default_transaction_read_only',
   ],
-  ['alter role paws connection limit 0', 'alter role paws connection limit -1', 'too many connections for role'],
+  [
+    'alter database paws allow_connections false',
+    'alter database paws allow_connections true',
+    'not currently accepting',
+  ],
   // No table of known errors has this one.
   [
     "alter role paws set session_preload_libraries = 'gone'",

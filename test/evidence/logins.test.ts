@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseLogins } from '../../source/systems/patroni/inspection/logins.ts';
+import type { InspectionContext } from '../../source/systems/kit/inspection.ts';
+import { applicationLoginsTo, parseLogins, postgresPortsOf } from '../../source/systems/patroni/inspection/logins.ts';
 
 const login = { role: 'shop', database: 'orders', password: 'p@ss' };
 
@@ -25,4 +26,19 @@ test.each([
   { URL: 'mysql://shop:pass@a/orders' },
 ])('%j is not a login to a known PostgreSQL host', (env) => {
   expect(parseLogins(env)).toEqual([]);
+});
+
+test.each([
+  ['db1', 1],
+  ['db1:5432', 1],
+  ['other,db1', 1],
+  ['db1:6432', 0],
+  ['other', 0],
+])("an application's password for %s is used on the PostgreSQL of db1 %d times", (hosts, count) => {
+  const member = { system: 'patroni', name: 'db1', container: '', aliases: [] };
+  const stack = {
+    access: [{ member, postgres: { endpoint: { via: 'address', host: '127.0.0.1', port: 5_432 } } }],
+    containers: [{ container: { name: 'app', state: 'running' }, env: { URL: `postgres://shop:pass@${hosts}/shop` } }],
+  } as unknown as InspectionContext;
+  expect(applicationLoginsTo(postgresPortsOf(stack), stack)).toHaveLength(count);
 });

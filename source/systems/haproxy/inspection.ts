@@ -1,6 +1,4 @@
 import { plural } from '../../base/format.ts';
-import { findMemberByAddress } from '../../base/members.ts';
-import type { MemberAccess } from '../../engine/types.ts';
 import { resolveContainerEndpoint } from '../find/endpoints.ts';
 import { withProxySslPolicy } from '../find/ssl-policy.ts';
 import {
@@ -11,8 +9,9 @@ import {
   notProbed,
   type SystemInspection,
 } from '../kit/inspection.ts';
+import { clientPortOf, leadsTo, type MemberPort } from '../kit/listening.ts';
 import { knownPostgresErrors, probeAsClient } from '../patroni/inspection/client-probe.ts';
-import { applicationLoginsTo, formatLogin } from '../patroni/inspection/logins.ts';
+import { applicationLoginsTo, formatLogin, type Login, postgresPortsOf } from '../patroni/inspection/logins.ts';
 import type { ExaminedMember } from '../system.ts';
 import type { BackendConfiguration, HaproxyConfiguration } from './configuration.ts';
 import { activeServersOf, type HaproxyBackend, type HaproxyStatus } from './parse-stats.ts';
@@ -74,33 +73,38 @@ function entryPointOf(proxy: ExaminedMember, route: HaproxyBackend, context: Ins
   if (port === null || details === null) return skip('its port is unknown');
   if (config?.isRestricted) return skip('it needs TLS, the PROXY protocol or a particular client address');
   const resolveEndpoint = () => resolveContainerEndpoint(engine, details, port);
-  const databases = serversBehind(route, 'patroni', context.access);
-  const [redis] = serversBehind(route, 'redis', context.access);
-  const postgres = databases[0]?.postgres;
-  if (postgres != null && redis === undefined) {
-    const [configured] = [
-      ...applicationLoginsTo('haproxy', [entry.member], context).filter(({ hosts }) =>
-        hosts.some((host) => host.endsWith(`:${port}`)),
-      ),
-      ...applicationLoginsTo(
-        'patroni',
-        databases.map(({ member }) => member.name),
-        context,
-      ),
-    ].filter(({ password }) => password !== null);
+  const databases = serversBehind(route, postgresPortsOf(context));
+  const postgres = databases[0]?.access.postgres;
+  if (postgres != null) {
+    const withPassword = (logins: readonly Login[]) => logins.find(({ password }) => password !== null);
+    const inUse = withPassword(applicationLoginsTo([{ access, port }], context));
     const { username, password } = postgres.credentials;
-    const login = configured ?? { role: username ?? 'postgres', database: postgres.database, password };
-    const isPasswordInUse = configured?.hosts.some((host) => host.endsWith(`:${port}`)) ?? false;
+    const own = { role: username ?? 'postgres', database: postgres.database, password };
+    const login = inUse ?? withPassword(applicationLoginsTo(databases, context)) ?? own;
+    const servers = databases.map((database) => database.access);
+    // The leader of a standby cluster passes the check for a leader, and is in recovery by design.
+    const isStandbyCluster = context.snapshot.patroni?.some(
+      ({ name, reading }) =>
+        reading.value?.role === 'standby_leader' && servers.some(({ member }) => member.name === name),
+    );
     const probe = async () => {
-      const endpoint = withProxySslPolicy(await resolveEndpoint(), access, databases);
-      // The servers may be poolers, which reject startup options.
-      const settings = { ...postgres, endpoint, pooled: true } as const;
-      return probeAsClient({ access, postgres: settings, login, wants: purpose, isPasswordInUse });
+      const endpoint = withProxySslPolicy(await resolveEndpoint(), access, servers);
+      const wants = isStandbyCluster ? 'any' : purpose;
+      return probeAsClient({
+        access,
+        postgres: { ...postgres, endpoint },
+        login,
+        wants,
+        isPasswordInUse: inUse !== undefined,
+      });
     };
     return { ...entry, login: formatLogin(login), backend: 'patroni', probe };
   }
-  if (redis === undefined || postgres != null || redis.tls)
-    return skip('paws-top cannot tell how to log in to its servers');
+  const redisPorts = context.access
+    .filter(({ member }) => member.system === 'redis')
+    .map((member) => clientPortOf(member, context.containers, 6_379));
+  const redis = serversBehind(route, redisPorts)[0]?.access;
+  if (redis === undefined || redis.tls) return skip('paws-top cannot tell how to log in to its servers');
   const probe = async () => {
     const { probeRedisAsClient } = await import('../redis/inspection/client-probe.ts');
     return probeRedisAsClient({ ...redis, member: access.member, endpoint: await resolveEndpoint() }, purpose);
@@ -108,13 +112,8 @@ function entryPointOf(proxy: ExaminedMember, route: HaproxyBackend, context: Ins
   return { ...entry, login: redis.credentials.username, backend: 'redis', probe };
 }
 
-/** Returns a system's members among the servers. A server on the port of Patroni's REST API is not a database. */
-function serversBehind({ servers }: HaproxyBackend, system: 'patroni' | 'redis', all: readonly MemberAccess[]) {
-  return all.filter(
-    ({ member }) =>
-      member.system === system &&
-      servers.some(
-        ({ address }) => !/:(8008|2379|26379)$/.test(address ?? '') && findMemberByAddress([member], address),
-      ),
-  );
+/** Returns the members behind a backend; none unless all its active servers are among them, so that no other gets a password. */
+function serversBehind(route: HaproxyBackend, ports: readonly MemberPort[]): readonly MemberPort[] {
+  const found = activeServersOf(route).map(({ address }) => ports.find((port) => leadsTo(address ?? '', port, 0)));
+  return found.every((port) => port !== undefined) ? found : [];
 }

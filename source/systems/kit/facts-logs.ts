@@ -12,7 +12,7 @@ import type { MemberLogSource } from './sessions.ts';
 const tailLineCount = 120;
 /** The timeout is long because a crash loop slows the engine, and the log is the only evidence of its cause. */
 const logTimeoutMs = 6_000;
-const maxBytes = 256 * 1024;
+const defaultMaxBytes = 256 * 1024;
 /** After three restarts, an uptime below this counts as a crash loop. The restart delay can reach 1 min (moby restartmanager). */
 const crashLoopWindowMs = 120_000;
 /** After this uptime the engine considers a start successful and resets the restart delay (moby restartmanager). */
@@ -84,9 +84,13 @@ async function readLogTails(
 }
 
 /** Reads a range of a container's log, truncated to the size limit. @throws StackError */
-export async function readLogText({ engine, id }: MemberLogSource, range: LogRange): Promise<string> {
+export async function readLogText(
+  { engine, id }: MemberLogSource,
+  range: LogRange,
+  maxBytes = defaultMaxBytes,
+): Promise<string> {
   const { stream, framed } = await engine.logs(id, range, AbortSignal.timeout(logTimeoutMs));
-  return (framed ? readFramedOutput(stream, maxBytes) : textOf(stream)).catch((cause: unknown) => {
+  return (framed ? readFramedOutput(stream, maxBytes) : textOf(stream, maxBytes)).catch((cause: unknown) => {
     throw new StackError('closed', 'the log stream ended unexpectedly', { cause });
   });
 }
@@ -100,7 +104,7 @@ async function readTail(engine: Engine, details: ContainerDetails): Promise<read
     .filter((line) => line.trim() !== '');
 }
 
-async function textOf(stream: AsyncIterable<Uint8Array>): Promise<string> {
+async function textOf(stream: AsyncIterable<Uint8Array>, maxBytes: number): Promise<string> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of stream) {

@@ -67,7 +67,13 @@ export const nearLimitRatio = 0.9;
 /** A precondition of a failover that a member does not meet. `text` is worded to follow the member's name. */
 export type FailoverObstacle = { readonly member: string; readonly text: string; readonly fix: string };
 
-export type KnownError = { readonly pattern: RegExp; readonly cause: string; readonly fix: string };
+export type KnownError = {
+  readonly pattern: RegExp;
+  readonly cause: string;
+  readonly fix: string;
+  /** The error may be by design for an application that has all its connections, so the verdict is only degraded. */
+  readonly mayBeIntended?: true;
+};
 
 export type LogRules = {
   /** Lines that count although their level is below a warning. */

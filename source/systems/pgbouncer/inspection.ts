@@ -8,8 +8,9 @@ import {
   notProbed,
   type SystemInspection,
 } from '../kit/inspection.ts';
+import { clientPortOf } from '../kit/listening.ts';
 import { knownPostgresErrors, probeAsClient } from '../patroni/inspection/client-probe.ts';
-import { applicationLoginsTo, distinctLogins, type Login } from '../patroni/inspection/logins.ts';
+import { applicationLoginsTo, distinctLogins, type Login, postgresPortsOf } from '../patroni/inspection/logins.ts';
 import type { ExaminedMember } from '../system.ts';
 import type { PgbouncerConfigFile } from './configuration.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
@@ -73,9 +74,8 @@ async function entryPointsOf(
     ...databases.map(({ name }) => name),
     ...((config?.file as PgbouncerConfigFile | null)?.databases ?? []),
   ];
-  const configured = applicationLoginsTo('pgbouncer', [member], context);
-  const servers = (context.snapshot.patroni ?? []).map(({ name }) => name);
-  const direct = applicationLoginsTo('patroni', servers, context).filter(
+  const configured = applicationLoginsTo([clientPortOf(access, context.containers, 6_432)], context);
+  const direct = applicationLoginsTo(postgresPortsOf(context), context).filter(
     ({ role, database }) =>
       users.some(({ username }) => username === role) && (served.includes('*') || served.includes(database)),
   );
@@ -89,11 +89,16 @@ async function entryPointsOf(
     ...{ member, name: `database ${database}`, login, purpose: 'writes', backend: 'patroni' },
     probe,
   });
+  const isSessionPoolFull = ({ role, database }: Login): boolean =>
+    (pools.find((pool) => pool.user === role && pool.database === database)?.sessionClients ?? 0) >=
+    (databases.find(({ name }) => name === database)?.poolSize || Number.POSITIVE_INFINITY);
   const unused = databases.filter(({ name }) => !logins.some(({ database }) => database === name)).slice(0, maxLogins);
   return [
     ...logins.map((login) =>
       entryPoint(login.database, login.role, async () => {
         if (login.password === null) return notProbed('the password of the role is unknown');
+        // The probe would wait in the queue, and polling would report it as a waiting client.
+        if (isSessionPoolFull(login)) return notProbed('all server connections of its session pool are in use');
         const { endpoint, credentials } = access;
         const postgres = { endpoint, credentials, database: login.database, pooled: true } as const;
         const isPasswordInUse = configured.some(({ role, password }) => role === login.role && password !== null);

@@ -29,10 +29,11 @@ export type LeaderFacts = {
 /**
  * For PostgreSQL 12–18; needs no privileges. The logins are those in $1 and those of the applications' sessions. If
  * there are none, the owner of the only user database stands in for them, or else our own login. The most specific
- * setting wins: role in database, role, database, all roles (PostgreSQL manual, ALTER ROLE).
+ * setting wins: role in database, role, database, all roles (PostgreSQL manual, ALTER ROLE). VALID UNTIL applies only to
+ * passwords, so a session that began later shows that the role logs in without one.
  */
 const factsQuery = `
-with sessions as (select usesysid as role, datid as db, application_name, pid from pg_stat_activity
+with sessions as (select usesysid as role, datid as db, application_name, backend_start from pg_stat_activity
     where backend_type = 'client backend' and application_name <> 'paws-top'),
   own as (select r.oid as role, d.oid as db from pg_roles r, pg_database d
     where rolname = current_user and datname = current_database()),
@@ -48,7 +49,9 @@ select (select json_agg(json_build_object('role', rolname, 'database', datname,
     'rejection', case
       when not rolcanlogin then format('role "%s" is not permitted to log in', rolname)
       when not datallowconn then format('database "%s" is not currently accepting connections', datname)
-      when rolvaliduntil < now() then format('the password has expired for role "%s"', rolname)
+      when rolvaliduntil < now()
+        and not exists (select from sessions where role = r.oid and backend_start > rolvaliduntil)
+        then format('the password has expired for role "%s"', rolname)
       when rolsuper then null
       when not has_database_privilege(r.oid, d.oid, 'connect') then format('permission denied for database "%s"', datname)
       when rolconnlimit between 0 and (select count(*) from sessions where role = r.oid)

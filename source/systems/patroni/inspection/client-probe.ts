@@ -90,6 +90,7 @@ export const knownPostgresErrors: readonly KnownError[] = [
   {
     pattern: /too many connections for (role|database)/,
     cause: 'a CONNECTION LIMIT is reached',
+    mayBeIntended: true,
     fix: 'End idle sessions, or raise the limit: ALTER ROLE name CONNECTION LIMIT …, or ALTER DATABASE name CONNECTION LIMIT …',
   },
   {

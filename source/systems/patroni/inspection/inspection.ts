@@ -17,7 +17,7 @@ import { patroniDiscovery } from '../discovery.ts';
 import { withPostgresClient } from '../probes/query-once.ts';
 import { type CatalogLogin, type LeaderFacts, readLeaderFacts } from './catalogs.ts';
 import { knownPostgresErrors, outcomeOfReadOnly, probeAsClient } from './client-probe.ts';
-import { applicationLoginsTo, distinctLogins, formatLogin, type Login } from './logins.ts';
+import { applicationLoginsTo, distinctLogins, formatLogin, type Login, postgresPortsOf } from './logins.ts';
 
 const maxLogins = 20;
 /** PostgreSQL stops assigning transaction IDs shortly before this age (manual, "Preventing Transaction ID Wraparound"). */
@@ -64,6 +64,8 @@ export const patroniInspection: SystemInspection = {
         // Errors and warnings about statements, unless the server itself is the cause.
         '(?:ERROR|WARNING): {2}(?!could not (?:write|extend|read|open|fsync|access|start WAL)|out of (?:shared )?memory|requested WAL|replication slot|database .* (?:must be vacuumed|is not accepting)|invalid page)',
         'FATAL: {2}(?:terminating connection|the database system is|connection to client lost)',
+        // pg_isready logs in as the user of the operating system unless it is given another.
+        'FATAL: {2}(?:role|database) "root" does not exist',
         // Health checks, such as HAProxy's, reset their connections.
         'Exception happened during processing of request|could not accept SSL connection',
         'Traceback \\(most recent|^[\\w.]+(?:Error|Exception)\\b|^\\s',
@@ -95,10 +97,7 @@ async function inspectLeader(
     probe,
   });
   const names = cluster.members.map(({ name }) => name);
-  // Another port of a member's host may be a pooler with database names of its own.
-  const configured = distinctLogins(applicationLoginsTo('patroni', names, context)).filter(({ hosts }) =>
-    hosts.some((host) => /^[^:]+(:5432)?$/.test(host)),
-  );
+  const configured = distinctLogins(applicationLoginsTo(postgresPortsOf(context, names), context));
   const facts = context.hasKnownProblem('patroni', member)
     ? null
     : await withPostgresClient(access, probeTimeoutMs, (client) => readLeaderFacts(client, configured)).catch(

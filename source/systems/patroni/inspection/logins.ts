@@ -1,25 +1,27 @@
-import { findMemberByAddress } from '../../../base/members.ts';
-import type { SystemName } from '../../../base/topology.ts';
 import type { InspectionContext } from '../../kit/inspection.ts';
+import { clientPortOf, leadsTo, type MemberPort } from '../../kit/listening.ts';
 
 export type Login = { readonly role: string; readonly database: string; readonly password: string | null };
 /** A login from an application's environment. `hosts` may include ports. */
-export type ConfiguredLogin = Login & { readonly hosts: readonly string[] };
+type ConfiguredLogin = Login & { readonly hosts: readonly string[] };
 
-/** Returns the logins with which the stack's applications connect to one of these members. Passwords are never guessed. */
-export function applicationLoginsTo(
-  system: SystemName,
-  names: readonly string[],
-  { access, containers }: Pick<InspectionContext, 'access' | 'containers'>,
-): readonly ConfiguredLogin[] {
-  const members = access.map(({ member }) => member);
-  const targets = members.filter((member) => member.system === system && names.includes(member.name));
-  return containers
+type Stack = Pick<InspectionContext, 'access' | 'containers'>;
+
+const postgresPort = 5_432;
+
+/** Returns the PostgreSQL ports of the named Patroni members, or of all of them. */
+export const postgresPortsOf = ({ access, containers }: Stack, names?: readonly string[]): readonly MemberPort[] =>
+  access
+    .filter(({ member }) => member.system === 'patroni' && (names?.includes(member.name) ?? true))
+    .map((member) => clientPortOf(member, containers, postgresPort));
+
+/** Returns the logins with which the stack's applications connect to one of these ports. Passwords are never guessed. */
+export const applicationLoginsTo = (ports: readonly MemberPort[], { access, containers }: Stack): readonly Login[] =>
+  containers
     .filter(({ container }) => ['running', 'restarting'].includes(container.state))
-    .filter(({ container }) => !members.some((member) => member.container === container.name))
+    .filter(({ container }) => !access.some(({ member }) => member.container === container.name))
     .flatMap(({ env }) => parseLogins(env))
-    .filter(({ hosts }) => hosts.some((host) => findMemberByAddress(targets, host) !== null));
-}
+    .filter(({ hosts }) => hosts.some((host) => ports.some((port) => leadsTo(host, port, postgresPort))));
 
 /** Finds connection URIs, and groups of variables with one prefix, such as libpq's PGHOST, PGUSER and PGDATABASE. */
 export const parseLogins = (env: Readonly<Record<string, string>>): readonly ConfiguredLogin[] =>

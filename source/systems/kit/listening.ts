@@ -1,0 +1,23 @@
+import { findMemberByAddress } from '../../base/members.ts';
+import type { ContainerDetails, MemberAccess } from '../../engine/types.ts';
+import { containerPortOf } from './connection-strings.ts';
+
+/** A member and one of its ports, as seen from inside the stack's network. */
+export type MemberPort = { readonly access: MemberAccess; readonly port: number };
+
+/** Returns the port on which a member serves clients. For a Patroni member, that is the port of its PostgreSQL. */
+export function clientPortOf(
+  access: MemberAccess,
+  containers: readonly ContainerDetails[],
+  defaultPort: number,
+): MemberPort {
+  const { endpoint } = access.postgres ?? access;
+  const details = containers.find(({ container }) => container.name === access.member.container);
+  const port = details === undefined ? endpoint?.port : containerPortOf(endpoint, details, defaultPort);
+  return { access, port: port ?? defaultPort };
+}
+
+/** Whether an address leads to this very port. Another port of the same host may be a different server. */
+export const leadsTo = (address: string, { access, port }: MemberPort, defaultPort: number): boolean =>
+  findMemberByAddress([access.member], address) !== null &&
+  Number(/[^:]:(\d+)$/.exec(address)?.[1] ?? defaultPort) === port;
