@@ -90,7 +90,9 @@ const metricFields = new Set(
 );
 
 /** Serialises a report without its metrics, which differ between samples. */
-function comparableText(report: Report): string {
+function comparableText(whole: Report): string {
+  // Each process inspects at its own times. What an inspection finds wrong is compared through the verdict.
+  const { evidence: _, ...report } = whole;
   const sample = report.containers.every(({ state }) => state === 'running') ? report : essentials(report);
   return JSON.stringify(sample, (key, value: unknown) => {
     if (metricFields.has(key)) return undefined;
