@@ -127,7 +127,9 @@ function findFailures(measurement: SystemMeasurement, evidence: DrillEvidence): 
   if (tookMs === null && writes.lost !== null) fail('drill.not-writable', 'writes did not resume');
   if (tookMs !== null && tookMs > expects.targetMs)
     fail('drill.slow-recovery', `writes did not resume until ${formatDrillDuration(tookMs)} after ${start} ${target}`);
-  if (measurement.isIntermittent && (outageMs ?? 0) > expects.targetMs)
+  // The longest gap may come after the recovery, for example when the old leader returns.
+  const isLaterGap = expects.outage !== 'until-healed' && tookMs !== null && (outageMs ?? 0) > tookMs + toleratedGapMs;
+  if ((measurement.isIntermittent || isLaterGap) && (outageMs ?? 0) > expects.targetMs)
     fail('drill.long-downtime', `${downtime} ${target}`);
   if (expects.outage === 'none' && (outageMs ?? 0) > maxGapMs)
     fail('drill.unexpected-downtime', `${downtime}, but none was expected (limit ${formatTimeLimit(maxGapMs)})`);

@@ -122,6 +122,11 @@ test.each([
   ]);
 });
 
+test('a gap after the recovery fails the drill if it exceeds the target', () => {
+  expect(judgeDrill(evidence({ outageMs: 30_000 })).verdict).toBe('passed');
+  expect(judgeDrill(evidence({ outageMs: 61_000 })).codes).toEqual(['drill.long-downtime']);
+});
+
 const quorum = {
   ...expects({ outage: 'until-healed', change: 'either', targetMs: 20_000 }),
   predicted: { minMs: 15_000, maxMs: 22_000, boundMs: 22_000, why: '' },

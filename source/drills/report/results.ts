@@ -119,7 +119,7 @@ type Result = Omit<SystemDrillResult, 'asPredicted' | 'failures'>;
 
 function measure(
   { ledger, read, durability, stopsByMs, isLedgerFull }: SystemObservations,
-  { plan, recorder, before, after, perSecond, writtenUntil }: DrillRunData,
+  { plan, recorder, before, after, perSecond, writtenUntil, healingAt }: DrillRunData,
   injectedAt: number,
 ): { readonly result: Result; readonly measurement: SystemMeasurement } {
   const { system } = ledger;
@@ -128,7 +128,8 @@ function measure(
   const attempts = ledger.attempts();
   const to = Math.max(injectedAt, writtenUntil);
   const isIntermittent = plan.breaks.every(({ fault }) => isNetworkDegradation(fault));
-  const counted = tallyWrites({ attempts, read, injectedAt, from: recorder.begunAt, to, perSecond, isIntermittent });
+  const times = { from: recorder.begunAt, injectedAt, healingAt, to };
+  const counted = tallyWrites({ attempts, read, ...times, perSecond, isIntermittent });
   const { writes } = counted;
   const result: Result = {
     system,

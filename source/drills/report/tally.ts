@@ -12,6 +12,8 @@ type History = {
   readonly perSecond?: number;
   /** The fault is intermittent: recovery is the first durable write, and later gaps count only toward the outage. */
   readonly isIntermittent?: boolean;
+  /** When healing began; absent or null if there was nothing to undo. */
+  readonly healingAt?: number | null;
 };
 
 export type WriteTally = {
@@ -37,11 +39,13 @@ export function tallyWrites(history: History): WriteTally {
   const lost = read === null ? [] : acks.filter(({ id }) => !read.has(id));
   const durable = read === null ? acks : acks.filter(({ id }) => read.has(id));
   const gaps = gapsBetween(durable, to).filter(({ end }) => end >= (injectedAt ?? from));
-  const longest = gaps.toSorted((a, b) => length(b) - length(a))[0] ?? null;
-  const isOutage = longest !== null && length(longest) > toleratedGapMs(perSecond) && (longest.open || !isIntermittent);
+  const longestFirst = gaps.toSorted((a, b) => length(b) - length(a));
+  const longest = longestFirst[0] ?? null;
+  const outage = longestFirst.find((gap) => isCausedByFault(gap, history)) ?? null;
+  const isOutage = outage !== null && length(outage) > toleratedGapMs(perSecond) && (outage.open || !isIntermittent);
   return {
     outageMs: read === null || longest === null ? null : length(longest),
-    writableAt: writableAt(durable, isOutage ? longest : null, injectedAt ?? from),
+    writableAt: writableAt(durable, isOutage ? outage : null, injectedAt ?? from),
     writes: {
       ...countAttempts(attempts),
       lost: read === null ? null : lost.length,
@@ -52,6 +56,16 @@ export function tallyWrites(history: History): WriteTally {
     lost: lost.map(({ id, member, at }) => ({ id, member, ackedAt: at })),
     twoPrimariesMs: splitBrainMs(acks, injectedAt),
   };
+}
+
+/** A gap up to `stallMs` long that begins later than `promptMs` after the fault is a stall of a busy machine. */
+const stallMs = 1_000;
+const promptMs = 5_000;
+
+/** Whether the end of a gap can be the recovery from the fault. Any other gap counts only toward the downtime. */
+function isCausedByFault(gap: Gap, { injectedAt, from, healingAt }: History): boolean {
+  const isLateStall = length(gap) <= stallMs && gap.start > (injectedAt ?? from) + promptMs;
+  return gap.open || (!isLateStall && gap.start < (healingAt ?? Number.POSITIVE_INFINITY));
 }
 
 /** The longest gap between acknowledgements that does not count as an outage. */

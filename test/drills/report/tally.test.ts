@@ -45,6 +45,20 @@ test('intermittent writes count as recovered from the first acknowledgement, unl
   });
 });
 
+test.each([
+  ['a late stall', [...acks('a', 0, 22_000), ...acks('a', 22_400, 30_000)], 450, 1000],
+  ['a gap after healing', [...acks('a', 0, 26_000), ...acks('a', 29_000, 30_000)], 3050, 1000],
+  [
+    'a gap after a failover',
+    [...acks('a', 0, 1000), ...acks('b', 3000, 26_000), ...acks('b', 29_000, 30_000)],
+    3050,
+    3000,
+  ],
+])('%s counts as downtime, but is not the recovery from the fault', (_, attempts, outageMs, writableAt) => {
+  const times = { from: 0, injectedAt: 980, healingAt: 25_000, to: 30_000 };
+  expect(tallyWrites({ attempts, read: ids(attempts), ...times })).toMatchObject({ outageMs, writableAt });
+});
+
 test('without a final read, data loss is unknown', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('b', 3000, 4000)];
   const tallied = tallyWrites({ attempts, read: null, injectedAt: 980, from: 0, to: 4000 });
