@@ -2,6 +2,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
+import type { MemberAccess } from '../../source/engine/types.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
 import { patroniAccessOf, sendPatroniChange } from '../../source/systems/patroni/actions/rest.ts';
@@ -36,11 +37,23 @@ async function startMonitor(): Promise<{ monitor: Monitor; events: () => readonl
   return { monitor, events: () => monitor.store.get()?.events ?? [] };
 }
 
+async function countStartedWatches({ endpoint }: MemberAccess): Promise<number> {
+  const metrics = await (await fetch(`http://${endpoint?.host}:${endpoint?.port}/metrics`)).text();
+  return Number(/^grpc_server_started_total\{grpc_method="Watch".*\} (\S+)$/m.exec(metrics)?.[1] ?? 0);
+}
+
 test('when a watched etcd member and Sentinel die during leader changes, each change is logged once and no gap is reported', async () => {
   const engine = await connectEngine({ host: null, env: process.env });
   onTestFinished(() => engine.close());
   const { access } = await discoverTopology(engine, await engine.list(), { project });
+  const etcdMembers = access.filter(({ member }) => member.system === 'etcd');
+  const watchesBefore = await Promise.all(etcdMembers.map(countStartedWatches));
   const { monitor, events } = await startMonitor();
+  // The watches open after the first report, and only one that was open can be restored.
+  await eventually(async () => {
+    const watches = await Promise.all(etcdMembers.map(countStartedWatches));
+    return watches.every((count, index) => count > (watchesBefore[index] ?? 0)) || null;
+  }, 20_000);
   const { etcd, patroni, redis } = monitor.store.get()?.report ?? {};
   const leader = patroni?.leader ?? '';
   const candidate = patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
