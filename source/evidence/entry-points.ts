@@ -66,7 +66,7 @@ function outcomeOfError(error: unknown): ProbeOutcome {
 
 const defaultFix = 'Read the log of the member for the cause of this error: paws-top logs';
 
-/** Returns a reason for each failed entry point of one system. A member is down if none of its ways to write works. */
+/** Returns a reason for each failed entry point of one system. A member is down if no entry point for writes works. */
 export function entryPointReasons(rows: readonly EntryPointRow[], knownErrors: readonly KnownError[]): Reason[] {
   return rows
     .filter(({ result }) => result === 'failed')

@@ -26,7 +26,7 @@ export type InspectionInput = StackState & {
 };
 export type Inspections = ReadonlyMap<SystemName, SystemInspection>;
 
-/** While they show no problem, logs and `df` are read only this often, because each costs the engine tens of ms. */
+/** While they show no problem, logs and `df` are read only this often, because each read costs the engine CPU time. */
 const logMaxAgeMs = 60_000;
 const dfMaxAgeMs = 120_000;
 const engineTimeoutMs = 2_000;
@@ -57,7 +57,7 @@ export function createStackInspection(now: () => number) {
       const toGauge = (space: DiskSpace): Gauge => toDiskGauge(name, directory, space);
       const local = await readLocalDiskSpace(engine, details, directory);
       if (local !== null) return toGauge(local);
-      // An exec costs the engine about 0.1 s, so it is spent only where a full disk would matter most.
+      // An exec is expensive for the engine, so it is used only where a full disk would matter most.
       if (!leadersOf(context.report, system).includes(name) && !context.hasKnownProblem(system, name)) return null;
       const hasRoom = (space: DiskSpace): boolean => space.usedBytes < (toGauge(space).alarm?.from ?? 0);
       return toGauge(await cachedDisks(`${system} ${name}`, () => runDf(engine, details, directory), hasRoom));
@@ -119,7 +119,7 @@ export function createStackInspection(now: () => number) {
 
   return async (input: InspectionInput, inspections: Inspections): Promise<Evidence> => {
     const unchecked = createReadFailureCollector();
-    const context = { ...input, unchecked, hasKnownProblem: knownProblemTest(input.report) };
+    const context = { ...input, unchecked, hasKnownProblem: hasKnownProblemIn(input.report) };
     const [found, recurringLogLines] = await Promise.all([
       Promise.all([...inspections].map(([system, inspection]) => inspectSystem(system, inspection, context))),
       readLogs(inspections, context),
@@ -143,7 +143,7 @@ export const leadersOf = (report: Report, system: SystemName): readonly string[]
   clustersIn(report, system).flatMap((cluster) => (systems[system] as System).leader?.(cluster.report) ?? []);
 
 /** A member that answers the poll with an error is probed all the same, to show what that error means for clients. */
-const knownProblemTest =
+const hasKnownProblemIn =
   ({ verdict }: Report): Context['hasKnownProblem'] =>
   (system, member) =>
     verdict.reasons.some(
@@ -155,7 +155,7 @@ const knownProblemTest =
           : reason.level !== 'degraded' && !reason.member),
     );
 
-/** Whether polling finds nothing wrong with a system, nor with those that it depends on or that depend on it. */
+/** Whether polling finds no problem in a system or its dependencies. For Sentinel, which has no leader, Redis counts too. */
 function looksHealthy(system: SystemName, { verdict }: Report): boolean {
   const dependsOn = (name: SystemName, other: SystemName) => (systems[name] as System).dependsOn?.includes(other);
   const isRelated = (other: SystemName) =>

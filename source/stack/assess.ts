@@ -98,7 +98,7 @@ function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedC
   return new Map(systemNames.map((name) => [name, assessEachCluster(name)]));
 }
 
-/** Adds the last inspection's reasons about a cluster's running members. If clients cannot write, nothing is tolerated. */
+/** Adds the last inspection's reasons about a cluster's running members. If clients cannot write, the tolerance is 0. */
 function withEvidence(name: Name, assessment: SystemAssessment, { evidence }: Snapshot): SystemAssessment {
   const { report } = assessment;
   const added = (evidence?.reasons ?? []).filter(

@@ -48,6 +48,6 @@ export type Evidence = {
   readonly recurringLogLines: readonly RecurringLogLine[];
   /** What could not be inspected, and why. */
   readonly unchecked: readonly string[];
-  /** What the evidence adds to the verdict. Each reason names a member. */
+  /** What the evidence adds to the verdict. Each reason names a member, unless the inspection itself failed. */
   readonly reasons: readonly Reason[];
 };

@@ -58,13 +58,13 @@ export function tallyWrites(history: History): WriteTally {
   };
 }
 
-/** A gap up to `stallMs` long that begins later than `promptMs` after the fault is a stall of a busy machine. */
-const stallMs = 1_000;
-const promptMs = 5_000;
+/** A gap up to `maxStallMs` long that begins later than `lateStallAfterMs` after the fault is a stall of a busy machine. */
+const maxStallMs = 1_000;
+const lateStallAfterMs = 5_000;
 
 /** Whether the end of a gap can be the recovery from the fault. Any other gap counts only toward the downtime. */
 function isCausedByFault(gap: Gap, { injectedAt, from, healingAt }: History): boolean {
-  const isLateStall = length(gap) <= stallMs && gap.start > (injectedAt ?? from) + promptMs;
+  const isLateStall = length(gap) <= maxStallMs && gap.start > (injectedAt ?? from) + lateStallAfterMs;
   return gap.open || (!isLateStall && gap.start < (healingAt ?? Number.POSITIVE_INFINITY));
 }
 

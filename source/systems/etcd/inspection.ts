@@ -1,12 +1,11 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { readMemberConfig } from '../find/config.ts';
-import type { Gauge, InspectionContext, SystemInspection } from '../kit/inspection.ts';
+import { type Gauge, type InspectionContext, nearLimitRatio, type SystemInspection } from '../kit/inspection.ts';
 import type { ExaminedMember } from '../system.ts';
 import { etcdDiscovery, etcdSetting } from './discovery.ts';
 
 /** DefaultQuotaBytes in etcd's server/etcdserver/quota.go. A negative quota disables the limit. */
 const defaultQuotaBytes = 2 * 2 ** 30;
-const nearQuotaRatio = 0.9;
 
 export const etcdInspection: SystemInspection = {
   inspect: async (context) => ({
@@ -33,7 +32,7 @@ async function quotaGauges(
   const quota = config && (Number(etcdSetting(config, 'quota-backend-bytes')) || defaultQuotaBytes);
   const limit = quota !== null && quota > 0 ? quota : null;
   const alarm = {
-    from: nearQuotaRatio * (limit ?? 0),
+    from: nearLimitRatio * (limit ?? 0),
     consequence: 'has reached its quota, at which etcd rejects writes',
     fix: 'In the UI, press `x` on etcd and choose "Free space", or raise --quota-backend-bytes.',
   };

@@ -46,7 +46,7 @@ export async function probeAsClient({ access, postgres, login, wants, isPassword
   const own = { ...access, postgres: { ...postgres, database, credentials: { username, password } } };
   try {
     const [state] = await withPostgresClient(own, probeTimeoutMs, (client) => client.query<SessionState>(sessionQuery));
-    if (state?.in_recovery) return wants === 'writes' ? probeFailed(reachesStandby) : readsOnly(null);
+    if (state?.in_recovery) return wants === 'writes' ? probeFailed(reachesStandbyText) : readsOnly(null);
     return wants === 'reads' ? probePassed : outcomeOfReadOnly(state?.read_only_source ?? null, database);
   } catch (error) {
     if (!(error instanceof StackError) || !isAboutOurLogin(error, isPasswordInUse)) throw error;
@@ -56,7 +56,7 @@ export async function probeAsClient({ access, postgres, login, wants, isPassword
   }
 }
 
-const reachesStandby = 'the connection reaches a standby, which rejects writes';
+const reachesStandbyText = 'the connection reaches a standby, which rejects writes';
 const readsOnly = (detail: string | null): ProbeOutcome => ({ result: 'ok', purpose: 'reads', detail });
 
 /** Judges a session by the source of its default_transaction_read_only. A read-only role is deliberate. */

@@ -1,4 +1,3 @@
-import { fallbackOnStackError } from '../../../base/errors.ts';
 import { plural } from '../../../base/format.ts';
 import type { PatroniReport } from '../../../stack/report.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
@@ -98,14 +97,13 @@ async function inspectLeader(
   });
   const names = cluster.members.map(({ name }) => name);
   const configured = distinctLogins(applicationLoginsTo(postgresPortsOf(context, names), context));
+  const readFacts = () => withPostgresClient(access, probeTimeoutMs, (client) => readLeaderFacts(client, configured));
   const facts = context.hasKnownProblem('patroni', member)
     ? null
-    : await withPostgresClient(access, probeTimeoutMs, (client) => readLeaderFacts(client, configured)).catch(
-        fallbackOnStackError(null), // the probe below reports the error
-      );
+    : await context.unchecked.attempt(`the logins and limits of ${member}`, readFacts, probeTimeoutMs);
   if (facts === null) return { entryPoints: [entryPoint(own, () => connectAs(own))] };
 
-  const judge = (login: Omit<Login, 'password'>) => {
+  const checkInCatalogs = (login: Omit<Login, 'password'>) => {
     const known = facts.logins.find((other) => formatLogin(other) === formatLogin(login));
     return known && outcomeFromCatalogs(known);
   };
@@ -115,7 +113,7 @@ async function inspectLeader(
     ...withPassword.map((login) =>
       entryPoint(login, async () => {
         const outcome = await connectAs(login);
-        return outcome.result === 'not-probed' ? (judge(login) ?? outcome) : outcome;
+        return outcome.result === 'not-probed' ? (checkInCatalogs(login) ?? outcome) : outcome;
       }),
     ),
     ...others.map((login) =>
