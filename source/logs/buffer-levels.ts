@@ -11,8 +11,8 @@ export type LogLevelCache = {
   of(slot: number): LogLevel | null;
   /** Call for each evicted line, oldest first. */
   dropped(slot: number): void;
-  /** Call when eviction is finished, with the oldest remaining line. */
-  oldest(slot: number): void;
+  /** Call when eviction is finished, with the oldest remaining line, or null if none remains. */
+  oldest(slot: number | null): void;
 };
 
 /** Creates the cache. `parseOwnLevel` parses the level from a line's text; a continuation line inherits its entry's level. */
@@ -63,7 +63,8 @@ export function createLogLevelCache(
       last = slot;
     },
     oldest(slot) {
-      if (last !== -1 && readColumnValue(continues, slot) === 1 && sameEntry(last, slot)) level[slot] = first(head);
+      const isContinuation = slot !== null && readColumnValue(continues, slot) === 1;
+      if (isContinuation && last !== -1 && sameEntry(last, slot)) level[slot] = first(head);
       last = -1;
     },
   };

@@ -97,7 +97,8 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
       seq[slot] = 0;
       freeSlots[free++] = slot;
     }
-    if (kept > 0) levels.oldest(isFresh() ? readColumnValue(pending, fresh) : order.slotAt(old));
+    if (kept === 0) levels.oldest(null);
+    else levels.oldest(isFresh() ? readColumnValue(pending, fresh) : order.slotAt(old));
     order.drop(old);
     evicted += old + fresh;
     keptBytes = bytes;
