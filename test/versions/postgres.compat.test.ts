@@ -38,9 +38,9 @@ describeRows(
       const { stack } = started();
       const metrics = { reading: 'ok', maxConnections: 100 };
       const { verdict, patroni, evidence } = await stack.status();
+      expect(verdict).toEqual({ level: 'ok', reasons: [] });
       expect(evidence?.entryPoints).toContainEqual(expect.objectContaining({ system: 'patroni', result: 'ok' }));
       expect(evidence?.limits.map(({ name }) => name)).toContain('transaction IDs');
-      expect(verdict).toEqual({ level: 'ok', reasons: [] });
       expect(patroni).toMatchObject({ leader: 'pg1', writable: true, syncMode: 'on', canLose: 1 });
       expect(patroni?.members).toMatchObject([
         { role: 'leader', state: 'running', postgres: { ...metrics, inRecovery: false } },

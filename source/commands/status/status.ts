@@ -57,20 +57,20 @@ async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report
   const isOk = (): boolean => monitor.store.get()?.report.verdict.level === 'ok';
   // Stop waiting if the user's configuration file is invalid, because waiting will not fix it.
   const isMisconfigured = (): boolean => monitor.store.get()?.snapshot.engine.problem?.kind === 'usage';
-  const waitForOk = (timeoutMs: number): Promise<void> =>
+  /** Resolves with whether the verdict was ok, which it may no longer be when the caller continues. */
+  const waitForOk = (timeoutMs: number): Promise<boolean> =>
     new Promise((resolve) => {
       const timer = setTimeout(finish, timeoutMs);
       const unsubscribe = monitor.store.subscribe(() => (isOk() || isMisconfigured()) && finish());
       function finish(): void {
         clearTimeout(timer);
         unsubscribe();
-        resolve();
+        resolve(isOk());
       }
     });
 
   monitor.start();
-  await waitForOk(waitMs);
-  if (!isOk()) return monitor.store.get()?.report ?? engineTimeoutReport(waitMs);
+  if (!(await waitForOk(waitMs))) return monitor.store.get()?.report ?? engineTimeoutReport(waitMs);
   // The verdict can be ok before every member has responded, and a failed test write or probe keeps it from being ok
   // until another one succeeds.
   const confirm = () => monitor.refresh().then(() => Promise.all([monitor.sendTestWrites(), monitor.inspect()]));

@@ -57,3 +57,25 @@ test('status --wait does not accept an ok verdict that the complete poll contrad
   };
   expect(await printLiveStatus({ ...options, monitor, waitMs: 20, write: async () => {} })).toBe(1);
 });
+
+test('status --wait keeps waiting after a verdict that was ok only for an instant', async () => {
+  const [healthy, degraded] = [viewOf(healthySnapshot()), viewOf(withChanges(healthySnapshot(), stopped('redis3')))];
+  let view = degraded;
+  const subscribe = (listener: () => void) => {
+    queueMicrotask(() => {
+      view = healthy;
+      listener();
+      view = degraded;
+    });
+    return () => {};
+  };
+  const monitor = {
+    ...monitorWith(fakeEngine([]).connect),
+    store: { get: () => view, subscribe },
+    start() {},
+    async refresh() {
+      view = healthy;
+    },
+  };
+  expect(await printLiveStatus({ ...options, monitor, waitMs: 10_000, write: async () => {} })).toBe(0);
+});
