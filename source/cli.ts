@@ -186,7 +186,8 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
 async function openDrillMonitor(flags: Flags): Promise<DrillMonitor> {
   const { startDrillMonitor } = await import('./commands/drill/drill-context.ts');
   const interval = Math.min(flags.interval, 500);
-  return startDrillMonitor(await loadMonitor({ ...flags, interval }, { timeoutMs: 900, ignoresJournal: true }));
+  const options = { timeoutMs: 900, timesRecoveries: true, ignoresJournal: true };
+  return startDrillMonitor(await loadMonitor({ ...flags, interval }, options));
 }
 
 async function heal(flags: Flags): Promise<number> {

@@ -1,4 +1,8 @@
-import type { EventInput } from '../base/events.ts';
+import type { EventInput, StackComponent } from '../base/events.ts';
+import type { SystemName, Topology } from '../base/topology.ts';
+import type { EngineEvent } from '../engine/types.ts';
+import { componentDependenciesOf, systemSupportedBy } from '../stack/components.ts';
+import { componentOf } from '../stack/incident-signals.ts';
 import type { Report } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
@@ -17,7 +21,10 @@ const minBudgetMs = 5_000;
 /** After an election, fast polling runs for `forMs` even if the budget is spent, but at most once per `everyMs`. */
 const election = { forMs: 1_500, everyMs: 7_500 };
 
-/** Polls faster for a while after a failure, so that the recovery is timed accurately. Times are monotonic ms. */
+/**
+ * Polls the systems involved in a failure faster for a while, so that the recovery is timed accurately. Times are
+ * monotonic ms.
+ */
 export function createAdaptivePolling() {
   let until = Number.NEGATIVE_INFINITY;
   let budget = budgetMs;
@@ -25,6 +32,8 @@ export function createAdaptivePolling() {
   let verdicts: string | null = null;
   let healthySince: number | null = null;
   let electedAt = Number.NEGATIVE_INFINITY;
+  /** The components that have shown a problem since fast polling began. */
+  const affected = new Set<StackComponent | null>();
 
   const isPollingFast = (at: number): boolean => (at < until && budget > 0) || at - electedAt < election.forMs;
 
@@ -36,9 +45,11 @@ export function createAdaptivePolling() {
     if (budget < fastIntervalMs) until = at; // budget spent: poll normally until the next `startFastPolling`
   }
 
-  function startFastPolling(at: number, elected = false): void {
+  function startFastPolling(at: number, { components, isElected }: PollTrigger = { components: [] }): void {
     updateBudget(at);
-    if (elected && at - electedAt >= election.everyMs) electedAt = at;
+    if (!isPollingFast(at)) affected.clear();
+    for (const component of components) affected.add(component);
+    if (isElected && at - electedAt >= election.everyMs) electedAt = at;
     healthySince = null;
     if (budget >= minBudgetMs) until = at + fastPollingMs;
   }
@@ -52,9 +63,13 @@ export function createAdaptivePolling() {
       const changed = verdicts !== null && verdicts !== current;
       verdicts = current;
       if (changed) startFastPolling(at);
+      for (const system of systemNames) if ((report[system]?.verdict ?? 'ok') !== 'ok') affected.add(system);
       healthySince = report.verdict.level === 'ok' ? (healthySince ?? at) : null;
       if (healthySince !== null && at - healthySince >= healthyForMs) until = Math.min(until, at);
     },
+    /** Whether a system is affected, depends on an affected one, or supports one as the Sentinels do. */
+    isInvolved: (system: SystemName): boolean =>
+      [system, ...componentDependenciesOf(system), systemSupportedBy(system)].some((each) => affected.has(each)),
     nextDelayMs: (at: number, defaultIntervalMs: number): number =>
       isPollingFast(at) ? Math.min(fastIntervalMs, defaultIntervalMs) : defaultIntervalMs,
   };
@@ -71,5 +86,27 @@ const volatileFields: ReadonlySet<string> = new Set([
 export const reportFingerprint = (report: Report): string =>
   JSON.stringify(report, (key, value: unknown) => (volatileFields.has(key) ? undefined : value));
 
-export const mayStartIncident = ({ mark, level }: EventInput): boolean =>
-  mark !== undefined || level === 'bad' || level === 'warning';
+/** The reason to start fast polling: the components concerned, and whether one of them has just elected a leader. */
+export type PollTrigger = { readonly components: readonly StackComponent[]; readonly isElected?: boolean };
+
+/** Returns null unless an event may start an incident. An event that names no component may concern any system. */
+export function triggerOfEvents(events: readonly EventInput[]): PollTrigger | null {
+  const signs = events.filter(({ mark, level }) => mark !== undefined || level === 'bad' || level === 'warning');
+  if (signs.length === 0) return null;
+  return {
+    components: signs.flatMap(
+      (sign) => componentOf({ id: 0, seenAt: 0, by: null, fact: null, ...sign }) ?? systemNames,
+    ),
+    isElected: signs.some(({ mark }) => mark === 'elected'),
+  };
+}
+
+/** Returns null unless an event concerns a container of the stack. */
+export function triggerOfEngineEvents(
+  events: readonly Pick<EngineEvent, 'name'>[],
+  topology?: Topology,
+): PollTrigger | null {
+  const names = new Set(events.map(({ name }) => name));
+  if (!topology?.containers.some(({ name }) => names.has(name))) return null;
+  return { components: topology.members.flatMap(({ system, container }) => (names.has(container) ? system : [])) };
+}

@@ -11,7 +11,7 @@ import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
 import type { Snapshot, UnhealedFault } from '../stack/snapshot.ts';
 import { buildRecordBySystem } from '../systems/by-system.ts';
 import type { MembersBySystem } from '../systems/systems.ts';
-import { mayStartIncident, reportFingerprint } from './adaptive-polling.ts';
+import { type PollTrigger, reportFingerprint, triggerOfEngineEvents, triggerOfEvents } from './adaptive-polling.ts';
 import { createMonitorEventAttributor } from './attribution.ts';
 import { createDeferredCall } from './deferred-call.ts';
 import { createShutdownTracker } from './engine-times.ts';
@@ -43,13 +43,13 @@ export function createMonitor(options: MonitorOptions): Monitor {
   const history = createMetricHistory(intervalMs);
   const log = createEventLog();
   const past = createSnapshotHistory();
-  const scheduler = createPollScheduler(intervalMs, (quick) => void pollRound(quick));
+  const scheduler = createPollScheduler(intervalMs, (quick) => void pollRound(quick), options.timesRecoveries);
   const pushes = createPushReceiver(
     loadSubscriptions,
     (pushed) => {
       if (watch === null) return;
       log.add(pushed.map(attributePushedEvent), now());
-      if (pushed.some(mayStartIncident)) startFastPolling(pushed.some(({ mark }) => mark === 'elected'));
+      startFastPolling(triggerOfEvents(pushed));
       publish([]);
     },
     now,
@@ -94,7 +94,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       view?.state === 'connected' && discovered !== null ? updateContainerStates(discovered, details) : discovered;
     if (updated !== null && updated !== discovered) {
       setDiscovered(updated);
-      if (events.some(({ name }) => containers.has(name))) startFastPolling();
+      startFastPolling(triggerOfEngineEvents(events, discovered?.topology));
       publish(events);
     }
     discovering = discovering.then(async () => {
@@ -112,7 +112,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       const key = JSON.stringify([discovered?.topology, state, problem, hosts, error]);
       if (key === lastDiscoveryKey) return; // only unrelated containers changed
       lastDiscoveryKey = key;
-      if (events.some(({ name }) => containers.has(name))) startFastPolling();
+      startFastPolling(triggerOfEngineEvents(events, discovered?.topology));
       publish(events);
       if (events.some(({ action }) => action === 'start' || action === 'unpause')) void pollRound();
     });
@@ -192,13 +192,14 @@ export function createMonitor(options: MonitorOptions): Monitor {
     cancelAging = change === null ? () => {} : startCountdown(change - at, () => publish([]));
   }
 
-  /** Polls every member once, and publishes when all have responded or the round times out. */
+  /** Polls every member (if `quick`, those involved in a failure), and publishes when all have responded or on timeout. */
   async function pollRound(quick = false): Promise<void> {
     const engine = quick ? null : watch?.engine;
     let isRoundOver = false;
     if (!quick && members.isTunnelSilent()) watch?.pingNow();
     const polled = members.poll(
-      (name) => isContainerUp(containers.get(name)),
+      ({ system, container }) =>
+        (!quick || scheduler.isInvolved(system)) && (container === '' || isContainerUp(containers.get(container))),
       () => isRoundOver && publishLate.schedule(lateMs),
     );
     // Sampling errors are ignored, because the engine watch reports a lost connection.
@@ -234,15 +235,16 @@ export function createMonitor(options: MonitorOptions): Monitor {
   }
 
   /** Switches to fast polling, so that the next changes are timed accurately. */
-  function startFastPolling(elected = false): void {
-    scheduler.startFastPolling(elected);
+  function startFastPolling(trigger: PollTrigger | null): void {
+    if (trigger === null) return;
+    scheduler.startFastPolling(trigger);
     pushes.checkNow();
   }
 
   function addEvent(event: EventInput): void {
     log.add([event], now());
-    if (watch !== null && mayStartIncident(event)) startFastPolling();
-    if (watch !== null) publish([]);
+    if (watch !== null) startFastPolling(triggerOfEvents([event]));
+    publish([]);
   }
 
   function open(): NonNullable<typeof watch> {
@@ -279,7 +281,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     addEvent,
     addPastEvents(events, incidentsAmong) {
       log.addPastEvents(events, now(), incidentsAmong);
-      if (watch !== null) publish([]);
+      publish([]);
     },
     async stop() {
       for (const part of [scheduler, retryDiscovery, stranded, inspector, publishLate]) part.stop();

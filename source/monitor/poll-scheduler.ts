@@ -1,20 +1,20 @@
 import type { Report } from '../stack/report.ts';
-import { createAdaptivePolling } from './adaptive-polling.ts';
+import { createAdaptivePolling, type PollTrigger } from './adaptive-polling.ts';
 
 /** Tolerance for timers that fire slightly early or late. */
 const slackMs = 50;
 
 /**
- * Schedules polls at the normal interval. While fast polling is active, it adds `quick` polls that look only for state
- * changes. It uses the monotonic clock, so setting the system clock back cannot stall it.
+ * Schedules polls at the normal interval. While fast polling is active, and if `mayPollFast`, it adds `quick` polls
+ * that look only for state changes. It uses the monotonic clock, so setting the system clock back cannot stall it.
  */
-export function createPollScheduler(intervalMs: number, poll: (quick: boolean) => void) {
+export function createPollScheduler(intervalMs: number, poll: (quick: boolean) => void, mayPollFast = true) {
   const adaptivePolling = createAdaptivePolling();
   let timer: NodeJS.Timeout | null = null;
   let dueAt = 0;
   let lastFullPollAt = Number.NEGATIVE_INFINITY;
 
-  const waitMs = (): number => adaptivePolling.nextDelayMs(performance.now(), intervalMs);
+  const waitMs = (): number => (mayPollFast ? adaptivePolling.nextDelayMs(performance.now(), intervalMs) : intervalMs);
 
   function tick(): void {
     const now = performance.now();
@@ -42,14 +42,15 @@ export function createPollScheduler(intervalMs: number, poll: (quick: boolean) =
       dueAt = performance.now();
       tick();
     },
-    startFastPolling(elected = false): void {
-      adaptivePolling.startFastPolling(performance.now(), elected);
+    startFastPolling(trigger?: PollTrigger): void {
+      adaptivePolling.startFastPolling(performance.now(), trigger);
       rescheduleIfSooner();
     },
     onReport(report: Report): void {
       adaptivePolling.onReport(report, performance.now());
       rescheduleIfSooner();
     },
+    isInvolved: adaptivePolling.isInvolved,
     isFast: (): boolean => waitMs() < intervalMs,
     stop(): void {
       if (timer !== null) clearTimeout(timer);

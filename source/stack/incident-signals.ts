@@ -53,7 +53,7 @@ export function incidentSignalOf(event: StackEvent): IncidentSignal {
   };
 }
 
-function componentOf(event: StackEvent): StackComponent | null {
+export function componentOf(event: StackEvent): StackComponent | null {
   const { system, source, fact } = event;
   const topic = fact?.topic ?? '';
   if (topic.startsWith(verdictTopicPrefix)) return topic.slice(verdictTopicPrefix.length) as StackComponent;

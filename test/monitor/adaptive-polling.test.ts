@@ -1,7 +1,14 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { createAdaptivePolling, reportFingerprint } from '../../source/monitor/adaptive-polling.ts';
+import type { Topology } from '../../source/base/topology.ts';
+import {
+  createAdaptivePolling,
+  reportFingerprint,
+  triggerOfEngineEvents,
+  triggerOfEvents,
+} from '../../source/monitor/adaptive-polling.ts';
 import { createPollScheduler } from '../../source/monitor/poll-scheduler.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
+import { systemNames } from '../../source/systems/by-system.ts';
 import * as h from '../helpers/snapshots.ts';
 
 const healthyReport = assessSnapshot(h.healthySnapshot());
@@ -59,6 +66,49 @@ describe('adaptive polling', () => {
   });
 });
 
+describe('the systems that are polled fast', () => {
+  const involved = (polling: ReturnType<typeof createAdaptivePolling>) => systemNames.filter(polling.isInvolved).sort();
+
+  test.each([
+    ['etcd', ['etcd', 'patroni']],
+    ['patroni', ['haproxy', 'patroni', 'pgbouncer']],
+    ['redis', ['haproxy', 'redis', 'sentinel']],
+    ['sentinel', ['redis', 'sentinel']],
+    ['containers', []],
+  ] as const)('a problem in %s involves %j', (component, expected) => {
+    const polling = createAdaptivePolling();
+    polling.startFastPolling(0, { components: [component] });
+    expect(involved(polling)).toEqual(expected);
+  });
+
+  test('a system stays involved after it recovers, until the next failure after fast polling has ended', () => {
+    const polling = createAdaptivePolling();
+    polling.onReport(healthyReport, 0);
+    polling.onReport(degradedReport, 1_000);
+    polling.onReport(healthyReport, 2_000);
+    polling.startFastPolling(2_500, { components: ['etcd'] });
+    expect(involved(polling)).toEqual(['etcd', 'haproxy', 'patroni', 'redis', 'sentinel']);
+    for (const at of [3_000, 6_000]) polling.onReport(healthyReport, at);
+    polling.startFastPolling(7_000, { components: ['etcd'] });
+    expect(involved(polling)).toEqual(['etcd', 'patroni']);
+  });
+
+  test('an event involves the system that it names, or else every system', () => {
+    const event = { at: 0, source: 'paws-top', subject: null, level: 'bad', code: 'drill.started', text: '' } as const;
+    expect(triggerOfEvents([{ ...event, system: 'redis' }])?.components).toEqual(['redis']);
+    expect(triggerOfEvents([event])?.components).toEqual(systemNames);
+    expect(triggerOfEvents([{ ...event, level: 'info' }])).toBeNull();
+  });
+
+  test('an engine event involves every system in its container, and none if the container is not in the stack', () => {
+    const members = ['etcd', 'patroni'].map((system) => ({ system, container: 'node1' }));
+    const topology = { containers: [{ name: 'node1' }], members } as unknown as Topology;
+    const triggerOf = (name: string) => triggerOfEngineEvents([{ name }], topology);
+    expect(triggerOf('node1')).toEqual({ components: ['etcd', 'patroni'] });
+    expect(triggerOf('other')).toBeNull();
+  });
+});
+
 test('an election triggers fast polling even with the budget spent, but not repeatedly', () => {
   const polling = createAdaptivePolling();
   const isFast = (at: number): boolean => polling.nextDelayMs(at, intervalMs) < intervalMs;
@@ -67,9 +117,9 @@ test('an election triggers fast polling even with the budget spent, but not repe
     at += 1_000;
     polling.startFastPolling(at);
   } while (isFast(at));
-  polling.startFastPolling(at, true);
+  polling.startFastPolling(at, { components: [], isElected: true });
   expect(isFast(at + 1_000)).toBe(true);
-  polling.startFastPolling(at + 2_000, true);
+  polling.startFastPolling(at + 2_000, { components: [], isElected: true });
   expect(isFast(at + 2_100)).toBe(false);
 });
 
@@ -83,6 +133,16 @@ describe('the poll scheduler', () => {
   beforeEach(() => {
     vi.useFakeTimers();
     return () => vi.useRealTimers();
+  });
+
+  test('a monitor that times no recoveries keeps the normal interval after a failure', () => {
+    const poll = vi.fn();
+    const scheduler = createPollScheduler(intervalMs, poll, false);
+    scheduler.start();
+    scheduler.startFastPolling();
+    vi.advanceTimersByTime(2_500);
+    scheduler.stop();
+    expect(poll.mock.calls).toEqual([[false], [false], [false]]);
   });
 
   test('quick polls are added during fast polling, while full polls keep the normal interval', () => {

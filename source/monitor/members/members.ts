@@ -64,11 +64,11 @@ export function createMemberPollers(
         entries.delete(id);
       }
     },
-    /** Polls all members whose container is running. Resolves when each has responded or failed. */
-    async poll(isRunning: (container: string) => boolean, onResponse: () => void): Promise<void> {
+    /** Polls the members that are due. Resolves when each has responded or failed. */
+    async poll(isDue: (member: Member) => boolean, onResponse: () => void): Promise<void> {
       const polls: Promise<void>[] = [];
       for (const { access, pollers } of entries.values()) {
-        if (access.member.container !== '' && !isRunning(access.member.container)) continue;
+        if (!isDue(access.member)) continue;
         for (const poller of pollers.values())
           polls.push(poller.poll().then((done) => (done ? onResponse() : undefined)));
       }
