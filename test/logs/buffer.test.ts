@@ -165,7 +165,8 @@ function check(bounds: LogBufferBounds, steps: readonly (readonly LogLine[] | 's
 test('an eviction that empties the buffer passes no level on to later lines', () => {
   const continuation = (text: string, ms: number) =>
     ({ source: 0, kind: 'out', cut: 0, at: { ms, ns: 0 }, entry: { ms, ns: 0 }, text: Buffer.from(text) }) as const;
-  const tooLong = [continuation('    ', 1005), continuation('xxxxx', 1005)];
+  const start = continuation('    ', 1005);
+  const tooLong = [{ ...start, entry: start.at }, continuation('xxxxx', 1005)];
   check({ lines: 1, bytes: 4 }, [tooLong, 'settle', [continuation('info', 1000)]]);
 });
 
