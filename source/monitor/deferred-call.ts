@@ -5,17 +5,14 @@ export function createDeferredCall(run: () => void) {
     if (timer !== null) clearTimeout(timer);
     timer = null;
   };
-  const flush = (): void => {
-    if (timer === null) return;
-    stop();
+  const fire = (): void => {
+    timer = null;
     run();
   };
   return {
     schedule(ms: number): void {
-      timer ??= setTimeout(flush, ms).unref();
+      timer ??= setTimeout(fire, ms).unref();
     },
-    /** Runs the callback immediately if it is scheduled. */
-    flush,
     stop,
   };
 }

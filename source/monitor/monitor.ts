@@ -213,7 +213,10 @@ export function createMonitor(options: MonitorOptions): Monitor {
     await Promise.race([Promise.all([polled, sampled]), timeout]);
     publish([], quick);
     isRoundOver = true;
-    await polled;
+    await polled.then(settle);
+  }
+
+  function settle(): void {
     if (settled || watch?.view.state !== 'connected' || members.isAnyFirstPollPending()) return;
     settled = true;
     publish([]);
@@ -247,10 +250,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     publish([]);
   }
 
-  function open(): NonNullable<typeof watch> {
-    watch ??= watchEngine({ connect, now, onChange: rediscover, onEvent });
-    return watch;
-  }
+  const open = () => (watch ??= watchEngine({ connect, now, onChange: rediscover, onEvent }));
 
   return {
     store,
@@ -266,8 +266,9 @@ export function createMonitor(options: MonitorOptions): Monitor {
       await open().firstListing;
       await open().resync();
       await discovering;
-      await pollRound();
-      publishLate.flush();
+      await Promise.all([members.waitForPendingPolls(), pollRound()]);
+      publish([]);
+      settle();
     },
     async sendTestWrites() {
       await heartbeat.sendTestWrites(store.get()?.report ?? null);

@@ -221,3 +221,15 @@ test('a change during an engine outage is logged once after reconnecting', async
   await expect.poll(() => eventsOf('redis3')).toHaveLength(2);
   expect(eventsOf('redis3')?.[0]).toMatch(/ container\.killed$/);
 });
+
+test('refresh also waits for a member whose scheduled poll is still in progress', async () => {
+  const slowAnswer = Promise.withResolvers<void>();
+  const query = async (name: string) =>
+    name === 'redis2' ? slowAnswer.promise.then(() => answer(name)) : answer(name);
+  monitor = watch(fakeEngine(names.map((name) => details(name))), query, { intervalMs: 10_000 });
+  monitor.start();
+  await expect.poll(() => reading('redis1')).toBe('ok');
+  setTimeout(slowAnswer.resolve, 400);
+  await monitor.refresh();
+  expect(names.map(reading)).toEqual(['ok', 'ok', 'ok']);
+});

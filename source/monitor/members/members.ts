@@ -74,6 +74,10 @@ export function createMemberPollers(
       }
       await Promise.all(polls);
     },
+    /** Resolves when the polls that are now in progress have ended. `poll` skips their members. */
+    async waitForPendingPolls(): Promise<void> {
+      await Promise.all(allPollers().map(({ pendingPoll }) => pendingPoll));
+    },
     /** Returns the readings of one system, or null if the stack does not have that system. */
     read(
       system: SystemName,
@@ -104,13 +108,13 @@ export function createMemberPollers(
     },
     /** Whether any member's first poll is still pending. On a remote stack it can take longer than the poll interval. */
     isAnyFirstPollPending: (): boolean =>
-      allPollers().some(({ history, isPolling }) => isPolling && history.at === null && history.problem === null),
+      allPollers().some(({ history, pendingPoll }) => pendingPoll && history.at === null && history.problem === null),
     /** Whether a member behind a tunnel has not responded, which may mean that the tunnel is down. */
     isTunnelSilent: (): boolean =>
       [...entries.values()].some(
         ({ access, pollers }) =>
           isTunnel(access.endpoint?.via) &&
-          [...pollers.values()].some(({ history, isPolling }) => isPolling || history.problem?.kind === 'timeout'),
+          [...pollers.values()].some(({ history, pendingPoll }) => pendingPoll || history.problem?.kind === 'timeout'),
       ),
     /** Returns the next time (epoch ms) at which a reading will become stale or failed through age; null if none will. */
     nextChange(at: number, intervalMs: number): number | null {

@@ -10,7 +10,8 @@ export type Poller<T> = {
   /** Polls now and resolves to true. If a poll is already in progress, does nothing and resolves to false. */
   poll(): Promise<boolean>;
   readonly history: LastProbeResult<T>;
-  readonly isPolling: boolean;
+  /** Resolves when the poll in progress ends; null if there is none. */
+  readonly pendingPoll: Promise<void> | null;
   /** Closes the connection but keeps the last results. */
   close(): void;
 };
@@ -30,7 +31,7 @@ export function createPoller<T>(
 ): Poller<T> {
   let history = before;
   let probe: Probe<T> | null = null;
-  let isPolling = false;
+  let pendingPoll: Promise<void> | null = null;
   let closed = false;
 
   async function runProbe(): Promise<void> {
@@ -52,15 +53,16 @@ export function createPoller<T>(
       if (problem !== null) history = { ...history, problem };
       return history;
     },
-    get isPolling() {
-      return isPolling;
+    get pendingPoll() {
+      return pendingPoll;
     },
     async poll() {
-      if (isPolling || closed) return false;
-      isPolling = true;
+      if (pendingPoll !== null || closed) return false;
       // Do not connect to a closed tunnel's port: another process may be using it by now.
-      if (tunnelProblem() === null) await runProbe();
-      isPolling = false;
+      if (tunnelProblem() !== null) return true;
+      pendingPoll = runProbe();
+      await pendingPoll;
+      pendingPoll = null;
       return true;
     },
     close() {
