@@ -151,6 +151,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     opened.load = startHostLoadSampling();
     recorder.enter('writing', '2 s of successful test writes');
     await waitForSteadyWrites(ledgers, signal);
+    await waitForAppRecovery(startedProbes, signal, slowResponseMs); // one late response is not an outage
     const probes = startedProbes.filter((probe) => !probe.isDiscovered || probe.error() === null);
     const unhealthy = probes.flatMap(({ name, error }) =>
       reasonIf(error() !== null, 'precondition.app-unhealthy', `${name} is already unhealthy: ${error()}`),

@@ -47,9 +47,13 @@ export type AppProbe = ReturnType<typeof startAppProbe>;
 /** An application that is still down this long after its databases recovered will not recover on its own. */
 const maxRecoveryMs = 60_000;
 
-/** Waits until all applications are healthy, for at most a minute. */
-export async function waitForAppRecovery(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
-  const deadline = performance.now() + maxRecoveryMs;
+/** Waits until the latest checks of all applications have succeeded, or until the timeout. */
+export async function waitForAppRecovery(
+  probes: readonly AppProbe[],
+  signal: AbortSignal,
+  timeoutMs = maxRecoveryMs,
+): Promise<void> {
+  const deadline = performance.now() + timeoutMs;
   while (!signal.aborted && performance.now() < deadline && probes.some((probe) => probe.error() !== null)) {
     await sleep(probeIntervalMs, undefined, { signal }).catch(() => {});
   }

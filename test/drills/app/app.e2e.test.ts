@@ -1,6 +1,8 @@
-// @module-tag slow
+// @module-tag serial
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -60,8 +62,8 @@ test(
     const client = await startPinnedClient(master);
     const times = startProber(url);
     const { code, stdout } = await startDrill(['--file', file, '--yes', '--json'], drills.length * 75_000).finished;
-    expect(code, stdout).toBe(0);
     const { runs } = JSON.parse(stdout) as { readonly runs: readonly DrillReport[] };
+    expect(code, runs.map(({ why }) => why).join('\n')).toBe(0);
     expect(runs.map(({ drill }) => drill)).toEqual(drills);
     for (const { apps, startedAt, endedAt, injectedAt } of runs) {
       expect(apps).toMatchObject([{ app: url, backMs: expect.any(Number) }]);
@@ -82,6 +84,20 @@ test('a drill is not run if the application is already unhealthy', async () => {
   expect(code).toBe(2);
   expect(report?.codes).toEqual(['precondition.app-unhealthy']);
   expect(report?.why).toMatch(new RegExp(`${url}.*ECONNREFUSED`));
+});
+
+test('a drill waits for an application that fails briefly just before the fault', async () => {
+  // The drill first checks its test writes for 2 s, and then waits as long for the application.
+  let healthyAt: number | undefined;
+  const server = createServer((_, response) => {
+    healthyAt ??= performance.now() + 2_800;
+    response.writeHead(performance.now() < healthyAt ? 503 : 200).end();
+  });
+  onTestFinished(() => void server.close());
+  const port = await freePort();
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  const { report } = await runDrillWithReport('etcd-move-leader', '--app', `http://127.0.0.1:${port}/`);
+  expect(report, report.why).toMatchObject({ verdict: 'passed', apps: [{ why: 'HTTP 503' }] });
 });
 
 test('in a switchover, an application is checked as the flags specify, and the recording includes its result', async () => {
