@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag serial
 import { setTimeout as pause } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { AlertMessage } from '../../source/alerts/message.ts';

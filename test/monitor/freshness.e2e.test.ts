@@ -1,3 +1,4 @@
+// @module-tag serial
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';

@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag serial
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,5 +1,4 @@
-// @module-tag slow
-
+// @module-tag serial
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
