@@ -186,7 +186,7 @@ const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) 
 async function openDrillMonitor(flags: Flags): Promise<DrillMonitor> {
   const { startDrillMonitor } = await import('./commands/drill/drill-context.ts');
   const interval = Math.min(flags.interval, 500);
-  const options = { timeoutMs: 900, timesRecoveries: true, ignoresJournal: true };
+  const options = { timeoutMs: 900, mayPollFast: true, ignoresJournal: true };
   return startDrillMonitor(await loadMonitor({ ...flags, interval }, options));
 }
 

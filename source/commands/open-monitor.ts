@@ -11,7 +11,7 @@ export type OpenMonitorOptions = {
   /** Keeps the metric series for graphs. Defaults to the value of `isContinuous`. */
   readonly keepsMetrics?: boolean;
   /** Polls faster after a failure, to time the recovery. Defaults to the value of `isContinuous`. */
-  readonly timesRecoveries?: boolean;
+  readonly mayPollFast?: boolean;
   /** Keeps past states, so that the user can go back in time. */
   readonly keepsPast?: boolean;
   /** Leaves unhealed faults out of the verdict, for callers that only wait for the members. */
@@ -28,7 +28,7 @@ export function openMonitor({
   timeoutMs = 0.9 * Math.min(1_000, flags.interval),
   isContinuous = false,
   keepsMetrics = isContinuous,
-  timesRecoveries = isContinuous,
+  mayPollFast = isContinuous,
   keepsPast = false,
   ignoresJournal = false,
 }: OpenMonitorOptions & {
@@ -45,7 +45,7 @@ export function openMonitor({
       }),
     cluster: flags.cluster ?? null,
     keepsMetrics,
-    timesRecoveries,
+    mayPollFast,
     keepsSnapshots: keepsPast,
     ...(isContinuous
       ? { loadSubscriptions: async () => (await import('../monitor/subscriptions.ts')).openSystemSubscriptions }

@@ -43,7 +43,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   const history = createMetricHistory(intervalMs);
   const log = createEventLog();
   const past = createSnapshotHistory();
-  const scheduler = createPollScheduler(intervalMs, (quick) => void pollRound(quick), options.timesRecoveries);
+  const scheduler = createPollScheduler(intervalMs, (quick) => void pollRound(quick), options.mayPollFast);
   const pushes = createPushReceiver(
     loadSubscriptions,
     (pushed) => {
@@ -213,10 +213,10 @@ export function createMonitor(options: MonitorOptions): Monitor {
     await Promise.race([Promise.all([polled, sampled]), timeout]);
     publish([], quick);
     isRoundOver = true;
-    await polled.then(settle);
+    await polled.then(settleIfAllPolled);
   }
 
-  function settle(): void {
+  function settleIfAllPolled(): void {
     if (settled || watch?.view.state !== 'connected' || members.isAnyFirstPollPending()) return;
     settled = true;
     publish([]);
@@ -268,7 +268,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       await discovering;
       await Promise.all([members.waitForPendingPolls(), pollRound()]);
       publish([]);
-      settle();
+      settleIfAllPolled();
     },
     async sendTestWrites() {
       await heartbeat.sendTestWrites(store.get()?.report ?? null);

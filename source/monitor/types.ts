@@ -133,7 +133,7 @@ export type MonitorOptions = {
   /** Loads the inspector on the first `inspect` call, or after the first poll if it is to run on a schedule. */
   readonly inspector?: { readonly load: () => Promise<CreateInspector>; readonly isContinuous: boolean };
   /** Whether to poll faster after a failure, to time the recovery. Default: true. A caller that only waits does not need it. */
-  readonly timesRecoveries?: boolean;
+  readonly mayPollFast?: boolean;
   /** Whether to keep a history of metrics. Default: true. A one-off report does not need it. */
   readonly keepsMetrics?: boolean;
   /** Whether to keep past snapshots. Default: false. */

@@ -27,7 +27,7 @@ export async function withActionDependencies<T>(
           connect: () => connectEngine({ host: null, env }),
           discover: (engine, details) => runStackDiscovery(engine, details, { project }),
           openProbe: async (...args) => openProbe(...args),
-          timesRecoveries: false,
+          mayPollFast: false,
           intervalMs: 500,
           timeoutMs: 900,
           now: Date.now,

@@ -135,7 +135,7 @@ describe('the poll scheduler', () => {
     return () => vi.useRealTimers();
   });
 
-  test('a monitor that times no recoveries keeps the normal interval after a failure', () => {
+  test('without fast polling, the normal interval is kept after a failure', () => {
     const poll = vi.fn();
     const scheduler = createPollScheduler(intervalMs, poll, false);
     scheduler.start();
