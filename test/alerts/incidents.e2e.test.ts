@@ -1,5 +1,4 @@
 // @module-tag serial
-import { setTimeout as pause } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { AlertMessage } from '../../source/alerts/message.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
@@ -22,20 +21,6 @@ type Scenario = (steps: Steps) => Promise<Partial<AlertMessage>>;
 
 const memberWithRole = (wanted: string): Promise<string> =>
   eventually(async () => (await listPatroniMembers()).find(({ role }) => role === wanted)?.name ?? null, 30_000);
-
-/** Waits until Patroni itself lists a leader and two streaming standbys, and returns when it last did not. */
-async function waitForLastUnhealthyTime(): Promise<number> {
-  let unhealthyAt = Date.now();
-  await eventually(async () => {
-    const askedAt = Date.now();
-    const members = await listPatroniMembers().catch(() => []);
-    const streaming = members.filter(({ state }) => state === 'streaming');
-    if (streaming.length === 2 && members.some(({ role }) => role === 'leader')) return true;
-    unhealthyAt = askedAt;
-    return pause(500, null);
-  }, 100_000);
-  return unhealthyAt;
-}
 
 const scenarios: Readonly<Record<string, Scenario>> = {
   async 'a killed leader'({ kill, disruptAlerting, waitForWritable }) {
@@ -98,8 +83,8 @@ test.each(Object.entries(scenarios))(
           .toBe(Number(isWritable)),
     });
     await disrupted.receiver.up();
-    // The incident ends between these two times, because `status` confirms a recovery before it exits.
-    const [unhealthyAt, healthyAt] = await Promise.all([waitForLastUnhealthyTime(), waitUntilHealthy().then(Date.now)]);
+    await waitUntilHealthy();
+    const healthyAt = Date.now();
     await Promise.all([steady.waitForAlert('closed'), disrupted.waitForAlert('closed')]);
     const countedMs = 1_000 * (await steadyProcess.value('unwritable_seconds_total{system="patroni"}'));
     expect(await Promise.all([steadyProcess.end('SIGINT'), restartedProcess.end('SIGINT')])).toEqual([0, 0]);
@@ -124,8 +109,7 @@ test.each(Object.entries(scenarios))(
         { event: 'closed', cause: expected.cause },
       ]);
       expect(Math.abs(Date.parse(closed.from) - requestedAt), name).toBeLessThan(2_000 + uncertaintyMs);
-      expect(closed.durationMs, name).toBeGreaterThan(unhealthyAt - requestedAt - 4_000 - uncertaintyMs);
-      expect(closed.durationMs, name).toBeLessThan(tookMs + 4_000 + uncertaintyMs);
+      expect(Math.abs(closed.durationMs - tookMs), name).toBeLessThan(4_000 + uncertaintyMs);
       // An outage can begin while no process is watching, and the message says for how long that was.
       expect(Math.abs(outageMs - gapMs), name).toBeLessThan(2_500 + uncertaintyMs + closed.unwatchedMs);
     }

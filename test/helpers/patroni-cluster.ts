@@ -3,7 +3,6 @@ import { execInService } from './drill.ts';
 export type PatroniMember = {
   readonly name: string;
   readonly role: string;
-  readonly state: string;
   /** In bytes. The leader has none. */
   readonly lag?: number | 'unknown';
   readonly pending_restart?: boolean;

@@ -1,4 +1,5 @@
 // @module-tag serial
+
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { discoverTopology } from '../../source/systems/find/discovery.ts';
@@ -19,7 +20,6 @@ import {
   subnetPrefix,
   waitUntilHealthy,
 } from '../helpers/stack.ts';
-import { checkSpeedGoal } from '../helpers/time-limits.ts';
 import { samplingErrorMs } from './downtime.ts';
 import { isHealthy, type StackWatcher, watchStack } from './watch-stack.ts';
 
@@ -199,18 +199,14 @@ test('a pool that still points at the former leader is reported', async () => {
   expect(await waitForReason('pgbouncer.no-leader-connection', values)).toBe('degraded');
 });
 
-test('in a switchover, no proxy adds more downtime than predicted', async () => {
+test('in a switchover, the downtime through each proxy is within its prediction', async () => {
   await waitUntilHealthy();
   const run = await runDrillWithReport('patroni-switchover');
   expect(run, run.report.why).toMatchObject({ code: 0, report: { verdict: 'passed' } });
-  // Patroni's own steps take longer on a busy machine, which says nothing about the proxies.
-  const direct = resultOf(run.report, 'patroni');
-  const overrunMs = Math.max(0, (direct.outageMs ?? 0) - direct.predicted.boundMs);
   for (const system of ['haproxy', 'pgbouncer'] as const) {
     const { outageMs, predicted } = resultOf(run.report, system);
     expect(predicted.maxMs).toBeLessThanOrEqual(10_000);
-    expect(outageMs).toBeLessThanOrEqual(predicted.maxMs + overrunMs);
-    checkSpeedGoal(`downtime of a switchover through ${system}`, outageMs, predicted.maxMs);
+    expect(outageMs).toBeLessThanOrEqual(predicted.maxMs);
   }
   await waitForLeader();
 }, 240_000);
