@@ -9,6 +9,8 @@ const setup = (name: string): string[] => [join(import.meta.dirname, 'setup', na
 const phases = { unit: 0, withoutStack: 1, serial: 2, withStack: 3 };
 type Phase = Exclude<keyof typeof phases, 'unit'>;
 
+const heavyFiles = filesTagged('**/*.{integration,compat}.test.ts', 'heavy').length;
+
 /** A project of tests that need the build and the engine. */
 const project = (name: string, phase: Phase, include: string[], exclude: string[] = []) => ({
   extends: true as const,
@@ -18,7 +20,9 @@ const project = (name: string, phase: Phase, include: string[], exclude: string[
     exclude,
     globalSetup: setup('global.ts'),
     setupFiles: setup('worker-stack.ts'),
-    maxWorkers: { withoutStack: workers, serial: 1, withStack: workersWithStack }[phase],
+    // Heavy files wait for their slot in workers of their own.
+    maxWorkers: { withoutStack: workers + heavyFiles, serial: 1, withStack: workersWithStack }[phase],
+    provide: { usesSlots: phase === 'withoutStack' },
     sequence: { groupOrder: phases[phase] },
     testTimeout: 180_000,
     hookTimeout: 600_000,

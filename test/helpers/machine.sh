@@ -5,7 +5,6 @@
 #   machine.sh online DIR COMMAND…         runs a command with the machine's files and the host's network
 #   machine.sh copy-images DIR IMAGE…      copies the layers of the host's images to the machine's Docker directory
 #   machine.sh copy-packages DIR           gives the machine its own copy of the host's package database, once
-#   machine.sh weigh DIR PERCENT           sets the machine's share of busy CPUs; a session on the host has 100
 set -eu
 verb=$1 dir=$2
 shift 2
@@ -18,6 +17,9 @@ case $verb in
 run)
   for top in $hierarchies; do
     mkdir -p "$top/$group/init"
+    # A machine holds a whole stack, so on busy CPUs it gets three times the share of a session on the host.
+    if [ -e "$top/$group/cpu.shares" ]; then echo 3072 >"$top/$group/cpu.shares"; fi
+    if [ -e "$top/$group/cpu.weight" ]; then echo 300 >"$top/$group/cpu.weight"; fi
     # A cpuset of cgroup v1 accepts no process until it has CPUs and memory nodes.
     for file in cpuset.cpus cpuset.mems; do
       if [ -e "$top/$file" ]; then tee "$top/$group/$file" "$top/$group/init/$file" <"$top/$file" >/dev/null; fi
@@ -86,12 +88,6 @@ copy-packages)
   [ ! -e "$dir/dpkg" ] || exit 0
   cp --archive /var/lib/dpkg /var/lib/apt "$dir"
   for name in dpkg apt; do nsenter --target "$(<"$dir/pid")" --mount mount --bind "$dir/$name" /var/lib/$name; done
-  ;;
-weigh)
-  for top in $hierarchies; do
-    if [ -e "$top/$group/cpu.shares" ]; then echo $((1024 * $1 / 100)) >"$top/$group/cpu.shares"; fi
-    if [ -e "$top/$group/cpu.weight" ]; then echo "$1" >"$top/$group/cpu.weight"; fi
-  done
   ;;
 copy-images)
   cd "$(docker info --format '{{.DockerRootDir}}')"

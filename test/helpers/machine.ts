@@ -30,8 +30,6 @@ export type Machine = {
   readonly cli: (args: readonly string[], options?: CliOptions) => Promise<CliResult>;
   /** Installs packages with `apt-get install`. */
   readonly install: (...packages: readonly string[]) => Promise<void>;
-  /** Runs CPU-heavy set-up with a smaller share of the CPUs, so that it does not delay tests in other workers. */
-  readonly atLowPriority: (work: () => Promise<void>) => Promise<void>;
   /** Gives the machine outbound network access through the host, so that it can build images. */
   readonly uplink: () => Promise<void>;
   /** Starts dockerd with copies of these host images. */
@@ -108,11 +106,6 @@ export async function createMachine(name: string): Promise<Machine> {
         get() { apt-get install -qy --no-install-recommends "$@"; }
         get "$@" || { apt-get update -q; get "$@"; }`;
       await output(['bash', script, 'online', machineDir, 'sh', '-c', text, '-', ...packages]);
-    },
-    async atLowPriority(work) {
-      await output(['bash', script, 'weigh', machineDir, '50']);
-      await work();
-      await output(['bash', script, 'weigh', machineDir, '100']);
     },
     async uplink() {
       if ((await machine.sh('command -v slirp4netns || true')) === '') await machine.install('slirp4netns');

@@ -76,7 +76,7 @@ function expectDemoReport({ code, stdout, stderr }: CliResult): void {
   expect(JSON.parse(stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
 }
 
-test.concurrent.each([
+test.each([
   {
     folder: 'global',
     script: `npm install --global --prefix . ${url}`,
@@ -93,11 +93,11 @@ test.concurrent.each([
   expect(await run('status', '--json', '--project', 'nonexistent')).toMatchObject({ code: 3, stderr: '' });
 });
 
-test.concurrent('npx runs it from git', longTimeout, async () => {
+test('npx runs it from git', longTimeout, async () => {
   expectDemoReport(await runIn('npx', `npx --yes ${url} replay demo --json`));
 });
 
-test.concurrent('the first npm start on Node.js 20 prints only progress and can build', longTimeout, async () => {
+test('the first npm start on Node.js 20 prints only progress and can build', longTimeout, async () => {
   const clone = join(scratch, 'clone');
   git(scratch, 'clone', '--quiet', repository, clone);
   cpSync(join(root, 'package.json'), join(clone, 'package.json'));

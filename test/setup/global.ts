@@ -1,5 +1,6 @@
 /** Prepares a run that has tests beyond the unit tier: the build, the engine, the images, and a stack for each worker. */
 import { rm } from 'node:fs/promises';
+import Docker from 'dockerode';
 import { execa } from 'execa';
 import type { TestProject } from 'vitest/node';
 import { loadComposeProject } from '../../source/engine/compose/compose.ts';
@@ -10,26 +11,34 @@ import { ensureEngine } from '../../source/engine/setup/setup.ts';
 import { type AddressBlock, reserveAddresses, stackEnvironment, stateHome } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 import { workers } from './schedule.ts';
+import { serveSlots } from './slots.ts';
+
+type Run = {
+  /** The addresses of each worker's stack. */
+  readonly stacks: readonly AddressBlock[];
+  readonly slotsPort: number;
+};
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** The addresses of each worker's stack. */
-    readonly stacks: readonly AddressBlock[];
+    readonly run: Run;
+    /** Whether the project's files wait for a slot (slots.ts). */
+    readonly usesSlots: boolean;
   }
 }
 
 const keepStacks = process.env.PAWS_TEST_KEEP_STACKS === '1';
 
 /** Vitest loads this module anew for each project, but the preparation is shared. */
-const run = globalThis as { pawsTestStacks?: readonly AddressBlock[] };
+const shared = globalThis as { pawsTestRun?: Run };
 
 export default async function setup(project: TestProject): Promise<() => Promise<void>> {
-  const isFirst = run.pawsTestStacks === undefined;
-  const stacks = run.pawsTestStacks ?? (await prepare());
-  run.pawsTestStacks = stacks;
-  project.provide('stacks', stacks);
+  const isFirst = shared.pawsTestRun === undefined;
+  const run = shared.pawsTestRun ?? { stacks: await prepare(), slotsPort: await serveSlots(workers) };
+  shared.pawsTestRun = run;
+  project.provide('run', run);
   return async () => {
-    if (isFirst && !keepStacks) await Promise.all(stacks.map(removeStack));
+    if (isFirst && !keepStacks) await Promise.all(run.stacks.map(removeStack));
   };
 }
 
@@ -58,7 +67,16 @@ async function prepare(): Promise<readonly AddressBlock[]> {
 }
 
 async function removeStack(stack: AddressBlock): Promise<void> {
-  await runOnStack(stack, 'down', '--volumes');
+  const docker = new Docker();
+  const filters = { label: [`com.docker.compose.project=${stack.project}`] };
+  const [containers, networks, { Volumes }] = await Promise.all([
+    docker.listContainers({ all: true, filters }),
+    docker.listNetworks({ filters }),
+    docker.listVolumes({ filters }),
+  ]);
+  // The data is discarded, so the seconds that a clean shutdown takes would be wasted.
+  await Promise.all(containers.map(({ Id }) => docker.getContainer(Id).remove({ force: true })));
+  if (networks.length + Volumes.length > 0) await runOnStack(stack, 'down', '--volumes');
   await rm(stateHome(stack), { recursive: true, force: true });
 }
 

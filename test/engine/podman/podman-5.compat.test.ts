@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag heavy
 import { testPodman } from './podman.ts';
 
 testPodman({

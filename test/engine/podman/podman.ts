@@ -34,7 +34,7 @@ async function install(machine: Machine, suite: string): Promise<void> {
 /** Starts a user's Podman service with copies of the host's images whose tags match. */
 async function startService(machine: Machine, user: User, images: RegExp): Promise<void> {
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []).filter((tag) => images.test(tag));
-  await machine.atLowPriority(() => loadImages(machine.inside(...plainShell('podman load', user)), tags));
+  await loadImages(machine.inside(...plainShell('podman load', user)), tags);
   await machine.start(...plainShell('exec podman system service --time 0', user));
   await machine.run(...plainShell('until podman --remote ps; do [ $SECONDS -lt 60 ]; sleep 0.3; done', user));
 }
@@ -47,7 +47,7 @@ export function testPodman({ version, suite, includedStack, podmanComposeStack }
   let machine: Machine;
   beforeAll(async () => {
     machine = await createMachine(`podman-${suite}`);
-    await machine.atLowPriority(() => install(machine, suite));
+    await install(machine, suite);
   });
   afterAll(() => machine?.end());
 

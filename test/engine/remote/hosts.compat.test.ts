@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag heavy
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';

@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag heavy
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { secretsFilePath } from '../../../source/engine/compose/secrets.ts';
 import type { Report } from '../../../source/stack/report.ts';
