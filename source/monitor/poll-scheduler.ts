@@ -21,7 +21,8 @@ export function createPollScheduler(intervalMs: number, poll: (quick: boolean) =
     const quick = now < lastFullPollAt + intervalMs - slackMs;
     if (!quick) lastFullPollAt = now;
     poll(quick);
-    schedule(dueAt + waitMs());
+    // Quick polls skip some members, so they must not delay the next full poll.
+    schedule(Math.min(dueAt + waitMs(), lastFullPollAt + intervalMs));
   }
 
   function schedule(at: number): void {

@@ -145,6 +145,23 @@ describe('the poll scheduler', () => {
     expect(poll.mock.calls).toEqual([[false], [false], [false]]);
   });
 
+  test.each([2_100, 2_400, 2_700, 3_000])(
+    'full polls keep their interval when fast polling starts at %i ms and ends',
+    (startMs) => {
+      const fullPolls: number[] = [];
+      const scheduler = createPollScheduler(intervalMs, (quick) => quick || fullPolls.push(performance.now()));
+      scheduler.start();
+      vi.advanceTimersByTime(startMs);
+      scheduler.startFastPolling();
+      vi.advanceTimersByTime(65_000);
+      expect(scheduler.isFast()).toBe(false);
+      scheduler.stop();
+      expect(Math.max(...fullPolls.slice(1).map((at, index) => at - (fullPolls[index] ?? 0)))).toBeLessThanOrEqual(
+        intervalMs,
+      );
+    },
+  );
+
   test('quick polls are added during fast polling, while full polls keep the normal interval', () => {
     const rounds: { quick: boolean; at: number }[] = [];
     const scheduler = createPollScheduler(intervalMs, (quick) => rounds.push({ quick, at: performance.now() }));
