@@ -66,6 +66,9 @@ function startupReasons(system: SystemName, members: readonly AnyMember[], isUnk
 const toleranceSuffix = (canLose: number | null, group = 'the cluster'): string =>
   canLose ? `; ${group} can lose ${canLose} more` : `; ${group} cannot lose another member`;
 
-/** Whether the last inspection found that a member cannot play its part in a failover. */
+/** Whether the last inspection found that a member cannot play its part in a failover, or that its machinery keeps failing. */
 export const hasFailoverObstacle = ({ evidence }: Snapshot, system: SystemName, name: string): boolean =>
-  evidence?.reasons.some(({ code, member }) => code === `${system}.failover-obstacle` && member === name) ?? false;
+  evidence?.reasons.some(
+    ({ code, member }) =>
+      member === name && (code === `${system}.failover-obstacle` || code === `${system}.recurring-error`),
+  ) ?? false;

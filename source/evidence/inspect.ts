@@ -1,10 +1,9 @@
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
-import { createReason } from '../base/member-reasons.ts';
 import type { SystemName } from '../base/topology.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
-import type { Evidence, RecurringLogLine } from '../stack/evidence.ts';
+import type { Evidence } from '../stack/evidence.ts';
 import type { Report } from '../stack/report.ts';
 import type { ProbedMember } from '../stack/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
@@ -16,7 +15,14 @@ import { systems } from '../systems/systems.ts';
 import { type DiskSpace, onlyVolumeOf, readLocalDiskSpace, runDf, toDiskGauge } from './disk.ts';
 import { entryPointReasons, probeEntryPoint } from './entry-points.ts';
 import { createTrendTracker, limitReasons } from './limits.ts';
-import { findRecurrences, type Recurrence, readRecentLines, recurringLineReason } from './recurring-lines.ts';
+import { obstacleReason } from './obstacles.ts';
+import {
+  findRecurrences,
+  type MemberRecurrence,
+  type Recurrence,
+  readRecentLines,
+  recurringLineReasons,
+} from './recurring-lines.ts';
 
 /** The state has the results of polling only. */
 export type InspectionInput = StackState & {
@@ -29,6 +35,8 @@ export type Inspections = ReadonlyMap<SystemName, SystemInspection>;
 /** While they show no problem, logs and `df` are read only this often, because each read costs the engine CPU time. */
 const logMaxAgeMs = 60_000;
 const dfMaxAgeMs = 120_000;
+/** Failover candidates are checked this often while the stack does not change, because that takes further connections. */
+const candidatesMaxAgeMs = 60_000;
 const engineTimeoutMs = 2_000;
 
 /** Loads the inspections of the systems that the stack has. */
@@ -46,6 +54,7 @@ export function createStackInspection(now: () => number) {
   const addTrends = createTrendTracker();
   const cachedDisks = createCache<DiskSpace>(dfMaxAgeMs, now);
   const cachedLogs = createCache<readonly Recurrence[]>(logMaxAgeMs, now);
+  const lastWithoutObstacle = new Map<SystemName, { readonly at: number; readonly state: string }>();
 
   async function readDisk(system: SystemName, inspection: SystemInspection, context: Context, target: ExaminedMember) {
     const { engine, details, access } = target;
@@ -67,7 +76,11 @@ export function createStackInspection(now: () => number) {
 
   async function inspectSystem(system: SystemName, inspection: SystemInspection, shared: Context) {
     const members = membersOf(system, shared);
-    const context = { ...shared, members: members.filter((member) => isResponding(system, member, shared)) };
+    const responding = members.filter((member) => isResponding(system, member, shared));
+    const state = JSON.stringify([shared.report.verdict.level, leadersOf(shared.report, system), responding.length]);
+    const last = lastWithoutObstacle.get(system);
+    const checksCandidates = last?.state !== state || now() - last.at >= candidatesMaxAgeMs;
+    const context = { ...shared, members: responding, checksCandidates };
     const probe = async () => {
       const { entryPoints = [], gauges = [], obstacles = [] } = (await inspection.inspect?.(context)) ?? {};
       const rows = await Promise.all(entryPoints.map((entry) => probeEntryPoint(system, entry, context)));
@@ -77,10 +90,9 @@ export function createStackInspection(now: () => number) {
       probe(),
       Promise.all(members.map((member) => readDisk(system, inspection, context, member))),
     ]);
-    const obstacleReasons = obstacles.map(({ member, text, fix }) => ({
-      ...createReason(`${system}.failover-obstacle`, 'degraded', member, sanitizeLine(`${member} ${text}`)),
-      mend: fix,
-    }));
+    if (obstacles.length > 0) lastWithoutObstacle.delete(system);
+    else if (checksCandidates) lastWithoutObstacle.set(system, { at: now(), state });
+    const obstacleReasons = obstacles.map((obstacle) => obstacleReason(system, obstacle));
     return {
       rows,
       gauges: [...gauges, ...disks.filter((disk) => disk !== null)].map((gauge) => ({ ...gauge, system })),
@@ -88,7 +100,7 @@ export function createStackInspection(now: () => number) {
     };
   }
 
-  async function readLogs(inspections: Inspections, context: Context): Promise<readonly RecurringLogLine[]> {
+  async function readLogs(inspections: Inspections, context: Context): Promise<readonly MemberRecurrence[]> {
     const { engine, snapshot, report, unchecked } = context;
     // Members log errors while a peer starts, so earlier lines say nothing about the stack as it is now.
     const lastStartAt = Math.max(0, ...snapshot.containers.map(({ role, startedAt }) => (role && startedAt) || 0));
@@ -119,8 +131,9 @@ export function createStackInspection(now: () => number) {
 
   return async (input: InspectionInput, inspections: Inspections): Promise<Evidence> => {
     const unchecked = createReadFailureCollector();
-    const context = { ...input, unchecked, hasKnownProblem: hasKnownProblemIn(input.report) };
-    const [found, recurringLogLines] = await Promise.all([
+    const clustersOf: Context['clustersOf'] = (system) => clustersIn(input.report, system).map(({ report }) => report);
+    const context = { ...input, unchecked, clustersOf, hasKnownProblem: hasKnownProblemIn(input.report) };
+    const [found, recurrences] = await Promise.all([
       Promise.all([...inspections].map(([system, inspection]) => inspectSystem(system, inspection, context))),
       readLogs(inspections, context),
     ]);
@@ -130,14 +143,15 @@ export function createStackInspection(now: () => number) {
     const reasons = [
       ...limits.flatMap((row, index) => limitReasons(gauges[index] ?? row, row)),
       ...found.flatMap((each) => each.reasons),
-      ...recurringLogLines.filter((line) => line.affectsVerdict).map((line) => recurringLineReason(line, at)),
+      ...recurringLineReasons(recurrences, (system) => inspections.get(system)?.log, input.snapshot, at),
     ];
     const entryPoints = found.flatMap(({ rows }) => rows);
+    const recurringLogLines = recurrences.map(({ obstacleOf: _, ...line }) => line);
     return { at, entryPoints, limits, recurringLogLines, unchecked: unchecked.messages().map(sanitizeLine), reasons };
   };
 }
 
-type Context = Omit<InspectionContext, 'members'>;
+type Context = Omit<InspectionContext, 'members' | 'checksCandidates'>;
 
 export const leadersOf = (report: Report, system: SystemName): readonly string[] =>
   clustersIn(report, system).flatMap((cluster) => (systems[system] as System).leader?.(cluster.report) ?? []);

@@ -58,7 +58,11 @@ export const createInspector: CreateInspector = ({ isContinuous, getState, onEvi
       .then(() => {
         running = null;
         if (isStopped) return;
-        const state = isChangePending ? 'changed' : evidence?.reasons.length ? 'unhealthy' : 'healthy';
+        const state = isChangePending
+          ? 'changed'
+          : evidence?.reasons.some(({ level }) => level !== 'ok')
+            ? 'unhealthy'
+            : 'healthy';
         if (isContinuous) next.schedule(intervalMs[state]);
         onEvidence();
       });

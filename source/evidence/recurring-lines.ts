@@ -1,16 +1,23 @@
 import { clip, formatDuration, sanitizeLine } from '../base/format.ts';
 import { createReason } from '../base/member-reasons.ts';
+import { findMemberByAddress } from '../base/members.ts';
+import type { SystemName } from '../base/topology.ts';
 import { createLogRedactor } from '../engine/compose/log-redactor.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { parseLogLevel } from '../logs/levels.ts';
 import { parseLogLine } from '../logs/parse-line.ts';
 import type { RecurringLogLine } from '../stack/evidence.ts';
 import type { Reason } from '../stack/report.ts';
+import type { ProbedMember, Snapshot } from '../stack/snapshot.ts';
 import { readLogText } from '../systems/kit/facts-logs.ts';
 import type { LogRules } from '../systems/kit/inspection.ts';
+import { obstacleReason } from './obstacles.ts';
 
 export type TimedLine = { readonly at: number; readonly text: string };
-export type Recurrence = Omit<RecurringLogLine, 'system' | 'member'>;
+export type Recurrence = Omit<RecurringLogLine, 'system' | 'member'> & {
+  /** The name of the member for which the line shows a failover obstacle. */
+  readonly obstacleOf?: string;
+};
 
 const windowMs = 600_000;
 const maxLines = 1_000;
@@ -43,18 +50,23 @@ export function findRecurrences(
   env: ContainerDetails['env'],
   now: number,
 ): readonly Recurrence[] {
-  const matches = (rule: keyof LogRules, text: string): boolean => rules.some((each) => each[rule]?.test(text));
+  const matches = (rule: Exclude<keyof LogRules, 'obstacle'>, text: string): boolean =>
+    rules.some((each) => each[rule]?.test(text));
   const isProblem = (text: string): boolean =>
     ['warning', 'error', 'fatal'].includes(parseLogLevel(text) ?? '') || matches('alsoProblems', text);
   const problems = lines.filter(({ text }) => isProblem(text) && !matches('noise', text));
   const redact = createLogRedactor(env);
-  const recurrences = [...Map.groupBy(problems, ({ text }) => templateOf(text)).values()].flatMap((group) => {
+  const memberIn = (text: string) => rules.map(({ obstacle }) => obstacle?.pattern.exec(text)?.[1]).find(Boolean);
+  const groups = Map.groupBy(problems, ({ text }) => `${memberIn(text)} ${templateOf(text)}`);
+  const recurrences = [...groups.values()].flatMap((group) => {
     const run = ongoingRun(group, now);
     const [first, last] = [run?.lines[0], run?.lines.at(-1)];
     if (run === null || first === undefined || last === undefined) return [];
-    const affectsVerdict = run.pauseMs <= maxVerdictPauseMs && matches('machinery', last.text);
+    const obstacleOf = run.pauseMs <= maxVerdictPauseMs ? memberIn(last.text) : undefined;
+    const affectsVerdict =
+      obstacleOf !== undefined || (run.pauseMs <= maxVerdictPauseMs && matches('machinery', last.text));
     const line = clip(redact(sanitizeLine(summaryOf(last.text))), maxLineLength);
-    return [{ line, count: run.lines.length, since: first.at, affectsVerdict }];
+    return [{ line, count: run.lines.length, since: first.at, affectsVerdict, ...(obstacleOf && { obstacleOf }) }];
   });
   return recurrences
     .sort((a, b) => Number(b.affectsVerdict) - Number(a.affectsVerdict) || b.count - a.count)
@@ -86,7 +98,28 @@ function ongoingRun(group: readonly TimedLine[], now: number) {
   return now - (lines.at(-1)?.at ?? 0) <= pauseMs + 2_000 ? { lines, pauseMs } : null;
 }
 
-export function recurringLineReason({ system, member, line, count, since }: RecurringLogLine, now: number): Reason {
-  const text = `${member} has logged this ${count} times in ${formatDuration(now - since)}: ${line}`;
-  return createReason(`${system}.recurring-error`, 'degraded', member, text);
+export type MemberRecurrence = Recurrence & Pick<RecurringLogLine, 'system' | 'member'>;
+
+/** Returns the reasons for the lines that affect the verdict. Several members may log the same obstacle. */
+export function recurringLineReasons(
+  lines: readonly MemberRecurrence[],
+  rulesOf: (system: SystemName) => LogRules | undefined,
+  snapshot: Snapshot,
+  now: number,
+): readonly Reason[] {
+  const reasons = lines.flatMap(({ system, member, line, count, since, affectsVerdict, obstacleOf = null }) => {
+    if (!affectsVerdict) return [];
+    const { obstacle } = rulesOf(system) ?? {};
+    const blocked = obstacle && findMemberByAddress<ProbedMember<unknown>>(snapshot[obstacle.system] ?? [], obstacleOf);
+    const logged = `${member} has logged this ${count} times in ${formatDuration(now - since)}: ${line}`;
+    return blocked
+      ? obstacleReason(obstacle.system, {
+          member: blocked.name,
+          text: `${obstacle.text}; ${logged}`,
+          fix: obstacle.fix,
+        })
+      : createReason(`${system}.recurring-error`, 'degraded', member, logged);
+  });
+  const keyOf = ({ code, member, text }: Reason) => (code.endsWith('.failover-obstacle') ? `${code} ${member}` : text);
+  return [...Map.groupBy(reasons, keyOf).values()].flatMap((same) => same.slice(0, 1));
 }

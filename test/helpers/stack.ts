@@ -46,11 +46,13 @@ async function removeUnstartedHelpers(): Promise<void> {
 }
 
 /** Ensures that this worker's stack is running the profile `full` and is healthy, from any previous state. For `beforeAll`. */
-export async function ensureStack(): Promise<void> {
+export const ensureStack = (): Promise<void> => ensureProfile('full');
+
+export async function ensureProfile(profile: string): Promise<void> {
   const { report } = await status();
-  if (report.verdict?.level !== 'ok' || report.profile !== 'full') {
-    const { code, stdout, stderr } = await runCli(['up', 'full', ...projectArgs], { timeoutMs: 590_000 });
-    if (code !== 0) throw new Error(`up full: exit ${code}\n${stdout}\n${stderr}`);
+  if (report.verdict?.level !== 'ok' || report.profile !== profile) {
+    const { code, stdout, stderr } = await runCli(['up', profile, ...projectArgs], { timeoutMs: 590_000 });
+    if (code !== 0) throw new Error(`up ${profile}: exit ${code}\n${stdout}\n${stderr}`);
   }
   await removeUnstartedHelpers();
 }

@@ -18,6 +18,13 @@ export const etcdInspection: SystemInspection = {
     noise:
       /took too long|request stats|slow fdatasync|heartbeat on time|ReadIndex|rejected connection.*(?:EOF|reset by peer)|Failed to flush response|failed to (?:receive|send) (?:watch|lease)/,
     machinery: /rafthttp|\bpeer\b|clock drift|cluster ID|no space left/i,
+    // Patroni does not log a rejected update of its member key (patroni/dcs/etcd.py, catch_etcd_errors), but etcd does.
+    obstacle: {
+      pattern: /failed to apply request.*\bput:<key:\S*\/members\/([^\s\\"]+)/,
+      system: 'patroni',
+      text: 'cannot write to the DCS',
+      fix: "Check the etcd login in Patroni's configuration, and that its role may write Patroni's keys.",
+    },
   },
 };
 

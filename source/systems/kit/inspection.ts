@@ -3,6 +3,7 @@ import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.
 import type { EntryPointRow, LimitRow } from '../../stack/evidence.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { ExaminedMember } from '../system.ts';
+import type { ReportsBySystem } from '../systems.ts';
 import type { ReadFailureCollector } from './read-failures.ts';
 import type { StackState } from './types.ts';
 
@@ -26,8 +27,11 @@ export type InspectionContext = StackState & {
   readonly containers: readonly ContainerDetails[];
   /** The system's members that responded to the last poll, even if with an error. */
   readonly members: readonly ExaminedMember[];
+  readonly clustersOf: <Name extends SystemName>(system: Name) => readonly ReportsBySystem[Name][];
   /** Whether polling has already found a problem with a member, so that probing it would only add to its log. */
   readonly hasKnownProblem: (system: SystemName, member: string) => boolean;
+  /** Whether to look for failover obstacles. It is false for a while after none was found. */
+  readonly checksCandidates: boolean;
   readonly unchecked: ReadFailureCollector;
 };
 
@@ -65,7 +69,12 @@ export type Gauge = Pick<LimitRow, 'member' | 'name' | 'unit' | 'used' | 'limit'
 export const nearLimitRatio = 0.9;
 
 /** A precondition of a failover that a member does not meet. `text` is worded to follow the member's name. */
-export type FailoverObstacle = { readonly member: string; readonly text: string; readonly fix: string };
+export type FailoverObstacle = {
+  readonly member: string;
+  readonly text: string;
+  /** Null for a deliberate setting, which lowers the tolerance but is only a note. */
+  readonly fix: string | null;
+};
 
 export type KnownError = {
   readonly pattern: RegExp;
@@ -82,6 +91,8 @@ export type LogRules = {
   readonly noise?: RegExp;
   /** Lines about the cluster's own machinery, which also affect the verdict. */
   readonly machinery?: RegExp;
+  /** Lines that show a failover obstacle of another system's member, whose name is the pattern's first group. */
+  readonly obstacle?: { readonly pattern: RegExp; readonly system: SystemName } & Omit<FailoverObstacle, 'member'>;
 };
 
 export type Inventory = {

@@ -118,6 +118,7 @@ export function failureTolerance(
   leader: PatroniNode,
   members: readonly PatroniRow[],
   { syncMode: mode, maximumLagBytes, strict }: FailoverRules & { readonly strict: boolean },
+  hasObstacle: (member: string) => boolean,
 ): number {
   const candidates = members.filter((entry, index) => {
     const node = nodes[index];
@@ -125,7 +126,10 @@ export function failureTolerance(
       return false;
     return isFailoverCandidate(node, entry, leader, maximumLagBytes);
   });
-  const syncCandidates = candidates.filter((entry) => isSyncRole(entry.role)).length;
+  const syncStandbys = candidates.filter((entry) => isSyncRole(entry.role));
+  // Patroni knows nothing of an obstacle that an inspection found, so it may promote that very member.
+  if ((mode === 'on' || mode === 'quorum' ? syncStandbys : candidates).some(({ name }) => hasObstacle(name))) return 0;
+  const syncCandidates = syncStandbys.length;
   const setting = parseSyncStandbyNames(leader.postgres.value?.synchronousStandbyNames ?? '');
   const voters = members.filter((entry) => entry.role === 'quorum_standby').length;
   const quorum =

@@ -1,7 +1,12 @@
 import { formatBytes, formatElapsed, formatList, sanitizeLine } from '../../base/format.ts';
 import { describeUnacknowledgedWrites, type HeartbeatState, unwrittenMsField } from '../../base/heartbeat.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { memberProblemReasons, nameWithRole, createReason as reason } from '../../base/member-reasons.ts';
+import {
+  hasFailoverObstacle,
+  memberProblemReasons,
+  nameWithRole,
+  createReason as reason,
+} from '../../base/member-reasons.ts';
 import { isKnownDown, isStartingOrPending } from '../../base/presence.ts';
 import type { PatroniProbeResult } from '../../base/probe-results.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
@@ -60,7 +65,13 @@ export function assessPatroni(
   const maximumLagBytes = settings?.maximumLagBytes ?? defaultMaximumLag;
   const canLose =
     isLeaderUp && !dcsLost && !paused
-      ? failureTolerance(nodes, leader, members, { syncMode, maximumLagBytes, strict: settings?.strict === true })
+      ? failureTolerance(
+          nodes,
+          leader,
+          members,
+          { syncMode, maximumLagBytes, strict: settings?.strict === true },
+          (name) => hasFailoverObstacle(snapshot, 'patroni', name),
+        )
       : 0;
   const noCandidate =
     dcsLost || (leader !== null && leader.presence !== 'gone')

@@ -79,9 +79,15 @@ async function entryPointsOf(
     ({ role, database }) =>
       users.some(({ username }) => username === role) && (served.includes('*') || served.includes(database)),
   );
+  // PgBouncer logs in to the server with its clients' password, so that is the one that works on a direct connection.
+  const passedOn = direct.filter(({ database }) => !databases.find(({ name }) => name === database)?.hasForcedUser);
+  const passwordInUse = ({ role, database }: Omit<Login, 'password'>): string | null =>
+    [...configured, ...passedOn.filter((login) => login.database === database)].find(
+      (login) => login.role === role && login.password !== null,
+    )?.password ?? null;
   const withPassword = ({ role, database }: Omit<Login, 'password'>): Login => {
-    const password = configured.find((login) => login.role === role)?.password;
-    return { role, database, password: password ?? users.find(({ username }) => username === role)?.password ?? null };
+    const listed = users.find(({ username }) => username === role)?.password;
+    return { role, database, password: passwordInUse({ role, database }) ?? listed ?? null };
   };
   const active = pools.filter(({ clients }) => clients > 0).map(({ user, database }) => ({ role: user, database }));
   const logins = distinctLogins([...configured, ...active, ...direct].map(withPassword)).slice(0, maxLogins);
@@ -101,7 +107,7 @@ async function entryPointsOf(
         if (isSessionPoolFull(login)) return notProbed('all server connections of its session pool are in use');
         const { endpoint, credentials } = access;
         const postgres = { endpoint, credentials, database: login.database, pooled: true } as const;
-        const isPasswordInUse = configured.some(({ role, password }) => role === login.role && password !== null);
+        const isPasswordInUse = passwordInUse(login) !== null;
         return probeAsClient({ access, postgres, login, wants: 'any', isPasswordInUse });
       }),
     ),

@@ -20,6 +20,8 @@ export type PgbouncerDatabase = {
   readonly paused: boolean;
   readonly disabled: boolean;
   readonly poolSize: number;
+  /** PgBouncer logs in to the server as one fixed user, whoever the client is. */
+  readonly hasForcedUser?: true;
 };
 
 /** How long a pool waits for a connection attempt (`server_connect_timeout`) and before a retry (`server_login_retry`). */
@@ -71,6 +73,7 @@ export function parsePgbouncerStatus(results: PgbouncerShowResults): PgbouncerSt
         paused: numberOrZero(row.paused) === 1,
         disabled: numberOrZero(row.disabled) === 1,
         poolSize: numberOrZero(row.pool_size),
+        ...(row.force_user ? { hasForcedUser: true as const } : {}),
       })),
     pools: pools.filter(isUserDatabase).map((row) => ({
       database: stringOrEmpty(row.database),

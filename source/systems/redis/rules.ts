@@ -40,10 +40,12 @@ export function assessRedis(
   const hasLiveMaster = master !== null && !isKnownDown(master);
   const inSync = master === null ? [] : nodes.filter((node) => isInSync(node, master, nodes));
   const failoverCandidates = inSync.filter(
-    ({ name, status }) => status?.neverMaster !== true && !hasFailoverObstacle(snapshot, 'redis', name),
+    ({ name, status }) => status?.neverMaster !== true && !sentinels?.unusableReplicas.includes(name),
   );
+  // The Sentinels know nothing of an obstacle, so they may pick that replica on every attempt.
+  const isBlocked = failoverCandidates.some(({ name }) => hasFailoverObstacle(snapshot, 'redis', name));
   const isMultiMaster = isActiveActive(masters);
-  const canFailOver = hasLiveMaster && sentinels?.canElect === true && masters.length < 2;
+  const canFailOver = hasLiveMaster && sentinels?.canElect === true && masters.length < 2 && !isBlocked;
   const canLose = isMultiMaster ? masters.length - 1 : canFailOver ? failoverCandidates.length : 0;
   const requiredMaster = set.length > 0 ? expected : all.length === 1 ? all[0]?.name : null;
   const isSystemUnknown = nodes.every((node) => node.presence !== 'current') && !nodes.every(isKnownDown);

@@ -7,6 +7,7 @@ import {
   stringOrNull,
 } from '../../kit/fields.ts';
 import type { PostgresClient } from '../probes/postgres-client.ts';
+import { type HbaRule, mayReadHbaRules, type RemoteClient, readHbaRules } from './hba.ts';
 import type { Login } from './logins.ts';
 
 /** What the catalogs say about a new session of a role in a database. */
@@ -19,6 +20,10 @@ export type CatalogLogin = Omit<Login, 'password'> & {
 
 export type LeaderFacts = {
   readonly logins: readonly CatalogLogin[];
+  /** Applications and standbys that are connected from other hosts. */
+  readonly clients: readonly RemoteClient[];
+  /** Null if the rules in effect are unknown. */
+  readonly hbaRules: readonly HbaRule[] | null;
   readonly transactionIdAge: number;
   readonly retainedWalBytes: number;
   readonly retainedWalLimitBytes: number | null;
@@ -30,7 +35,8 @@ export type LeaderFacts = {
  * For PostgreSQL 12–18; needs no privileges. The logins are those in $1 and those of the applications' sessions. If
  * there are none, the owner of the only user database stands in for them, or else our own login. The most specific
  * setting wins: role in database, role, database, all roles (PostgreSQL manual, ALTER ROLE). VALID UNTIL applies only to
- * passwords, so a session that began later shows that the role logs in without one.
+ * passwords, so a session that began later shows that the role logs in without one. Clients exclude sessions in the
+ * database postgres, where monitoring agents connect to their own member only, and standbys that are not in $2.
  */
 const factsQuery = `
 with sessions as (select usesysid as role, datid as db, application_name, backend_start from pg_stat_activity
@@ -64,6 +70,12 @@ select (select json_agg(json_build_object('role', rolname, 'database', datname,
       where setrole in (0, r.oid) and setdatabase in (0, d.oid) and setting like 'default_transaction_read_only=%'
       order by setrole desc, setdatabase desc limit 1)) order by rolname, datname)
   from logins join pg_roles r on r.oid = role join pg_database d on d.oid = db) as logins,
+  (select json_agg(client) from (select distinct usename as role, datname as database, host(client_addr) as address
+    from pg_stat_activity where not client_addr <<= any ('{127.0.0.0/8, ::1}') and case backend_type
+      when 'client backend' then datname <> 'postgres' and application_name !~ '^(paws-top$|Patroni|psql$|pg_)'
+      when 'walsender' then datname is null and application_name in (select json_array_elements_text($2::json)) end
+    order by 1, 2, 3 limit 200) as client) as clients,
+  ${mayReadHbaRules} as may_read_hba,
   (select max(age(datfrozenxid)) from pg_database) as transaction_id_age,
   (select max(pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn))::float8 from pg_replication_slots
     where not pg_is_in_recovery()) as retained_wal,
@@ -74,9 +86,13 @@ select (select json_agg(json_build_object('role', rolname, 'database', datname,
 const unarchivedQuery = `select count(*)::float8 * pg_size_bytes(current_setting('wal_segment_size')) as bytes
   from pg_ls_archive_statusdir() where name like '%.ready'`;
 
-export async function readLeaderFacts(client: PostgresClient, configured: readonly Login[]): Promise<LeaderFacts> {
+export async function readLeaderFacts(
+  client: PostgresClient,
+  configured: readonly Login[],
+  members: readonly string[],
+): Promise<LeaderFacts> {
   const names = JSON.stringify(configured.map(({ role, database }) => ({ role, database })));
-  const row = recordOrEmpty((await client.query(factsQuery, [names]))[0]);
+  const row = recordOrEmpty((await client.query(factsQuery, [names, JSON.stringify(members)]))[0]);
   const [unarchived] = row.lists_archive === true ? await client.query<{ bytes: number }>(unarchivedQuery) : [];
   return {
     logins: arrayOrEmpty(row.logins)
@@ -87,6 +103,14 @@ export async function readLeaderFacts(client: PostgresClient, configured: readon
         rejection: stringOrNull(login.rejection),
         readOnlySource: stringOrNull(login.readOnlySource),
       })),
+    clients: arrayOrEmpty(row.clients)
+      .map(recordOrEmpty)
+      .map(({ role, database, address }) => ({
+        role: stringOrEmpty(role),
+        database: stringOrNull(database),
+        address: stringOrEmpty(address),
+      })),
+    hbaRules: row.may_read_hba === true ? await readHbaRules(client) : null,
     transactionIdAge: numberOrZero(row.transaction_id_age),
     retainedWalBytes: numberOrZero(row.retained_wal),
     retainedWalLimitBytes: numberOrNull(row.retained_wal_limit),

@@ -104,6 +104,11 @@ export const knownPostgresErrors: readonly KnownError[] = [
     fix: "Correct the password in the application or on the server, and check the role's VALID UNTIL.",
   },
   {
+    pattern: /pg_hba\.conf/,
+    cause: "the application's address is not allowed",
+    fix: "Unless that is intended, add a rule to postgresql.pg_hba in Patroni's configuration, and reload.",
+  },
+  {
     pattern: /not permitted to log in|permission denied for database|not currently accepting connections/,
     cause: 'the application is locked out',
     fix: 'Restore access: ALTER ROLE name LOGIN, GRANT CONNECT ON DATABASE …, or ALTER DATABASE name ALLOW_CONNECTIONS true.',

@@ -3,6 +3,7 @@ import type { PatroniReport } from '../../../stack/report.ts';
 import { readMemberConfig, stringAtPath } from '../../find/config.ts';
 import {
   type EntryPoint,
+  type FailoverObstacle,
   type Gauge,
   type InspectionContext,
   type ProbeOutcome,
@@ -13,10 +14,20 @@ import {
 } from '../../kit/inspection.ts';
 import type { ExaminedMember } from '../../system.ts';
 import { patroniDiscovery } from '../discovery.ts';
+import { hasNofailoverTag } from '../failover-candidates.ts';
 import { withPostgresClient } from '../probes/query-once.ts';
+import { findCandidateObstacle } from './candidates.ts';
 import { type CatalogLogin, type LeaderFacts, readLeaderFacts } from './catalogs.ts';
 import { knownPostgresErrors, outcomeOfReadOnly, probeAsClient } from './client-probe.ts';
-import { applicationLoginsTo, distinctLogins, formatLogin, type Login, postgresPortsOf } from './logins.ts';
+import { findHbaRejection, type RemoteClient } from './hba.ts';
+import {
+  applicationLoginsTo,
+  distinctLogins,
+  formatLogin,
+  type Login,
+  postgresPortsOf,
+  sourceAddressOf,
+} from './logins.ts';
 
 const maxLogins = 20;
 /** PostgreSQL stops assigning transaction IDs shortly before this age (manual, "Preventing Transaction ID Wraparound"). */
@@ -26,13 +37,11 @@ const failsafeAge = 1_600_000_000;
 
 export const patroniInspection: SystemInspection = {
   async inspect(context) {
-    const { report, snapshot, members } = context;
-    const several = (report.clusters ?? []).filter((cluster) => cluster.system === 'patroni');
-    const clusters: readonly (PatroniReport | null)[] = several.length > 0 ? several : [report.patroni];
+    const { clustersOf, snapshot, members } = context;
     const leaders = await Promise.all(
-      clusters.flatMap((cluster) => {
-        const leader = members.find(({ access }) => access.member.name === cluster?.leader);
-        return leader === undefined || cluster?.writable !== true ? [] : inspectLeader(leader, cluster, context);
+      clustersOf('patroni').flatMap((cluster) => {
+        const leader = members.find(({ access }) => access.member.name === cluster.leader);
+        return leader === undefined || cluster.writable !== true ? [] : inspectLeader(leader, cluster, context);
       }),
     );
     const connections = (snapshot.patroni ?? []).flatMap(({ name: member, postgres: { status, value } }): Gauge[] =>
@@ -43,6 +52,7 @@ export const patroniInspection: SystemInspection = {
     return {
       entryPoints: leaders.flatMap(({ entryPoints = [] }) => entryPoints),
       gauges: [...connections, ...leaders.flatMap(({ gauges = [] }) => gauges)],
+      obstacles: leaders.flatMap(({ obstacles = [] }) => obstacles),
     };
   },
   async dataDirectory(engine, details) {
@@ -71,13 +81,14 @@ export const patroniInspection: SystemInspection = {
         'Loop time exceeded',
       ].join('|'),
     ),
+    // Patroni does nothing but run the cluster, so all its own errors count.
     machinery:
-      /\b(?:DCS|etcd\w*|consul|zookeeper|lease|watchdog|pg_rewind|replication|WAL|primary server|archive command|No space left)\b|Request to server|could not (?:write|extend|fsync)/i,
+      /(?:ERROR|CRITICAL): (?! )|\b(?:DCS|etcd\w*|consul|zookeeper|lease|watchdog|pg_rewind|replication|WAL|primary server|archive command|No space left)\b|Request to server|could not (?:write|extend|fsync)/i,
   },
 };
 
 async function inspectLeader(
-  { access }: ExaminedMember,
+  { access, details }: ExaminedMember,
   cluster: PatroniReport,
   context: InspectionContext,
 ): Promise<SystemFindings> {
@@ -96,13 +107,30 @@ async function inspectLeader(
     probe,
   });
   const names = cluster.members.map(({ name }) => name);
-  const configured = distinctLogins(applicationLoginsTo(postgresPortsOf(context, names), context));
-  const readFacts = () => withPostgresClient(access, probeTimeoutMs, (client) => readLeaderFacts(client, configured));
+  const applications = applicationLoginsTo(postgresPortsOf(context, names), context);
+  const configured = distinctLogins(applications);
+  const patroniNames = (context.snapshot.patroni ?? []).flatMap(({ reading }) => reading.value?.name ?? []);
+  const readFacts = () =>
+    withPostgresClient(access, probeTimeoutMs, (client) => readLeaderFacts(client, configured, patroniNames));
   const facts = context.hasKnownProblem('patroni', member)
     ? null
     : await context.unchecked.attempt(`the logins and limits of ${member}`, readFacts, probeTimeoutMs);
   if (facts === null) return { entryPoints: [entryPoint(own, () => connectAs(own))] };
 
+  const isSameLogin = (a: Omit<RemoteClient, 'address'>) => (b: RemoteClient) =>
+    a.role === b.role && a.database === b.database;
+  // An application that is rejected may have no session left that shows its address.
+  const unconnected = applications.flatMap(({ role, database, application }) => {
+    const address = sourceAddressOf(application, details);
+    return address === null || facts.clients.some(isSameLogin({ role, database })) ? [] : { role, database, address };
+  });
+  const clients = [...facts.clients, ...unconnected];
+  const rejectionOf = (client: RemoteClient) => facts.hbaRules && findHbaRejection(facts.hbaRules, client);
+  /** Blocking some of a login's clients may be deliberate, so the entry point fails only if all are rejected. */
+  const checkAddresses = (login: Omit<Login, 'password'>): ProbeOutcome | null => {
+    const rejections = clients.filter(isSameLogin(login)).map(rejectionOf);
+    return rejections[0] == null || rejections.includes(null) ? null : probeFailed(rejections[0]);
+  };
   const checkInCatalogs = (login: Omit<Login, 'password'>) => {
     const known = facts.logins.find((other) => formatLogin(other) === formatLogin(login));
     return known && outcomeFromCatalogs(known);
@@ -112,17 +140,54 @@ async function inspectLeader(
   const entryPoints = [
     ...withPassword.map((login) =>
       entryPoint(login, async () => {
-        const outcome = await connectAs(login);
+        const outcome = checkAddresses(login) ?? (await connectAs(login));
         return outcome.result === 'not-probed' ? (checkInCatalogs(login) ?? outcome) : outcome;
       }),
     ),
     ...others.map((login) =>
-      entryPoint(login, async () => outcomeFromCatalogs(login, formatLogin(login) === formatLogin(own))),
+      entryPoint(
+        login,
+        async () => checkAddresses(login) ?? outcomeFromCatalogs(login, formatLogin(login) === formatLogin(own)),
+      ),
     ),
   ];
   if (entryPoints.length > maxLogins)
     context.unchecked.add(`${plural(entryPoints.length - maxLogins, 'more login')} of ${member}: too many to probe`);
-  return { entryPoints: entryPoints.slice(0, maxLogins), gauges: leaderGauges(member, facts) };
+  const obstacles = await inspectStandbys(
+    cluster,
+    clients.filter((client) => rejectionOf(client) === null),
+    context,
+  );
+  return { entryPoints: entryPoints.slice(0, maxLogins), gauges: leaderGauges(member, facts), obstacles };
+}
+
+async function inspectStandbys(
+  cluster: PatroniReport,
+  clients: readonly RemoteClient[],
+  { members, snapshot, checksCandidates, hasKnownProblem, unchecked }: InspectionContext,
+): Promise<readonly FailoverObstacle[]> {
+  const candidates = members.filter(({ access: { member } }) => {
+    const row = cluster.members.find(({ name }) => name === member.name);
+    return (
+      row !== undefined &&
+      row.name !== cluster.leader &&
+      !hasNofailoverTag(row) &&
+      !hasKnownProblem('patroni', row.name)
+    );
+  });
+  const { settings } = snapshot.patroni?.find(({ name }) => name === cluster.leader)?.reading.value ?? {};
+  if (settings?.hasPrePromote && candidates.length > 0)
+    unchecked.add('whether the pre_promote script allows a promotion: only a drill can test that');
+  const found = await Promise.all(
+    (checksCandidates ? candidates : []).map(({ access }) =>
+      unchecked.attempt(
+        `whether ${access.member.name} could take over`,
+        () => findCandidateObstacle(access, clients),
+        probeTimeoutMs,
+      ),
+    ),
+  );
+  return found.filter((obstacle) => obstacle !== null);
 }
 
 /** Applies the checks that PostgreSQL makes at login (src/backend/utils/init/postinit.c and miscinit.c). */

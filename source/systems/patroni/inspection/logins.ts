@@ -1,9 +1,12 @@
+import type { ContainerDetails } from '../../../engine/types.ts';
 import type { InspectionContext } from '../../kit/inspection.ts';
 import { clientPortOf, leadsTo, type MemberPort } from '../../kit/listening.ts';
 
 export type Login = { readonly role: string; readonly database: string; readonly password: string | null };
 /** A login from an application's environment. `hosts` may include ports. */
 type ConfiguredLogin = Login & { readonly hosts: readonly string[] };
+
+export type ApplicationLogin = Login & { readonly application: ContainerDetails };
 
 type Stack = Pick<InspectionContext, 'access' | 'containers'>;
 
@@ -16,12 +19,22 @@ export const postgresPortsOf = ({ access, containers }: Stack, names?: readonly 
     .map((member) => clientPortOf(member, containers, postgresPort));
 
 /** Returns the logins with which the stack's applications connect to one of these ports. Passwords are never guessed. */
-export const applicationLoginsTo = (ports: readonly MemberPort[], { access, containers }: Stack): readonly Login[] =>
+export const applicationLoginsTo = (
+  ports: readonly MemberPort[],
+  { access, containers }: Stack,
+): readonly ApplicationLogin[] =>
   containers
     .filter(({ container }) => ['running', 'restarting'].includes(container.state))
     .filter(({ container }) => !access.some(({ member }) => member.container === container.name))
-    .flatMap(({ env }) => parseLogins(env))
+    .flatMap((application) => parseLogins(application.env).map((login) => ({ ...login, application })))
     .filter(({ hosts }) => hosts.some((host) => ports.some((port) => leadsTo(host, port, postgresPort))));
+
+/** Returns the address from which an application reaches a member; null unless they share exactly one network. */
+export function sourceAddressOf(application: ContainerDetails, member: ContainerDetails | null): string | null {
+  if (member === null || member.container.host !== application.container.host) return null;
+  const shared = application.networks.filter(({ name }) => member.networks.some((other) => other.name === name));
+  return shared.length === 1 ? (shared[0]?.address ?? null) : null;
+}
 
 /** Finds connection URIs, and groups of variables with one prefix, such as libpq's PGHOST, PGUSER and PGDATABASE. */
 export const parseLogins = (env: Readonly<Record<string, string>>): readonly ConfiguredLogin[] =>

@@ -23,6 +23,7 @@ export function parsePatroniSettings(body: unknown, version: string | null = nul
     // The old name applies if the new one is not set (patroni/global_config.py).
     primaryStartTimeoutMs: 1_000 * (numberOrNull(body.primary_start_timeout ?? body.master_start_timeout) ?? 300),
     failsafe: isOn(body.failsafe_mode),
+    ...(recordOrEmpty(body.postgresql).pre_promote ? { hasPrePromote: true as const } : {}),
     ...(slots.length === 0 ? {} : { slots }),
   };
 }

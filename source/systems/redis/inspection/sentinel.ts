@@ -15,7 +15,7 @@ import { findDeniedCommand, supportsAclDryrun } from './sentinel-rights.ts';
 const vote = ['sentinel', 'is-master-down-by-addr', '127.0.0.1', '6379', '0', '*'] as const;
 
 export const sentinelInspection: SystemInspection = {
-  async inspect({ members, snapshot, unchecked }) {
+  async inspect({ members, snapshot, checksCandidates, unchecked }) {
     const entryPoints = members.map(({ access }): EntryPoint => {
       const member = access.member.name;
       const [master] = snapshot.sentinel?.find(({ name }) => name === member)?.reading.value?.masters ?? [];
@@ -27,7 +27,7 @@ export const sentinelInspection: SystemInspection = {
       return { member, name: 'master discovery', login: access.credentials.username, purpose: 'discovery', probe };
     });
     const obstacles = await Promise.all(
-      members.map((member) =>
+      (checksCandidates ? members : []).map((member) =>
         unchecked.attempt(`whether ${member.access.member.name} can vote`, () => findVoteObstacle(member)),
       ),
     );

@@ -27,6 +27,8 @@ export type SentinelConsensus = {
   readonly master: string | null;
   /** Whether enough Sentinels are available to run a failover. */
   readonly canElect: boolean;
+  /** The members that a Sentinel would not promote, because it considers them down. */
+  readonly unusableReplicas: readonly string[];
   readonly odown: boolean;
   /** How many Sentinels consider the master down, and how many must agree on that. */
   readonly sdownCount: number;
@@ -58,7 +60,9 @@ export function assessSentinel(
     ({ node }) => !node.status?.tilt && !hasFailoverObstacle(snapshot, 'sentinel', node.name),
   );
   const enough = Math.max(needed, majority);
-  const canLose = spareVotes(able.length, enough);
+  // paws-top may reach Sentinels that cannot reach each other, so their own count (CKQUORUM) decides too.
+  const canElect = able.length >= enough && able.some((view) => view.master?.usable?.ok !== false);
+  const canLose = canElect ? spareVotes(able.length, enough) : 0;
   const lost = isQuorumLost(nodes, able.length, size, enough);
   const votes = `${able.length} of ${size} available, ${enough} required`;
   const lostText = `Sentinels cannot fail over: ${votes}; Redis keeps its current master`;
@@ -95,7 +99,10 @@ export function assessSentinel(
     quorum: needed,
     downAfterMs: Math.max(0, ...current.map((view) => view.master?.downAfterMs ?? 0)),
   };
-  const consensus = { masterName, master, canElect: able.length >= enough, odown, nextAttemptMs, ...detection };
+  const unusableReplicas = able
+    .flatMap((view) => view.master?.replicas.filter(({ sdown }) => sdown) ?? [])
+    .flatMap(({ address }) => findMemberByAddress(redis, address)?.name ?? []);
+  const consensus = { masterName, master, canElect, unusableReplicas, odown, nextAttemptMs, ...detection };
   return { report, consensus, reasons };
 }
 

@@ -1,0 +1,111 @@
+/** Checks whether a replica could be promoted, and would then serve the master's clients. The Sentinels check neither. */
+import { formatBytes, formatList, plural } from '../../../base/format.ts';
+import type { MemberAccess } from '../../../engine/types.ts';
+import { arrayOrEmpty, numberOrZero, stringOrEmpty } from '../../kit/fields.ts';
+import type { FailoverObstacle, InspectionContext } from '../../kit/inspection.ts';
+import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
+import type { RedisSession } from '../probes/session.ts';
+import { withRedisSession } from './client-probe.ts';
+import { findDeniedCommand, supportsAclDryrun } from './sentinel-rights.ts';
+import { findUserDifference } from './users.ts';
+
+type Candidate = {
+  readonly session: RedisSession;
+  readonly info: ReadonlyMap<string, string>;
+  /** Null if the master is not responding. */
+  readonly master: MemberAccess | null;
+  /** How many replicas it would have as the new master. */
+  readonly otherReplicas: number;
+};
+type Obstacle = Omit<FailoverObstacle, 'member'>;
+
+/** Sentinel promotes a replica with this transaction, which fails as a whole (src/sentinel.c, sentinelSendSlaveOf). */
+const promotion: readonly RedisCommand[] = [
+  ['multi'],
+  ['slaveof', 'no', 'one'],
+  ['config', 'rewrite'],
+  ['client', 'kill', 'type', 'normal'],
+  ['exec'],
+];
+
+/** @throws StackError */
+export const findCandidateObstacle = async (
+  candidate: Candidate,
+  context: InspectionContext,
+): Promise<Obstacle | null> =>
+  (await findCommandObstacle(candidate, context)) ??
+  (await findWriteObstacle(candidate)) ??
+  (await findUserObstacle(candidate));
+
+/** Applies the checks that only a master makes before a write (src/server.c, processCommand). */
+async function findWriteObstacle({ session, info, otherReplicas }: Candidate): Promise<Obstacle | null> {
+  const number = (name: string): number => numberOrZero(info.get(name));
+  const setting = async (name: string) => arrayOrEmpty((await session.send(['config', 'get', name]))[0])[1];
+  const rejects = (why: string): string => `would reject writes after a promotion: ${why}`;
+  const [used, limit] = [number('used_memory') - number('mem_not_counted_for_evict'), number('maxmemory')];
+  if (limit > 0 && used >= limit && info.get('maxmemory_policy') === 'noeviction') {
+    const text = rejects(`it holds ${formatBytes(used)}, and its maxmemory is ${formatBytes(limit)}`);
+    return { text, fix: "Raise its maxmemory to at least the master's." };
+  }
+  if (info.get('rdb_last_bgsave_status') === 'err' && (await setting('stop-writes-on-bgsave-error')) === 'yes') {
+    const text = rejects('its last snapshot failed (stop-writes-on-bgsave-error)');
+    return { text, fix: 'Fix the cause, which is in its log, and run BGSAVE on it.' };
+  }
+  // INFO has this field only if min-replicas-to-write is in effect.
+  const required = info.has('min_slaves_good_slaves') ? numberOrZero(await setting('min-replicas-to-write')) : 0;
+  if (required <= otherReplicas) return null;
+  const text = rejects(`min-replicas-to-write is ${required}, and it would have ${plural(otherReplicas, 'replica')}`);
+  return { text, fix: null };
+}
+
+async function findUserObstacle({ session, info, master }: Candidate): Promise<Obstacle | null> {
+  const hasAcl = Number.parseInt(info.get('redis_version') ?? '', 10) >= 6;
+  if (master === null || !hasAcl) return null;
+  const found = await withRedisSession(master, (other) => findUserDifference(other, session, supportsAclDryrun(info)));
+  return (
+    found && {
+      text: `would reject a client after a promotion: the master's user ${found.user} ${found.problem}`,
+      fix: `ACL users are not replicated. Give ${found.user} the same passwords and rules on every node (ACL SETUSER).`,
+    }
+  );
+}
+
+async function findCommandObstacle({ session, info }: Candidate, context: InspectionContext): Promise<Obstacle | null> {
+  const [known] = await session.send(['command', 'info', ...promotion.map(([name]) => name)]);
+  const available = promotion.filter((_, index) => arrayOrEmpty(known)[index] != null);
+  const renamed = promotion.filter((command) => !available.includes(command)).map(([name]) => name.toUpperCase());
+  const unmapped = renamed.length === 0 ? [] : await commandsUnknownToSentinels(renamed, context);
+  if (unmapped.length > 0) {
+    return {
+      text: `cannot be promoted: ${formatList(unmapped)} ${unmapped.length > 1 ? 'are' : 'is'} renamed or disabled, and a Sentinel has no rename-command for that`,
+      fix: `Run SENTINEL SET NAME rename-command ${unmapped[0]} NEW_NAME on every Sentinel, or use ACLs instead of renaming commands.`,
+    };
+  }
+  const denied = supportsAclDryrun(info) ? await findDeniedCommand(session, 'pubsub', available) : null;
+  return (
+    denied && {
+      text: `cannot be promoted: the Sentinels' user ${denied.user} may not run ${denied.command.slice(0, 2).join(' ').toUpperCase()}`,
+      fix: `ACL SETUSER ${denied.user} +multi +slaveof +config|rewrite +client|kill +exec`,
+    }
+  );
+}
+
+/** No command shows a Sentinel's rename-command settings, but it saves them to its file at once. @throws StackError */
+async function commandsUnknownToSentinels(names: readonly string[], context: InspectionContext): Promise<string[]> {
+  const { engine, access, snapshot, containers, unchecked } = context;
+  const responding = (snapshot.sentinel ?? []).filter(({ reading }) => reading.status === 'ok');
+  const files = responding.map(async ({ name, container }) => {
+    const sentinel = access.find(({ member }) => member.system === 'sentinel' && member.name === name);
+    const id = containers.find((details) => details.container.name === container)?.container.id;
+    if (sentinel !== undefined && id !== undefined) {
+      const [info] = await withRedisSession(sentinel, (session) => session.send(['info', 'server']));
+      return engine.readFile(id, parseInfoReply(stringOrEmpty(info)).get('config_file') ?? '');
+    }
+    unchecked.add(`whether ${name} knows the renamed commands of Redis: its configuration file cannot be read`);
+    return null;
+  });
+  const texts = (await Promise.all(files)).filter((text) => text !== null);
+  const isMapped = (name: string, text: string) =>
+    new RegExp(`^\\s*sentinel\\s+rename-command\\s+\\S+\\s+"?${name}"?\\s`, 'im').test(text);
+  return names.filter((name) => !texts.every((text) => isMapped(name, text)));
+}

@@ -1,0 +1,57 @@
+/** ACL users are not replicated (redis/redis#6738), so a replica may lack one that the master's clients need. */
+import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
+import type { RedisCommand } from '../probes/client.ts';
+import type { RedisSession } from '../probes/session.ts';
+
+/** What a master must allow: writes by applications, and replication. */
+const neededCommands: readonly RedisCommand[] = [
+  ['set', 'paws-top:probe', '1'],
+  ['psync', '?', '-1'],
+];
+
+export type UserDifference = { readonly user: string; readonly problem: string };
+
+/** Returns a user with which a client writes to or replicates from the master, but could not on the replica. @throws StackError */
+export async function findUserDifference(
+  master: RedisSession,
+  replica: RedisSession,
+  hasDryrun: boolean,
+): Promise<UserDifference | null> {
+  const [onMaster, onReplica] = await Promise.all([readUsers(master), readUsers(replica)]);
+  const different = [...onMaster].filter(([user, rules]) => rules.join() !== onReplica.get(user)?.join());
+  if (different.length === 0) return null;
+  // The list of clients can be large, so it is only read if the users differ.
+  const clients = stringOrEmpty((await master.send(['client', 'list']))[0]);
+  const connected = new Set([...clients.matchAll(/ user=(\S+)/g)].map(([, user]) => user));
+  for (const [user, rules] of different.filter(([name]) => connected.has(name))) {
+    const needed = hasDryrun ? await allowedCommands(master, user) : neededCommands;
+    if (needed.length === 0) continue;
+    const loginProblem = describeLoginProblem(rules, onReplica.get(user));
+    if (loginProblem !== null) return { user, problem: loginProblem };
+    const allowed = hasDryrun ? await allowedCommands(replica, user) : neededCommands;
+    const [denied] = needed.find((command) => !allowed.includes(command)) ?? [];
+    if (denied !== undefined) return { user, problem: `may not run ${denied.toUpperCase()} there` };
+  }
+  return null;
+}
+
+/** Each line of ACL LIST is `user NAME RULE…`. A password appears as `#` and its hash. */
+async function readUsers(session: RedisSession): Promise<ReadonlyMap<string, readonly string[]>> {
+  const lines = arrayOrEmpty((await session.send(['acl', 'list']))[0]).map((line) => stringOrEmpty(line).split(' '));
+  return new Map(lines.map(([, name = '', ...rules]) => [name, rules]));
+}
+
+function describeLoginProblem(onMaster: readonly string[], onReplica: readonly string[] | undefined): string | null {
+  if (onReplica === undefined) return 'does not exist there';
+  if (onReplica.includes('off') && !onMaster.includes('off')) return 'is disabled there';
+  const canLogIn = onReplica.some((rule) => rule === 'nopass' || (rule.startsWith('#') && onMaster.includes(rule)));
+  return canLogIn ? null : 'has another password there';
+}
+
+/** A denial of the key does not count, because the application's keys are unknown (src/acl.c, getAclErrorMessage). */
+async function allowedCommands(session: RedisSession, user: string): Promise<readonly RedisCommand[]> {
+  const replies = await session.send(
+    ...neededCommands.map((command): RedisCommand => ['acl', 'dryrun', user, ...command]),
+  );
+  return neededCommands.filter((_, index) => !stringOrEmpty(replies[index]).includes('to run the'));
+}

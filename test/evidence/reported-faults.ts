@@ -1,0 +1,302 @@
+/** Faults from public bug reports, adapted to the profile `proxy`. A source is a repository and an issue on GitHub. */
+import {
+  type Change,
+  editFile,
+  editHba,
+  firewall,
+  patroniSetting,
+  pgbouncerCommand,
+  postmaster,
+  psql,
+  redis,
+  redisCli,
+  redisSetting,
+  setting,
+  shell,
+  sql,
+} from './changes.ts';
+
+export type ReportedFault = {
+  readonly title: string;
+  readonly source: string;
+  /** `writes`: new clients cannot write. Otherwise they could not after a failover of that system. */
+  readonly breaks: 'writes' | 'patroni' | 'redis' | 'etcd' | 'redundancy after a failover';
+  /** Matches a message that names the cause. */
+  readonly cause: RegExp;
+  readonly changes: readonly Change[];
+};
+
+const setServersInHaproxy = (action: string): string => `python3 -c "
+import base64, os, urllib.request as http
+login = base64.b64encode(('patroni:' + os.environ['PATRONI_RESTAPI_PASSWORD']).encode()).decode()
+body = b's=patroni1&s=patroni2&s=patroni3&b=primary&action=${action}'
+http.urlopen(http.Request('http://haproxy:7000/', body, {'Authorization': 'Basic ' + login}))"`;
+
+const signalWalReceiver = (signal: string): string =>
+  `kill -${signal} $(grep -ls 'wal[r]eceiver' /proc/[0-9]*/cmdline | cut -d / -f 3)`;
+
+const renameDatabase = (from: string, to: string): string =>
+  `alter database ${from} allow_connections false;
+  select pg_terminate_backend(pid, 3000) from pg_stat_activity where datname = '${from}';
+  alter database ${from} rename to ${to}; alter database ${to} allow_connections true`;
+
+export const reportedFaults: readonly ReportedFault[] = [
+  {
+    title: "the leader's postmaster is stopped with SIGSTOP",
+    source: 'patroni/patroni#1728',
+    breaks: 'writes',
+    cause: /hang|did not answer|no answer/,
+    changes: [shell('leader', `kill -STOP ${postmaster}`, `kill -CONT ${postmaster}`)],
+  },
+  {
+    title: 'the pre_promote script fails',
+    source: 'patroni/patroni#1819',
+    breaks: 'patroni',
+    cause: /pre_promote/,
+    changes: [patroniSetting('postgresql.pre_promote', '/bin/false')],
+  },
+  {
+    title: "the standbys' pg_hba.conf has no entry for replication",
+    source: 'patroni/patroni#894',
+    breaks: 'redundancy after a failover',
+    cause: /pg_hba/,
+    changes: [editHba('standbys', '/^host replication/d')],
+  },
+  {
+    title: "the leader's pg_hba.conf has no entry for the application",
+    source: 'patroni/patroni#2129',
+    breaks: 'writes',
+    cause: /pg_hba/,
+    changes: [editHba('leader', 's/^host all all/host all postgres,replicator,rewinder/')],
+  },
+  {
+    title: "the leader's REST API refuses connections",
+    source: 'patroni/patroni#2263',
+    breaks: 'writes',
+    cause: /patroni\.member-refusing/,
+    changes: [firewall('leader', 'INPUT -p tcp --dport 8008 -j REJECT --reject-with tcp-reset')],
+  },
+  {
+    title: 'synchronous_standby_names names a standby that is gone',
+    source: 'patroni/patroni#3468',
+    breaks: 'writes',
+    cause: /synchronous_standby_names|sync standby/,
+    changes: [setting('leader', 'synchronous_standby_names', 'gone')],
+  },
+  {
+    title: 'the Sentinels cannot reach each other',
+    source: 'redis/redis#1717',
+    breaks: 'redis',
+    cause: /NOQUORUM|cannot reach/,
+    changes: [firewall('sentinels', 'OUTPUT ! -o lo -p tcp --dport 26379 -j DROP')],
+  },
+  {
+    title: 'every Redis replica has priority 0',
+    source: 'redis/redis#1893',
+    breaks: 'redis',
+    cause: /priority/,
+    changes: [redisSetting('replicas', 'replica-priority', '0', '100')],
+  },
+  {
+    title: "an application's ACL user exists only on the master",
+    source: 'redis/redis#6738',
+    breaks: 'redis',
+    cause: /\bshop\b/,
+    changes: [
+      redis('master', "acl setuser shop on '>secret' '~*' +@all", 'acl deluser shop'),
+      shell(
+        'master',
+        'setsid --fork redis-cli --user shop --pass secret blpop jobs 0 >/dev/null 2>&1; sleep 0.5',
+        'true',
+      ),
+    ],
+  },
+  {
+    title: 'only the Redis master has requirepass',
+    source: 'redis/redis#2025',
+    breaks: 'redis',
+    cause: /requirepass|password/,
+    changes: [
+      shell('replicas', redisCli("config set requirepass ''"), 'redis-cli config set requirepass "$REDIS_PASSWORD"'),
+    ],
+  },
+  {
+    title: 'the database behind PgBouncer no longer exists',
+    source: 'pgbouncer/pgbouncer#46',
+    breaks: 'writes',
+    cause: /does not exist/,
+    changes: [sql('leader', renameDatabase('paws', 'gone'), renameDatabase('gone', 'paws'))],
+  },
+  {
+    title: "PgBouncer's user list has a wrong password",
+    source: 'pgbouncer/pgbouncer#649',
+    breaks: 'writes',
+    cause: /password|SASL/,
+    changes: [editFile('pgbouncer', '/tmp/userlist.txt', 's/^"paws" "/&wrong/', '1')],
+  },
+  {
+    title: "HAProxy's servers are disabled",
+    source: 'haproxy/haproxy#2211',
+    breaks: 'writes',
+    cause: /maintenance|disabled/,
+    changes: [shell('leader', setServersInHaproxy('maint'), setServersInHaproxy('ready'))],
+  },
+  {
+    title: 'an etcd member was added but never started',
+    source: 'etcd-io/etcd#10329',
+    breaks: 'etcd',
+    cause: /voter|never started/,
+    changes: [
+      shell(
+        'etcdLeader',
+        'etcdctl member add etcd4 --peer-urls http://127.0.0.1:12380',
+        'etcdctl member remove $(etcdctl member list | grep :12380 | cut -d , -f 1)',
+      ),
+    ],
+  },
+  {
+    title: 'authentication is enabled in etcd, and Patroni has no login',
+    source: 'patroni/patroni#3581',
+    breaks: 'patroni',
+    cause: /user name is empty|authentication|password/,
+    changes: [
+      shell(
+        'etcdLeader',
+        'etcdctl user add root:secret && etcdctl user grant-role root root && etcdctl auth enable',
+        'etcdctl --user root:secret auth disable && etcdctl user delete root',
+      ),
+    ],
+  },
+  {
+    title: 'recovery_target stops recovery on the standbys',
+    source: 'patroni/patroni#784',
+    breaks: 'patroni',
+    cause: /recovery_target|paused/,
+    changes: [patroniSetting('postgresql.recovery_conf.recovery_target', 'immediate')],
+  },
+  {
+    title: 'restore_command hangs, which blocks a promotion',
+    source: 'patroni/patroni#3603',
+    breaks: 'patroni',
+    cause: /restore_command/,
+    changes: [patroniSetting('postgresql.recovery_conf.restore_command', 'sleep 600')],
+  },
+  {
+    title: 'every standby lags by more than maximum_lag_on_failover',
+    source: 'patroni/patroni#2151',
+    breaks: 'patroni',
+    cause: /behind/,
+    changes: [
+      shell('standbys', signalWalReceiver('STOP'), signalWalReceiver('CONT')),
+      sql('leader', "select pg_logical_emit_message(false, 'lag', repeat('x', 3000000)); checkpoint", 'select'),
+    ],
+  },
+  {
+    title: 'strict synchronous mode has no standby',
+    source: 'patroni/patroni#2019',
+    breaks: 'writes',
+    cause: /sync standby/,
+    changes: [
+      patroniSetting('synchronous_mode_strict', 'true'),
+      firewall('standbys', 'OUTPUT ! -o lo -p tcp --dport 5432 -j REJECT --reject-with tcp-reset'),
+    ],
+  },
+  {
+    title: 'the standbys cannot reach etcd',
+    source: 'patroni/patroni#308',
+    breaks: 'patroni',
+    cause: /DCS|etcd/,
+    changes: [firewall('standbys', 'OUTPUT -p tcp --dport 2379 -j DROP')],
+  },
+  {
+    title: "an open transaction locks the application's table",
+    source: 'nbari/pg_exporter#23',
+    breaks: 'writes',
+    cause: /\block/,
+    changes: [
+      shell(
+        'leader',
+        `PGAPPNAME=migration PGPASSWORD=$PAWS_APP_PASSWORD setsid --fork psql -U paws -c 'begin; lock students; select pg_sleep(600)' >/dev/null 2>&1; sleep 0.5`,
+        psql("select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'migration'"),
+      ),
+    ],
+  },
+  {
+    title: 'the quorum is larger than the number of Sentinels',
+    source: 'redis/redis#10621',
+    breaks: 'redis',
+    cause: /4 required|quorum/,
+    changes: [redis('sentinels', 'sentinel set paws quorum 4', 'sentinel set paws quorum 2')],
+  },
+  {
+    title: 'the Redis replicas hold more than their maxmemory',
+    source: 'redis/redis-doc#1457',
+    breaks: 'redis',
+    cause: /maxmemory/,
+    changes: [redisSetting('replicas', 'maxmemory', '512kb', '64mb')],
+  },
+  {
+    title: "the Sentinels reject each other's password",
+    source: 'redis/redis#11063',
+    breaks: 'redis',
+    cause: /password|WRONGPASS|NOAUTH/,
+    changes: [
+      redis(
+        'sentinels',
+        'sentinel config set sentinel-pass wrong',
+        'sentinel config set sentinel-pass "$REDIS_PASSWORD"',
+      ),
+      redis('sentinels', 'client kill type normal', 'ping'),
+    ],
+  },
+  {
+    title: 'the Redis master has no masterauth',
+    source: 'bitnami/bitnami-docker-redis-sentinel#24',
+    breaks: 'redundancy after a failover',
+    cause: /masterauth/,
+    changes: [redisSetting('master', 'masterauth', "''", '"$REDIS_PASSWORD"')],
+  },
+  {
+    title: 'CLIENT PAUSE WRITE was never ended',
+    source: 'redis/redis#9467',
+    breaks: 'writes',
+    cause: /pause|hang/i,
+    changes: [redis('master', 'client pause 600000 write', 'client unpause')],
+  },
+  {
+    title: 'the Redis replicas cannot write to their disks',
+    source: 'redis/redis#12012',
+    breaks: 'redis',
+    cause: /snapshot|MISCONF|disk/,
+    changes: [
+      redis('replicas', 'ping', 'save'),
+      shell('replicas', `chmod 500 /data && ${redisCli('bgsave')}`, 'chmod 755 /data'),
+    ],
+  },
+  {
+    title: 'KILL in PgBouncer was not followed by RESUME',
+    source: 'pgbouncer/pgbouncer#310',
+    breaks: 'writes',
+    cause: /paused/,
+    changes: [pgbouncerCommand('kill paws', 'resume paws')],
+  },
+  {
+    title: 'the etcd followers cannot reach each other',
+    source: 'etcd-io/etcd#9611',
+    breaks: 'etcd',
+    cause: /peer|:2380/,
+    changes: [
+      firewall(
+        'etcdFollowers',
+        'OUTPUT ! -o lo ! -d $ETCD_LEADER -p tcp --dport 2380 -j REJECT --reject-with tcp-reset',
+      ),
+    ],
+  },
+  {
+    title: 'HAProxy reaches the health check port, but not PostgreSQL',
+    source: 'DataDog/documentation#5608',
+    breaks: 'writes',
+    cause: /haproxy\.entry-point-failed/,
+    changes: [firewall('haproxy', 'OUTPUT -p tcp --dport 5432 -j DROP')],
+  },
+];
