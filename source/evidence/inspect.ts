@@ -77,7 +77,11 @@ export function createStackInspection(now: () => number) {
   async function inspectSystem(system: SystemName, inspection: SystemInspection, shared: Context) {
     const members = membersOf(system, shared);
     const responding = members.filter((member) => isResponding(system, member, shared));
-    const state = JSON.stringify([shared.report.verdict.level, leadersOf(shared.report, system), responding.length]);
+    const state = JSON.stringify([
+      shared.report.verdict.reasons.map(({ code }) => code),
+      leadersOf(shared.report, system),
+      responding.length,
+    ]);
     const last = lastWithoutObstacle.get(system);
     const checksCandidates = last?.state !== state || now() - last.at >= candidatesMaxAgeMs;
     const context = { ...shared, members: responding, checksCandidates };

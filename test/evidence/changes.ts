@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { nettoolsImage } from '../../source/engine/nettools.ts';
 import type { Report } from '../../source/stack/report.ts';
 import { execInService } from '../helpers/drill.ts';
-import { containerOf } from '../helpers/stack.ts';
+import { containerOf, subnetPrefix } from '../helpers/stack.ts';
 
 /** The services by their role before any change. */
 export function rolesOf({ etcd, patroni, redis, sentinel }: Report) {
@@ -32,7 +32,7 @@ export type Change = {
   readonly on: keyof Roles;
   readonly apply: string;
   readonly undo: string;
-  /** The scripts run in a helper container that may change the member's firewall, with $ETCD_LEADER set. */
+  /** The scripts run in a helper container that may change the member's firewall, with $ETCD_LEADER and $SUBNET set. */
   readonly isFirewall?: true;
 };
 
@@ -40,7 +40,13 @@ export async function runChange(change: Change, step: 'apply' | 'undo', roles: R
   const run = async (service: string): Promise<unknown> => {
     if (!change.isFirewall) return execInService(service, change[step]);
     const network = `--network=container:${(await containerOf(service)).id}`;
-    const options = ['--rm', '--cap-add=NET_ADMIN', network, `--env=ETCD_LEADER=${roles.etcdLeader}`];
+    const options = [
+      '--rm',
+      '--cap-add=NET_ADMIN',
+      network,
+      `--env=ETCD_LEADER=${roles.etcdLeader}`,
+      `--env=SUBNET=${subnetPrefix}`,
+    ];
     return execa('docker', ['run', ...options, nettoolsImage, 'sh', '-ec', change[step]]);
   };
   await Promise.all(roles[change.on].map(run));

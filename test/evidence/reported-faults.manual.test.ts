@@ -5,7 +5,7 @@ import type { Report } from '../../source/stack/report.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { ensureProfile, okReport, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
-import { rolesOf, runChange } from './changes.ts';
+import { type Change, rolesOf, runChange } from './changes.ts';
 import { type ReportedFault, reportedFaults } from './reported-faults.ts';
 
 beforeEach(() => ensureProfile('proxy'));
@@ -29,13 +29,17 @@ async function diagnose(fault: ReportedFault) {
 
 test.each(reportedFaults)('$source: $title', async (fault) => {
   const roles = rolesOf(await okReport());
-  for (const change of fault.changes) await runChange(change, 'apply', roles);
+  const applied: Change[] = [];
   onTestFinished(async () => {
-    for (const change of fault.changes.toReversed()) await runChange(change, 'undo', roles);
+    for (const change of applied.toReversed()) await runChange(change, 'undo', roles);
     const clearMs = await waitUntilHealthy();
     process.stdout.write(`  clear after ${Math.round(clearMs / 1_000)} s\n`);
     expect(clearMs).toBeLessThan(15_000);
   }, 120_000);
+  for (const change of fault.changes) {
+    await runChange(change, 'apply', roles);
+    applied.push(change);
+  }
 
   const begun = performance.now();
   let found = await diagnose(fault);

@@ -1,6 +1,7 @@
 /** Faults from public bug reports, adapted to the profile `proxy`. A source is a repository and an issue on GitHub. */
 import {
   type Change,
+  dataDirectory,
   editFile,
   editHba,
   firewall,
@@ -34,6 +35,19 @@ http.urlopen(http.Request('http://haproxy:7000/', body, {'Authorization': 'Basic
 
 const signalWalReceiver = (signal: string): string =>
   `kill -${signal} $(grep -ls 'wal[r]eceiver' /proc/[0-9]*/cmdline | cut -d / -f 3)`;
+
+const raiseEtcdAlarm = `python3 -c "
+import urllib.request as http
+http.urlopen('http://etcd1:2379/v3/maintenance/alarm', b'{\\"action\\": \\"ACTIVATE\\", \\"alarm\\": \\"NOSPACE\\", \\"memberID\\": 1}')"`;
+
+/** A Sentinel remembers every peer that has ever announced itself like this. */
+const announceSentinel = (n: number): string =>
+  redisCli(`publish __sentinel__:hello 127.0.0.${n},1,${`${n}`.repeat(40)},0,paws,$REDIS_ANNOUNCE_IP,6379,0`);
+
+const resetSentinelsAfterUndo = redis('sentinels', 'ping', 'sentinel reset paws');
+const reconnectReplicas = redis('replicas', 'client kill type master', 'client kill type master');
+const editPgbouncerPort = (port: number): Change =>
+  editFile('pgbouncer', '/tmp/pgbouncer.ini', `s/port=5000/port=${port}/`, '1');
 
 const renameDatabase = (from: string, to: string): string =>
   `alter database ${from} allow_connections false;
@@ -168,11 +182,11 @@ export const reportedFaults: readonly ReportedFault[] = [
     ],
   },
   {
-    title: 'recovery_target stops recovery on the standbys',
-    source: 'patroni/patroni#784',
-    breaks: 'patroni',
-    cause: /recovery_target|paused/,
-    changes: [patroniSetting('postgresql.recovery_conf.recovery_target', 'immediate')],
+    title: 'a database is disabled in PgBouncer',
+    source: 'pgbouncer/pgbouncer#5',
+    breaks: 'writes',
+    cause: /disabled/,
+    changes: [pgbouncerCommand('disable paws', 'enable paws')],
   },
   {
     title: 'restore_command hangs, which blocks a promotion',
@@ -187,6 +201,7 @@ export const reportedFaults: readonly ReportedFault[] = [
     breaks: 'patroni',
     cause: /behind/,
     changes: [
+      patroniSetting('synchronous_mode', 'false', 'true'),
       shell('standbys', signalWalReceiver('STOP'), signalWalReceiver('CONT')),
       sql('leader', "select pg_logical_emit_message(false, 'lag', repeat('x', 3000000)); checkpoint", 'select'),
     ],
@@ -195,7 +210,7 @@ export const reportedFaults: readonly ReportedFault[] = [
     title: 'strict synchronous mode has no standby',
     source: 'patroni/patroni#2019',
     breaks: 'writes',
-    cause: /sync standby/,
+    cause: /(missing|no) sync standby/,
     changes: [
       patroniSetting('synchronous_mode_strict', 'true'),
       firewall('standbys', 'OUTPUT ! -o lo -p tcp --dport 5432 -j REJECT --reject-with tcp-reset'),
@@ -298,5 +313,156 @@ export const reportedFaults: readonly ReportedFault[] = [
     breaks: 'writes',
     cause: /haproxy\.entry-point-failed/,
     changes: [firewall('haproxy', 'OUTPUT -p tcp --dport 5432 -j DROP')],
+  },
+  {
+    title: 'a client left a pooled connection read-only',
+    source: 'pgbouncer/pgbouncer#224',
+    breaks: 'writes',
+    cause: /read.only/,
+    changes: [
+      pgbouncerCommand('reconnect', 'reconnect'),
+      shell(
+        'leader',
+        "PGPASSWORD=$PAWS_APP_PASSWORD psql -h pgbouncer -p 6432 -U paws -c 'set default_transaction_read_only = on'",
+        'true',
+      ),
+    ],
+  },
+  {
+    title: 'PgBouncer leads to a standby',
+    source: 'cloudnative-pg/cloudnative-pg#1254',
+    breaks: 'writes',
+    cause: /standby|replica|leader/,
+    changes: [editPgbouncerPort(5001)],
+  },
+  {
+    title: 'PgBouncer was reloaded with an address that it cannot connect to',
+    source: 'pgbouncer/pgbouncer#498',
+    breaks: 'writes',
+    cause: /cannot log in to PostgreSQL|cannot connect/,
+    changes: [editPgbouncerPort(5002)],
+  },
+  {
+    title: "the replication role's password differs from Patroni's, while the standbys still stream",
+    source: 'patroni/patroni#1489',
+    breaks: 'redundancy after a failover',
+    cause: /replicator|replication password/,
+    changes: [
+      sql(
+        'leader',
+        "alter role replicator password 'other'",
+        "\\getenv password PATRONI_REPLICATION_PASSWORD\nalter role replicator password :'password'",
+      ),
+    ],
+  },
+  {
+    title: "the standbys' data directories are not accessible",
+    source: 'patroni/patroni#1826',
+    breaks: 'patroni',
+    cause: /Permission denied/,
+    changes: [shell('standbys', `chmod 0 ${dataDirectory}`, `chmod 700 ${dataDirectory}`)],
+  },
+  {
+    title: "the standbys' pg_hba.conf rejects Patroni itself",
+    source: 'patroni/patroni#1229',
+    breaks: 'patroni',
+    cause: /pg_hba/,
+    changes: [
+      editHba('standbys', '/^local/d'),
+      shell(
+        'standbys',
+        psql(
+          "select pg_terminate_backend(pid) from pg_stat_activity where application_name ~ '^Patroni'",
+          '-h 127.0.0.1',
+        ),
+        'true',
+      ),
+    ],
+  },
+  {
+    title: 'every member but the leader is read-only once promoted',
+    source: 'patroni/patroni#2134',
+    breaks: 'patroni',
+    cause: /default_transaction_read_only/,
+    changes: [setting('standbys', 'default_transaction_read_only', 'on')],
+  },
+  {
+    title: 'only the reserved connection slots are left',
+    source: 'zammad/zammad-helm#52',
+    breaks: 'writes',
+    cause: /connection slots|max_connections|connections-exhausted/,
+    changes: [
+      shell(
+        'leader',
+        `setsid --fork python3 -c "
+import os, time, psycopg2
+held = []
+open('/tmp/leak.pid', 'w').write(str(os.getpid()))
+while True:
+    try: held.append(psycopg2.connect(user='paws', password=os.environ['PAWS_APP_PASSWORD']))
+    except psycopg2.OperationalError: time.sleep(1)" >/dev/null 2>&1; sleep 0.5`,
+        'kill $(cat /tmp/leak.pid)',
+      ),
+    ],
+  },
+  {
+    title: 'the Sentinels cannot reach the replicas, which still replicate',
+    source: 'redis/redis#6414',
+    breaks: 'redis',
+    cause: /cannot reach/,
+    changes: [
+      firewall(
+        'replicas',
+        'INPUT ! -i lo -p tcp --dport 6379 -m iprange --src-range $SUBNET.3.11-$SUBNET.3.13 -j REJECT --reject-with tcp-reset',
+      ),
+    ],
+  },
+  {
+    title: 'the replicas announce an address at which they do not listen',
+    source: 'microsoftarchive/redis#340',
+    breaks: 'redis',
+    cause: /announce|127\.0\.0\.9/,
+    changes: [
+      resetSentinelsAfterUndo,
+      reconnectReplicas,
+      redisSetting('replicas', 'replica-announce-ip', '127.0.0.9', '$REDIS_ANNOUNCE_IP'),
+      reconnectReplicas,
+      redis('sentinels', 'sentinel reset paws', 'ping'),
+    ],
+  },
+  {
+    title: 'Sentinels that are gone still count towards the majority',
+    source: 'redis/redis#1972',
+    breaks: 'redis',
+    cause: /3 of 6|sentinel\.stale/,
+    changes: [resetSentinelsAfterUndo, shell('master', [2, 3, 4].map(announceSentinel).join(' && '), 'true')],
+  },
+  {
+    title: "the Sentinels' password for Redis is wrong",
+    source: 'redis/redis#4405',
+    breaks: 'redis',
+    cause: /auth-pass/,
+    changes: [redis('sentinels', 'sentinel set paws auth-pass wrong', 'sentinel set paws auth-pass "$REDIS_PASSWORD"')],
+  },
+  {
+    title: 'the replication user may not run PSYNC on the replicas',
+    source: 'redis/redis#5833',
+    breaks: 'redundancy after a failover',
+    cause: /PSYNC/,
+    changes: [redis('replicas', 'acl setuser default -psync', 'acl setuser default +@all')],
+  },
+  {
+    title: "the Sentinels' user may not run a command of the promotion",
+    source: 'valkey-io/valkey#2779',
+    breaks: 'redis',
+    cause: /CLIENT KILL/,
+    changes: [redis('replicas', "acl setuser default '-client|kill'", 'acl setuser default +@all')],
+  },
+  {
+    title: 'etcd has raised its NOSPACE alarm',
+    source: 'k3s-io/k3s#4787',
+    breaks: 'patroni',
+    cause: /NOSPACE|quota/,
+    changes: [shell('etcdLeader', 'true', 'etcdctl alarm disarm'), shell('leader', raiseEtcdAlarm, 'true')],
   },
 ];

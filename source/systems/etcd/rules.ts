@@ -1,6 +1,6 @@
 import { formatBytes, formatCount, formatList, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { createReason, memberProblemReasons } from '../../base/member-reasons.ts';
+import { createReason, hasFailoverObstacle, memberProblemReasons } from '../../base/member-reasons.ts';
 import { findMemberByAddress, maxOrNull, mostFrequent } from '../../base/members.ts';
 import {
   addMemberAvailability,
@@ -41,7 +41,8 @@ export function assessEtcd(
   ).length;
   const state = quorumState(voters, size, needed, agreed !== null);
   const alarms = raisedAlarms(nodes);
-  const canLose = state === 'held' && alarms.length === 0 ? spareVotes(healthy, needed) : 0;
+  const impaired = voters.filter(({ name }) => hasFailoverObstacle(snapshot, 'etcd', name)).length;
+  const canLose = state === 'held' && alarms.length === 0 ? spareVotes(healthy - impaired, needed) : 0;
   const leaderNode = nodes.find((node) => node.name === leader);
   const liveLeader = leaderNode !== undefined && isKnownDown(leaderNode) ? null : leader;
   const members = rows(nodes, liveLeader, peers, alarms, snapshot.at);

@@ -2,10 +2,13 @@ import { formatBytes, formatList, sanitizeLine } from '../../base/format.ts';
 import { createReason } from '../../base/member-reasons.ts';
 import { parseSyncStandbyNames, patroniFailureTolerance } from '../../base/tolerance.ts';
 import type { PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
-import { type PatroniNode, reportsPrimary } from './leader.ts';
+import { isCutOffFromDcs, type PatroniNode, reportsPrimary } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
 
 type FailoverRules = { readonly syncMode: PatroniReport['syncMode']; readonly maximumLagBytes: number };
+
+/** Shorter gaps occur whenever an etcd member fails and Patroni tries the next one. */
+const minDcsSilenceMs = 10_000;
 
 /** Whether the member is tagged nofailover. Patroni treats failover_priority 0 the same way (patroni/tags.py). */
 export const hasNofailoverTag = ({ tags }: Pick<PatroniRow, 'tags'>): boolean =>
@@ -34,9 +37,11 @@ function promotionObstacleOf({ status }: PatroniNode, leader: PatroniNode | null
   }
   const view = leader?.presence === 'current' ? leader.status?.cluster : null;
   const lists = (cluster: typeof view) => cluster?.members.some(({ name }) => name === status?.name) === true;
-  if (!status?.name || view == null || lists(view) || lists(status.cluster)) return null;
+  if (!status?.name || view == null) return null;
   const fix = "Read the member's log, and check its DCS addresses, credentials and permissions";
-  return { why: 'it is not registered in the DCS', fix };
+  const unseenMs = (leader?.status?.dcsLastSeen ?? 0) - (status.dcsLastSeen ?? 0);
+  if (isCutOffFromDcs(status) && unseenMs >= minDcsSilenceMs) return { why: 'it cannot reach the DCS', fix };
+  return lists(view) || lists(status.cluster) ? null : { why: 'it is not registered in the DCS', fix };
 }
 
 /** Reports the streaming replicas that cannot be promoted. Deliberate settings are notes, with the level ok. */

@@ -80,12 +80,21 @@ export function responsiveNodesOf(nodes: readonly PatroniNode[]): readonly Patro
 function voteOf(node: PatroniNode, nodes: readonly PatroniNode[]): string | null | undefined {
   const { status } = node;
   if (status === null) return undefined;
+  // A member that cannot read the DCS reports no leader, which says nothing against a primary that can.
+  if (isCutOffFromDcs(status) && nodes.some(holdsKeyInOwnView)) return undefined;
   if (status.clusterUnlocked) return null;
   if (status.cluster === null)
     return reportsPrimary(status) || status.role === 'standby_leader' ? node.name : undefined;
   const row = status.cluster.members.find((member) => isLeaderRole(member.role));
   return row === undefined ? null : (findPatroniNode(nodes, row.name, row.host)?.name ?? row.name);
 }
+
+/** After a failed DCS read, Patroni forgets the cluster and reports it as unlocked (patroni/api.py, get_postgresql_status). */
+export const isCutOffFromDcs = ({ clusterUnlocked, cluster }: PatroniProbeResult): boolean =>
+  clusterUnlocked && cluster === null;
+
+const holdsKeyInOwnView = ({ presence, status }: PatroniNode): boolean =>
+  presence === 'current' && reportsPrimary(status) && status?.clusterUnlocked === false && status.cluster !== null;
 
 /** Whether the member is down or reports a non-primary role. If that is true of all members, writes certainly fail. */
 const isNoPrimary = (node: PatroniNode): boolean =>

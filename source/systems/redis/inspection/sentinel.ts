@@ -1,4 +1,8 @@
-import { stringOrEmpty } from '../../kit/fields.ts';
+import { StackError } from '../../../base/errors.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
+import type { Snapshot } from '../../../stack/snapshot.ts';
+import { errorMessageOf } from '../../kit/failures.ts';
+import { arrayOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
 import {
   type EntryPoint,
   type FailoverObstacle,
@@ -28,7 +32,10 @@ export const sentinelInspection: SystemInspection = {
     });
     const obstacles = await Promise.all(
       (checksCandidates ? members : []).map((member) =>
-        unchecked.attempt(`whether ${member.access.member.name} can vote`, () => findVoteObstacle(member)),
+        unchecked.attempt(`whether ${member.access.member.name} can vote`, async () => {
+          const peer = unreachablePeerOf(member, members, snapshot);
+          return (peer && (await findLoginObstacle(member, peer))) ?? findVoteObstacle(member);
+        }),
       ),
     );
     return { entryPoints, obstacles: obstacles.filter((obstacle) => obstacle !== null) };
@@ -41,6 +48,35 @@ export const sentinelInspection: SystemInspection = {
     machinery: /failover-abort|not able to save|Failed to resolve/,
   },
 };
+
+/** Returns a Sentinel that responds to paws-top, but that this Sentinel considers down. */
+function unreachablePeerOf({ access }: ExaminedMember, members: readonly ExaminedMember[], snapshot: Snapshot) {
+  const { masters = [] } = snapshot.sentinel?.find(({ name }) => name === access.member.name)?.reading.value ?? {};
+  const down = masters.flatMap(({ sentinels }) => sentinels).filter(({ sdown }) => sdown);
+  const all = members.map((each) => each.access.member);
+  const names = down.map(({ address }) => findMemberByAddress(all, address)?.name);
+  return members.find((each) => each.access !== access && names.includes(each.access.member.name)) ?? null;
+}
+
+/** Logs in to a peer as this Sentinel does: with sentinel-pass, or else its own password (src/sentinel.c, sentinelSendAuthIfNeeded). */
+async function findLoginObstacle({ access }: ExaminedMember, peer: ExaminedMember): Promise<FailoverObstacle | null> {
+  const replies = await withRedisSession(access, (session) =>
+    session.send(['sentinel', 'config', 'get', 'sentinel-user'], ['sentinel', 'config', 'get', 'sentinel-pass']),
+  );
+  const [username = null, password = null] = replies.map((reply) => stringOrEmpty(arrayOrEmpty(reply)[1]) || null);
+  const credentials = password === null ? access.credentials : { username, password };
+  try {
+    await withRedisSession({ ...peer.access, credentials }, (session) => session.send(['ping']));
+    return null;
+  } catch (error) {
+    if (!(error instanceof StackError) || error.kind !== 'unauthorized') throw error;
+    return {
+      member: access.member.name,
+      text: `cannot log in to ${peer.access.member.name} to ask for its vote: ${errorMessageOf(error.cause)}`,
+      fix: 'Give all Sentinels the same requirepass, or set sentinel-user and sentinel-pass to a login that all of them accept.',
+    };
+  }
+}
 
 const findVoteObstacle = ({ access }: ExaminedMember): Promise<FailoverObstacle | null> =>
   withRedisSession(access, async (session) => {
