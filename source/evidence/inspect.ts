@@ -113,7 +113,12 @@ export function createStackInspection(now: () => number) {
       const own = inside.map(({ access }) => access.member);
       const [first] = own;
       if (details === null || first === undefined) return [];
-      if (!own.every(({ system }) => looksHealthy(system, report))) {
+      const isHealthy = own.every(({ system }) => looksHealthy(system, report));
+      const needsExplanation = report.verdict.reasons.some(
+        (reason) =>
+          reason.level !== 'ok' && own.some(({ system, name }) => system === reason.system && name === reason.member),
+      );
+      if (!isHealthy && !needsExplanation) {
         unchecked.add(`the logs of ${systems[first.system].title}: errors are expected while the stack is not healthy`);
         return [];
       }
@@ -128,7 +133,13 @@ export function createStackInspection(now: () => number) {
       };
       const readIfDue = () => cachedLogs(`${first.system} ${first.name}`, read, (found) => found.length === 0);
       const found = await unchecked.attempt(`the log of ${first.name}`, readIfDue, engineTimeoutMs);
-      return (found ?? []).map((each) => ({ system: first.system, member: first.name, ...each }));
+      // The errors of an unhealthy member explain its state. They stay out of the verdict, which must clear when it recovers.
+      return (found ?? []).map((each) => ({
+        system: first.system,
+        member: first.name,
+        ...each,
+        affectsVerdict: isHealthy && each.affectsVerdict,
+      }));
     });
     return (await Promise.all(byContainer)).flat();
   }

@@ -28,6 +28,8 @@ const maxRecurrences = 3;
 /** A line recurs if it was logged in at least this many different seconds, over at least `minSpanMs`. */
 const minSeconds = 5;
 const minSpanMs = 10_000;
+/** The last lines of a flooded log may cover less time than that. A line in this many of its seconds is still shown. */
+const minSecondsInFlood = 3;
 /** PostgreSQL retries a failed archive command every 60 s (src/backend/postmaster/pgarch.c). */
 const maxPauseMs = 70_000;
 /** A rarer line stays out of the verdict, which could not clear promptly after a fix. */
@@ -59,12 +61,12 @@ export function findRecurrences(
   const memberIn = (text: string) => rules.map(({ obstacle }) => obstacle?.pattern.exec(text)?.[1]).find(Boolean);
   const groups = Map.groupBy(problems, ({ text }) => `${memberIn(text)} ${templateOf(text)}`);
   const recurrences = [...groups.values()].flatMap((group) => {
-    const run = ongoingRun(group, now);
+    const run = ongoingRun(group, now, lines.length >= maxLines);
     const [first, last] = [run?.lines[0], run?.lines.at(-1)];
     if (run === null || first === undefined || last === undefined) return [];
-    const obstacleOf = run.pauseMs <= maxVerdictPauseMs ? memberIn(last.text) : undefined;
-    const affectsVerdict =
-      obstacleOf !== undefined || (run.pauseMs <= maxVerdictPauseMs && matches('machinery', last.text));
+    const isSteady = run.isLong && run.pauseMs <= maxVerdictPauseMs;
+    const obstacleOf = isSteady ? memberIn(last.text) : undefined;
+    const affectsVerdict = obstacleOf !== undefined || (isSteady && matches('machinery', last.text));
     const line = clip(redact(sanitizeLine(summaryOf(last.text))), maxLineLength);
     return [{ line, count: run.lines.length, since: first.at, affectsVerdict, ...(obstacleOf && { obstacleOf }) }];
   });
@@ -86,16 +88,17 @@ const templateOf = (text: string): string =>
     .replace(/\w+/g, (word) => (/\d/.test(word) ? '0' : word));
 
 /** Returns the latest unbroken run of occurrences and its usual pause; null if it is too short or has stopped. */
-function ongoingRun(group: readonly TimedLine[], now: number) {
+function ongoingRun(group: readonly TimedLine[], now: number, isFlooded: boolean) {
   const start = group.findLastIndex(({ at }, index) => at - (group[index - 1]?.at ?? -Infinity) > maxPauseMs);
   const lines = group.slice(start);
   const seconds = [...new Set(lines.map(({ at }) => Math.floor(at / 1_000)))];
   const pausesMs = seconds.slice(1).map((second, index) => (second - (seconds[index] ?? second)) * 1_000);
   const spanMs = pausesMs.reduce((sum, pauseMs) => sum + pauseMs, 0);
-  if (seconds.length < minSeconds || spanMs < minSpanMs) return null;
+  const isLong = seconds.length >= minSeconds && spanMs >= minSpanMs;
+  if (!isLong && !(isFlooded && seconds.length >= minSecondsInFlood)) return null;
   // The longest pause is ignored, because it may separate two incidents that are both over.
   const [, pauseMs = 0] = pausesMs.slice(-8).sort((a, b) => b - a);
-  return now - (lines.at(-1)?.at ?? 0) <= pauseMs + 2_000 ? { lines, pauseMs } : null;
+  return now - (lines.at(-1)?.at ?? 0) <= pauseMs + 2_000 ? { lines, pauseMs, isLong } : null;
 }
 
 export type MemberRecurrence = Recurrence & Pick<RecurringLogLine, 'system' | 'member'>;

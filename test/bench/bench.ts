@@ -2,7 +2,19 @@
 import { join } from 'node:path';
 import { execa } from 'execa';
 
-const names = ['screen', 'goals', 'logs', 'record', 'history', 'timeline', 'metrics', 'sessions', 'ssh', 'soak'];
+const names = [
+  'screen',
+  'total',
+  'goals',
+  'logs',
+  'record',
+  'history',
+  'timeline',
+  'metrics',
+  'sessions',
+  'ssh',
+  'soak',
+];
 const args = process.argv.slice(2);
 const name = args[0] === undefined || args[0].startsWith('-') ? 'screen' : (args.shift() ?? '');
 if (!names.includes(name)) {

@@ -5,6 +5,7 @@ import { matchingCode } from '../helpers/code-matchers.ts';
 import { execInService, sql } from '../helpers/drill.ts';
 import { openTerminal } from '../helpers/pty.ts';
 import { containerOf, ensureStack, okReport, projectArgs, status } from '../helpers/stack.ts';
+import { editHba, redis as inRedis, redisSetting, rolesOf, runChange, setting } from './changes.ts';
 
 // Every member answers its status queries, yet clients fail or no failover could succeed.
 
@@ -114,4 +115,33 @@ test('Redis tolerates no failure while the Sentinels may not ask for votes, and 
   expect(findings.filter(({ check }) => check === 'sentinel.inspection')).toMatchObject(
     sentinels.map((subject) => ({ subject, level: 'bad', mend: expect.stringContaining('ACL SETUSER default') })),
   );
+});
+
+test.each([
+  {
+    what: 'pg_hba.conf and maxmemory',
+    changes: [
+      editHba('syncStandby', 's/^host all all/host all postgres,replicator,rewinder/'),
+      redisSetting('oneReplica', 'maxmemory', '512kb', '64mb'),
+    ],
+    texts: ['user "paws"', 'maxmemory'],
+  },
+  {
+    what: 'a read-only setting and an ACL',
+    changes: [
+      setting('syncStandby', 'default_transaction_read_only', 'on'),
+      inRedis('oneReplica', 'acl setuser default -set', 'acl setuser default +@all'),
+    ],
+    texts: ['default_transaction_read_only', 'SET'],
+  },
+])('candidates that would reject the application leave no tolerance: $what', async ({ changes, texts }) => {
+  const roles = rolesOf(await okReport());
+  const run = (step: 'apply' | 'undo') => () => Promise.all(changes.map((each) => runChange(each, step, roles)));
+  await change(run('apply'), run('undo'));
+  const { verdict, patroni, redis } = (await status()).report;
+  expect(verdict.reasons).toEqual([
+    matchingCode('patroni.failover-obstacle', ...roles.syncStandby, texts[0] ?? ''),
+    matchingCode('redis.failover-obstacle', ...roles.oneReplica, texts[1] ?? ''),
+  ]);
+  expect([patroni?.canLose, redis?.canLose]).toEqual([0, 0]);
 });

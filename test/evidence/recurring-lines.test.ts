@@ -76,3 +76,21 @@ test('secrets and escape sequences are removed from the line', () => {
     { line: 'cannot log in with ***' },
   ]);
 });
+
+test("etcd's rejections of a Patroni member's key name that member", () => {
+  const request = 'header:<ID:% > put:<key:"/service/paws/members/pg-2" value_size:216 >';
+  const line = JSON.stringify({
+    level: 'warn',
+    msg: 'failed to apply request',
+    request,
+    error: 'auth: user name is empty',
+  });
+  expect(find(etcdInspection, line)).toMatchObject([{ obstacleOf: 'pg-2', affectsVerdict: true }]);
+});
+
+test('a flooded log shows a line after three seconds, without affecting the verdict', () => {
+  const line = patroni('ERROR: Error communicating with DCS');
+  const secondsAgo = (count: number) => Array.from({ length: count }, (_, index) => (3 * (count - index)) / count);
+  expect(find(patroniInspection, line, secondsAgo(900))).toEqual([]);
+  expect(find(patroniInspection, line, secondsAgo(1_000))).toMatchObject([{ count: 1_000, affectsVerdict: false }]);
+});

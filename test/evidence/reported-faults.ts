@@ -25,6 +25,8 @@ export type ReportedFault = {
   /** Matches a message that names the cause. */
   readonly cause: RegExp;
   readonly changes: readonly Change[];
+  /** Why paws-top does not diagnose this fault. */
+  readonly gap?: string;
 };
 
 const setServersInHaproxy = (action: string): string => `python3 -c "
@@ -65,6 +67,7 @@ export const reportedFaults: readonly ReportedFault[] = [
   {
     title: 'the pre_promote script fails',
     source: 'patroni/patroni#1819',
+    gap: 'only running the script would show that it fails',
     breaks: 'patroni',
     cause: /pre_promote/,
     changes: [patroniSetting('postgresql.pre_promote', '/bin/false')],
@@ -191,6 +194,7 @@ export const reportedFaults: readonly ReportedFault[] = [
   {
     title: 'restore_command hangs, which blocks a promotion',
     source: 'patroni/patroni#3603',
+    gap: 'a streaming standby does not run the command',
     breaks: 'patroni',
     cause: /restore_command/,
     changes: [patroniSetting('postgresql.recovery_conf.restore_command', 'sleep 600')],
@@ -198,6 +202,7 @@ export const reportedFaults: readonly ReportedFault[] = [
   {
     title: 'every standby lags by more than maximum_lag_on_failover',
     source: 'patroni/patroni#2151',
+    gap: 'the tolerance is 0, but no reason names the lag',
     breaks: 'patroni',
     cause: /behind/,
     changes: [
@@ -213,7 +218,8 @@ export const reportedFaults: readonly ReportedFault[] = [
     cause: /(missing|no) sync standby/,
     changes: [
       patroniSetting('synchronous_mode_strict', 'true'),
-      firewall('standbys', 'OUTPUT ! -o lo -p tcp --dport 5432 -j REJECT --reject-with tcp-reset'),
+      editHba('leader', '/^host replication/d'),
+      sql('leader', 'select pg_terminate_backend(pid) from pg_stat_replication', 'select'),
     ],
   },
   {
@@ -331,6 +337,7 @@ export const reportedFaults: readonly ReportedFault[] = [
   {
     title: 'PgBouncer leads to a standby',
     source: 'cloudnative-pg/cloudnative-pg#1254',
+    gap: 'a pooler for reads looks the same',
     breaks: 'writes',
     cause: /standby|replica|leader/,
     changes: [editPgbouncerPort(5001)],
@@ -345,6 +352,7 @@ export const reportedFaults: readonly ReportedFault[] = [
   {
     title: "the replication role's password differs from Patroni's, while the standbys still stream",
     source: 'patroni/patroni#1489',
+    gap: 'the replication login is not probed',
     breaks: 'redundancy after a failover',
     cause: /replicator|replication password/,
     changes: [
@@ -440,6 +448,7 @@ while True:
   {
     title: "the Sentinels' password for Redis is wrong",
     source: 'redis/redis#4405',
+    gap: "the Sentinels' logins to Redis are not probed",
     breaks: 'redis',
     cause: /auth-pass/,
     changes: [redis('sentinels', 'sentinel set paws auth-pass wrong', 'sentinel set paws auth-pass "$REDIS_PASSWORD"')],

@@ -34,11 +34,40 @@ test('evidence about a member ends when the member stops', () => {
   expect(reasons.map(({ code }) => code)).toEqual(['patroni.member-down']);
 });
 
-test('each obstacle lowers the tolerance', () => {
-  const [first = '', second = ''] = ['redis1', 'redis2', 'redis3'].filter((name) => name !== master);
-  expect(assess(found('redis.failover-obstacle', 'degraded', first)).redis?.canLose).toBe(1);
-  expect(assess(found('redis.failover-obstacle', 'degraded', first, second)).redis?.canLose).toBe(0);
+test('an obstacle of a member that could be promoted leaves no tolerance, because it may be the one that is chosen', () => {
+  const [first = ''] = ['redis1', 'redis2', 'redis3'].filter((name) => name !== master);
+  expect(assess(found('redis.failover-obstacle', 'degraded', first)).redis?.canLose).toBe(0);
+  expect(assess(found('patroni.failover-obstacle', 'degraded', syncStandby)).patroni?.canLose).toBe(0);
+  expect(assess(found('patroni.recurring-error', 'degraded', syncStandby)).patroni?.canLose).toBe(0);
+  expect(assess(found('patroni.failover-obstacle', 'degraded', replica)).patroni?.canLose).toBe(1);
+});
+
+test('a voter with an obstacle does not count', () => {
+  expect(assess(found('sentinel.failover-obstacle', 'degraded', 'sentinel1')).redis?.canLose).toBe(2);
   expect(assess(found('sentinel.failover-obstacle', 'degraded', 'sentinel1', 'sentinel2')).redis?.canLose).toBe(0);
+  expect(assess(found('etcd.failover-obstacle', 'degraded', 'etcd2')).etcd?.quorum.canLose).toBe(0);
+});
+
+test.each([
+  ['cannot reach each other', { usable: { ok: false, text: 'NOQUORUM' } }],
+  ['know no replica', { replicas: [] }],
+])('Redis has no tolerance while the Sentinels %s', (_, view) => {
+  const changes = ['sentinel1', 'sentinel2', 'sentinel3'].map((name) =>
+    h.withMemberStatus('sentinel', name, ({ masters }) => ({ masters: masters.map((each) => ({ ...each, ...view })) })),
+  );
+  expect(assess(...changes).redis?.canLose).toBe(0);
+});
+
+test('standbys that cannot reach the DCS do not outvote the leader, and cannot take over', () => {
+  const cutOff = [syncStandby, replica].map((name) =>
+    h.withMemberStatus('patroni', name, () => ({ clusterUnlocked: true, cluster: null, dcsLastSeen: h.now - 15_000 })),
+  );
+  const { verdict, patroni } = assess(
+    ...cutOff,
+    h.withMemberStatus('patroni', leader, () => ({ dcsLastSeen: h.now })),
+  );
+  expect(patroni).toMatchObject({ leader, writable: true, canLose: 0 });
+  expect(verdict.reasons).toContainEqual(matchingCode('patroni.failover-obstacle', syncStandby, 'DCS'));
 });
 
 test('a sync standby without its required watchdog cannot take over', () => {

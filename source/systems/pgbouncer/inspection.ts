@@ -41,6 +41,11 @@ export const pgbouncerInspection: SystemInspection = {
       cause: 'it cannot log in to PostgreSQL',
       fix: "Check the database's address and the password in PgBouncer's configuration, then run RELOAD.",
     },
+    {
+      pattern: /did not answer within/,
+      cause: 'new clients wait, because the pool is full or cannot connect to PostgreSQL',
+      fix: "Run SHOW POOLS and SHOW SERVERS, and check the database's address in PgBouncer's configuration.",
+    },
     ...knownPostgresErrors,
   ],
   log: { noise: /got packet 'E' from server when not linked/, machinery: /server login failed|DNS lookup failed/ },

@@ -476,7 +476,7 @@ describe('Sentinels', () => {
       sentinelsReport({ usable: { ok: false, text: 'NOQUORUM 1 usable' } }),
       'degraded',
       'degraded',
-      1,
+      0,
       matchingCode('sentinel.quorum-check-failed', 'sentinel1', 'NOQUORUM 1 usable'),
     ],
     [

@@ -63,6 +63,7 @@ const readsOnly = (detail: string | null): ProbeOutcome => ({ result: 'ok', purp
 export function outcomeOfReadOnly(source: string | null, database: string): ProbeOutcome {
   if (source === null) return probePassed;
   if (source === 'user' || source === 'database user') return readsOnly('the role is read-only');
+  if (source === 'session') return probeFailed('default_transaction_read_only was left on by an earlier client');
   const scope = source === 'database' ? `the database ${database}` : 'the whole server';
   return probeFailed(`default_transaction_read_only is on for ${scope}`);
 }
@@ -81,6 +82,11 @@ export const knownPostgresErrors: readonly KnownError[] = [
     pattern: /default_transaction_read_only is on for the database/,
     cause: 'the database is read-only',
     fix: 'Unless that is intended, run: ALTER DATABASE name RESET default_transaction_read_only. Then reconnect the clients.',
+  },
+  {
+    pattern: /left on by an earlier client/,
+    cause: 'a pooled connection is read-only',
+    fix: 'Run RECONNECT in PgBouncer. With transaction pooling, clients must use BEGIN READ ONLY instead of SET.',
   },
   {
     pattern: /default_transaction_read_only/,

@@ -67,7 +67,8 @@ export const patroniInspection: SystemInspection = {
   knownErrors: knownPostgresErrors,
   // PostgreSQL puts two spaces after a line's level, and Patroni one.
   log: {
-    alsoProblems: /LOG: {2}(?:archive command failed|could not (?!receive data from client|send data to client))/,
+    alsoProblems:
+      /LOG: {2}(?:archive command failed|could not (?!receive data from client|send data to client))|INFO: .*\[Errno \d+\]/,
     noise: new RegExp(
       [
         // Errors and warnings about statements, unless the server itself is the cause.
@@ -81,9 +82,8 @@ export const patroniInspection: SystemInspection = {
         'Loop time exceeded',
       ].join('|'),
     ),
-    // Patroni does nothing but run the cluster, so all its own errors count.
     machinery:
-      /(?:ERROR|CRITICAL): (?! )|\b(?:DCS|etcd\w*|consul|zookeeper|lease|watchdog|pg_rewind|replication|WAL|primary server|archive command|No space left)\b|Request to server|could not (?:write|extend|fsync)/i,
+      /\b(?:DCS|etcd\w*|consul|zookeeper|lease|watchdog|pg_rewind|replication|WAL|primary server|archive command|No space left)\b|Request to server|could not (?:write|extend|fsync)/i,
   },
 };
 

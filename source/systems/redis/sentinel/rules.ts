@@ -1,4 +1,4 @@
-import { formatDuration, formatList, plural } from '../../../base/format.ts';
+import { formatDuration, formatList, plural, sanitizeLine } from '../../../base/format.ts';
 import { worstLevelOf } from '../../../base/levels.ts';
 import { createReason, hasFailoverObstacle, memberProblemReasons } from '../../../base/member-reasons.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
@@ -27,7 +27,7 @@ export type SentinelConsensus = {
   readonly master: string | null;
   /** Whether enough Sentinels are available to run a failover. */
   readonly canElect: boolean;
-  /** The members that a Sentinel would not promote, because it considers them down. */
+  /** The members that a Sentinel would not promote, because it does not know them as replicas or considers them down. */
   readonly unusableReplicas: readonly string[];
   readonly odown: boolean;
   /** How many Sentinels consider the master down, and how many must agree on that. */
@@ -99,9 +99,11 @@ export function assessSentinel(
     quorum: needed,
     downAfterMs: Math.max(0, ...current.map((view) => view.master?.downAfterMs ?? 0)),
   };
-  const unusableReplicas = able
-    .flatMap((view) => view.master?.replicas.filter(({ sdown }) => sdown) ?? [])
-    .flatMap(({ address }) => findMemberByAddress(redis, address)?.name ?? []);
+  const isUsableFor = ({ master }: MasterView, name: string) =>
+    master?.replicas.some(({ sdown, address }) => !sdown && findMemberByAddress(redis, address)?.name === name);
+  const unusableReplicas = redis
+    .map(({ name }) => name)
+    .filter((name) => !able.every((view) => isUsableFor(view, name)));
   const consensus = { masterName, master, canElect, unusableReplicas, odown, nextAttemptMs, ...detection };
   return { report, consensus, reasons };
 }
@@ -211,7 +213,12 @@ function unknownReplicas(current: readonly MasterView[], redis: readonly RedisMe
       findMemberByAddress(redis, value?.masterAddress ?? null)?.name === reportedMaster;
     const unknown = streaming.filter((node) => follows(node) && !known.includes(node.name)).map(({ name }) => name);
     if (unknown.length === 0) return [];
-    const text = `${node.name} has not discovered ${formatList(unknown)} yet and cannot promote ${unknown.length > 1 ? 'them' : 'it'}`;
+    const stray = master.replicas.find(({ sdown, address }) => sdown && findMemberByAddress(redis, address) === null);
+    const hint =
+      stray === undefined
+        ? ''
+        : `; it cannot reach a replica at ${sanitizeLine(stray.address)}: check replica-announce-ip`;
+    const text = `${node.name} has not discovered ${formatList(unknown)} yet and cannot promote ${unknown.length > 1 ? 'them' : 'it'}${hint}`;
     return [degraded('sentinel.undiscovered-replica', text, node.name)];
   });
 }
