@@ -32,11 +32,8 @@ export type InspectionInput = StackState & {
 };
 export type Inspections = ReadonlyMap<SystemName, SystemInspection>;
 
-/** While they show no problem, logs and `df` are read only this often, because each read costs the engine CPU time. */
-const logMaxAgeMs = 60_000;
-const dfMaxAgeMs = 120_000;
-/** Failover candidates are checked this often while the stack does not change, because that takes further connections. */
-const candidatesMaxAgeMs = 60_000;
+/** While they show no problem, logs, `df` and failover candidates are checked only this often, to save CPU time. */
+const expensiveCheckIntervalMs = 180_000;
 const engineTimeoutMs = 2_000;
 
 /** Loads the inspections of the systems that the stack has. */
@@ -52,8 +49,8 @@ export async function loadInspections({ snapshot }: StackState): Promise<Inspect
 /** Returns a function that inspects a stack. It remembers earlier results, for trends and to skip expensive reads. */
 export function createStackInspection(now: () => number) {
   const addTrends = createTrendTracker();
-  const cachedDisks = createCache<DiskSpace>(dfMaxAgeMs, now);
-  const cachedLogs = createCache<readonly Recurrence[]>(logMaxAgeMs, now);
+  const cachedDisks = createCache<DiskSpace>(expensiveCheckIntervalMs, now);
+  const cachedLogs = createCache<readonly Recurrence[]>(expensiveCheckIntervalMs, now);
   const lastWithoutObstacle = new Map<SystemName, { readonly at: number; readonly state: string }>();
 
   async function readDisk(system: SystemName, inspection: SystemInspection, context: Context, target: ExaminedMember) {
@@ -83,7 +80,7 @@ export function createStackInspection(now: () => number) {
       responding.length,
     ]);
     const last = lastWithoutObstacle.get(system);
-    const checksCandidates = last?.state !== state || now() - last.at >= candidatesMaxAgeMs;
+    const checksCandidates = last?.state !== state || now() - last.at >= expensiveCheckIntervalMs;
     const context = { ...shared, members: responding, checksCandidates };
     const probe = async () => {
       const { entryPoints = [], gauges = [], obstacles = [] } = (await inspection.inspect?.(context)) ?? {};

@@ -16,7 +16,7 @@ import { systems } from '../systems/systems.ts';
 import { createStackInspection, type Inspections, leadersOf, loadInspections } from './inspect.ts';
 
 /** The time between inspections: normally, while the last one found a problem, and after polling shows a change. */
-const intervalMs = { healthy: 20_000, unhealthy: 5_000, changed: 2_000 };
+const intervalMs = { healthy: 30_000, unhealthy: 5_000, changed: 2_000 };
 /** Without a schedule, an inspection during which the stack changed is repeated at once. */
 const maxOneShotAttempts = 3;
 

@@ -12,10 +12,11 @@ import { quantile } from './quantile.ts';
 const { values } = parseArgs({
   options: {
     against: { type: 'string' },
-    seconds: { type: 'string', default: '60' },
+    seconds: { type: 'string', default: '180' },
     rounds: { type: 'string', default: '3' },
   },
 });
+// A window of 180 s includes each of the inspections' expensive checks once.
 const [seconds, rounds] = [Number(values.seconds), Number(values.rounds)];
 if (values.against === undefined || !(seconds > 0 && rounds > 0)) {
   process.stderr.write(
@@ -62,9 +63,11 @@ const printRow = (name: string, cells: readonly number[]) =>
 process.stdout.write('| build | own | engine | containers | total |\n| --- | --- | --- | --- | --- |\n');
 const differences: (readonly number[])[] = [];
 for (let round = 0; round < rounds; round++) {
-  const other = await measureBuild(values.against);
-  printRow('other', other);
+  // The order alternates, so that a drift in the machine's speed cancels out.
+  const first = round % 2 === 0 ? await measureBuild(values.against) : null;
   const own = await measureBuild(cli);
+  const other = first ?? (await measureBuild(values.against));
+  printRow('other', other);
   printRow('this', own);
   differences.push(own.map((value, column) => value - (other[column] ?? 0)));
 }
