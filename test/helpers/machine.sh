@@ -17,9 +17,6 @@ case $verb in
 run)
   for top in $hierarchies; do
     mkdir -p "$top/$group/init"
-    # A machine holds a whole stack, so on busy CPUs it gets three times the share of a session on the host.
-    if [ -e "$top/$group/cpu.shares" ]; then echo 3072 >"$top/$group/cpu.shares"; fi
-    if [ -e "$top/$group/cpu.weight" ]; then echo 300 >"$top/$group/cpu.weight"; fi
     # A cpuset of cgroup v1 accepts no process until it has CPUs and memory nodes.
     for file in cpuset.cpus cpuset.mems; do
       if [ -e "$top/$file" ]; then tee "$top/$group/$file" "$top/$group/init/$file" <"$top/$file" >/dev/null; fi
