@@ -132,7 +132,9 @@ function startPass(
       numbers[source.index] = number;
       if (!states.has(number)) {
         printer.open(number);
-        if (state === 'reading') states.set(number, 'reading');
+        // A container that appears later has no backlog. Waiting for one would hold back the lines of all sources.
+        if (range.follow && catchingUp === undefined) markCaughtUp(number);
+        else if (state === 'reading') states.set(number, 'reading');
       } else if (state === 'waiting' || reading.isRejected(source.index)) markCaughtUp(number);
       else if (state === 'following') followed.add(number);
     }

@@ -55,6 +55,12 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
       stored.get(service)?.push(line);
       for (const { id, stream } of open) if (id === service && !stream.destroyed) stream.write(bytes(line));
     },
+    /** Adds a container that is already running when its creation is reported, as on a busy machine. */
+    add(service: string) {
+      stored.set(service, []);
+      engine.put(details(service));
+      engine.emit({ containerId: service, action: 'create' });
+    },
     following: () => open.filter(({ stream }) => !stream.destroyed).length,
   };
 }
@@ -176,6 +182,22 @@ test('past lines are followed by live lines without gaps or duplicates, until in
   interrupted.abort();
   expect(await code).toBe(130);
   expect(text.out).toBe(all);
+});
+
+test('a container that appears after the past lines were printed does not hold back any line', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const engine = engineWith({ first: [] });
+  const { text, interrupted, code } = run(engine.connect, { follow: true });
+  await expect.poll(engine.following).toBe(1);
+  vi.advanceTimersByTime(5_000);
+  await expect.poll(() => vi.getTimerCount()).toBe(0);
+  engine.add('second');
+  await expect.poll(engine.following).toBe(2);
+  for (const service of ['first', 'second']) engine.append(service, [Date.now() - hour, `live in ${service}`]);
+  await expect.poll(() => text.out).toMatch(/live in first.*live in second/s);
+  interrupted.abort();
+  await code;
 });
 
 test('an unreadable log does not block the others, which are printed in full before the command fails', async () => {
