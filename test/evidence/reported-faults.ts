@@ -304,6 +304,7 @@ export const reportedFaults: readonly ReportedFault[] = [
   {
     title: 'the etcd followers cannot reach each other',
     source: 'etcd-io/etcd#9611',
+    gap: 'the logs take too long, and etcd_network_active_peers is unreliable after a restart',
     breaks: 'etcd',
     cause: /peer|:2380/,
     changes: [

@@ -3,7 +3,6 @@ import { readMemberConfig } from '../find/config.ts';
 import { type Gauge, type InspectionContext, nearLimitRatio, type SystemInspection } from '../kit/inspection.ts';
 import type { ExaminedMember } from '../system.ts';
 import { etcdDiscovery, etcdSetting } from './discovery.ts';
-import { findBrokenPeerLinks } from './peer-links.ts';
 
 /** DefaultQuotaBytes in etcd's server/etcdserver/quota.go. A negative quota disables the limit. */
 const defaultQuotaBytes = 2 * 2 ** 30;
@@ -11,7 +10,6 @@ const defaultQuotaBytes = 2 * 2 ** 30;
 export const etcdInspection: SystemInspection = {
   inspect: async (context) => ({
     gauges: (await Promise.all(context.members.map((member) => quotaGauges(member, context)))).flat(),
-    obstacles: context.checksCandidates ? await findBrokenPeerLinks(context) : [],
   }),
   dataDirectory: async (engine, details) =>
     etcdSetting(await readMemberConfig(engine, details, etcdDiscovery), 'data-dir') ?? '.',

@@ -74,7 +74,7 @@ export const etcdChecks: readonly DoctorCheck[] = [
     source: `${docs}/learning/design-learner/`,
     find: ({ etcd }) => learners(etcd),
   },
-  inspectionCheck('etcd', 'no disk or quota is nearly full, and the members are connected to each other'),
+  inspectionCheck('etcd', 'no disk or quota is nearly full'),
 ];
 
 function slowDisks(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {

@@ -2,11 +2,12 @@ import { StackError } from '../../../base/errors.ts';
 import type { EtcdPeer } from '../../../base/probe-results.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../../engine/types.ts';
 import { extractCommands, optionValue } from '../../find/command.ts';
-import { toSocketError } from '../../kit/failures.ts';
+import { formatMemberWithAddress } from '../../kit/connection.ts';
+import { createProbeError, noEndpointError, toSocketError } from '../../kit/failures.ts';
 import { numberOrNull, recordOrEmpty, stringOrEmpty } from '../../kit/fields.ts';
+import { openMemberHttpClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailureCollector } from '../../kit/read-failures.ts';
 import type { ExaminedMember } from '../../system.ts';
-import { readEtcdMetrics } from '../metrics.ts';
 import { openEtcdGateway } from '../probes/gateway.ts';
 import { parseEtcdMemberList } from '../probes/responses.ts';
 
@@ -23,7 +24,7 @@ export async function readEtcdFacts(
   const { name } = access.member;
   const [status, metrics, device] = await Promise.all([
     readFailures.attempt(`Status of ${name}`, () => readStatus(access)),
-    readFailures.attempt(`Metrics of ${name}`, () => readEtcdMetrics(access)),
+    readFailures.attempt(`Metrics of ${name}`, () => readMetrics(access)),
     details && readFailures.attempt(`Data disk of ${name}`, () => readDevice(engine, details)),
   ]);
   if (status === null && metrics === null) return null;
@@ -52,6 +53,22 @@ async function readStatus(access: MemberAccess): Promise<Pick<EtcdFacts, 'cluste
     throw toSocketError(gateway.subject, error);
   } finally {
     gateway.close();
+  }
+}
+
+async function readMetrics({ endpoint, member, tls }: MemberAccess): Promise<string> {
+  const subject = formatMemberWithAddress(member.name, endpoint);
+  if (endpoint === null) throw noEndpointError(subject);
+  const client = openMemberHttpClient(endpoint, tls, subject);
+  const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
+  try {
+    const { status, text } = await client.getText('/metrics', signal);
+    if (status !== 200) throw createProbeError('rejected', subject, undefined, `HTTP ${status} for /metrics`);
+    return text;
+  } catch (error) {
+    throw signal.aborted ? createProbeError('timeout', subject, error) : toSocketError(subject, error);
+  } finally {
+    client.close();
   }
 }
 
