@@ -66,7 +66,7 @@ function startupReasons(system: SystemName, members: readonly AnyMember[], isUnk
 const toleranceSuffix = (canLose: number | null, group = 'the cluster'): string =>
   canLose ? `; ${group} can lose ${canLose} more` : `; ${group} cannot lose another member`;
 
-/** Whether the last inspection found that a member cannot play its part in a failover, or that its machinery keeps failing. */
+/** Whether the last inspection found a failover obstacle or a recurring error in a member. */
 export const hasFailoverObstacle = ({ evidence }: Snapshot, system: SystemName, name: string): boolean =>
   evidence?.reasons.some(
     ({ code, member }) =>

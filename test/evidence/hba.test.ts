@@ -39,7 +39,7 @@ test.each([
   'host all +admins all reject; host all +writers all md5',
   'host samerole /^sh .example.com md5',
   'host all all samenet md5',
-])('a rule that only the server can resolve rejects nobody: %s', (lines) => {
+])('a rule that only the server can resolve does not count as a rejection: %s', (lines) => {
   expect(isRejected(lines)).toBe(false);
 });
 

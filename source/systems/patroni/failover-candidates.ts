@@ -132,7 +132,7 @@ export function failureTolerance(
     return isFailoverCandidate(node, entry, leader, maximumLagBytes);
   });
   const syncStandbys = candidates.filter((entry) => isSyncRole(entry.role));
-  // Patroni knows nothing of an obstacle that an inspection found, so it may promote that very member.
+  // Patroni is unaware of the obstacles that an inspection finds, so it may promote a member that has one.
   if ((mode === 'on' || mode === 'quorum' ? syncStandbys : candidates).some(({ name }) => hasObstacle(name))) return 0;
   const syncCandidates = syncStandbys.length;
   const setting = parseSyncStandbyNames(leader.postgres.value?.synchronousStandbyNames ?? '');

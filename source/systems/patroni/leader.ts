@@ -80,7 +80,7 @@ export function responsiveNodesOf(nodes: readonly PatroniNode[]): readonly Patro
 function voteOf(node: PatroniNode, nodes: readonly PatroniNode[]): string | null | undefined {
   const { status } = node;
   if (status === null) return undefined;
-  // A member that cannot read the DCS reports no leader, which says nothing against a primary that can.
+  // A member that cannot read the DCS reports no leader. Ignore that while a primary still sees itself holding the key.
   if (isCutOffFromDcs(status) && nodes.some(holdsKeyInOwnView)) return undefined;
   if (status.clusterUnlocked) return null;
   if (status.cluster === null)

@@ -84,10 +84,12 @@ async function entryPointsOf(
     ({ role, database }) =>
       users.some(({ username }) => username === role) && (served.includes('*') || served.includes(database)),
   );
-  // PgBouncer logs in to the server with its clients' password, so that is the one that works on a direct connection.
-  const passedOn = direct.filter(({ database }) => !databases.find(({ name }) => name === database)?.hasForcedUser);
+  // Without force_user, PgBouncer and PostgreSQL need the same password, so an application's direct login applies here too.
+  const sharedWithServer = direct.filter(
+    ({ database }) => !databases.find(({ name }) => name === database)?.hasForcedUser,
+  );
   const passwordInUse = ({ role, database }: Omit<Login, 'password'>): string | null =>
-    [...configured, ...passedOn.filter((login) => login.database === database)].find(
+    [...configured, ...sharedWithServer.filter((login) => login.database === database)].find(
       (login) => login.role === role && login.password !== null,
     )?.password ?? null;
   const withPassword = ({ role, database }: Omit<Login, 'password'>): Login => {

@@ -20,7 +20,7 @@ export type PgbouncerDatabase = {
   readonly paused: boolean;
   readonly disabled: boolean;
   readonly poolSize: number;
-  /** PgBouncer logs in to the server as one fixed user, whoever the client is. */
+  /** PgBouncer logs in to the server as one fixed user for all clients (force_user). */
   readonly hasForcedUser?: true;
 };
 

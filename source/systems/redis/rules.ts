@@ -42,7 +42,7 @@ export function assessRedis(
   const failoverCandidates = inSync.filter(
     ({ name, status }) => status?.neverMaster !== true && !sentinels?.unusableReplicas.includes(name),
   );
-  // The Sentinels know nothing of an obstacle, so they may pick that replica on every attempt.
+  // The Sentinels are unaware of obstacles, so they may pick a replica that has one on every attempt.
   const isBlocked = failoverCandidates.some(({ name }) => hasFailoverObstacle(snapshot, 'redis', name));
   const isMultiMaster = isActiveActive(masters);
   const canFailOver = hasLiveMaster && sentinels?.canElect === true && masters.length < 2 && !isBlocked;

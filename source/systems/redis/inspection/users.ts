@@ -48,7 +48,7 @@ function describeLoginProblem(onMaster: readonly string[], onReplica: readonly s
   return canLogIn ? null : 'has another password there';
 }
 
-/** A denial of the key does not count, because the application's keys are unknown (src/acl.c, getAclErrorMessage). */
+/** Ignores a denied key pattern, because the application's keys are unknown (src/acl.c, getAclErrorMessage). */
 async function allowedCommands(session: RedisSession, user: string): Promise<readonly RedisCommand[]> {
   const replies = await session.send(
     ...neededCommands.map((command): RedisCommand => ['acl', 'dryrun', user, ...command]),
