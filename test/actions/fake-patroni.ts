@@ -5,10 +5,10 @@ import { accessTo } from '../systems/fake-server.ts';
 
 export type RecordedPatroniRequest = { readonly member: string; readonly request: string; readonly body: unknown };
 
-/** A fake Patroni REST API on three members. `onGet` answers GET requests; all other requests are recorded. */
+/** A fake Patroni REST API on three members. `onGet` answers GET requests, unless it returns null; all other requests are recorded. */
 export async function fakePatroni(options: {
   readonly config?: object;
-  readonly onGet?: (member: string, path: string) => object;
+  readonly onGet?: (member: string, path: string) => object | null;
   readonly onChange?: (recorded: RecordedPatroniRequest) => { readonly status?: number; readonly body: unknown };
 }): Promise<{ access: readonly MemberAccess[]; changes: RecordedPatroniRequest[] }> {
   const { config = {}, onGet = () => ({}), onChange = () => ({ body: 'done' }) } = options;
@@ -16,7 +16,10 @@ export async function fakePatroni(options: {
   const access: MemberAccess[] = [];
   for (const member of threeMembersOf('patroni')) {
     const { port } = await startHttp((path, body, _response, { method }) => {
-      if (method === 'GET') return { body: path === '/config' ? config : onGet(member.name, path) };
+      if (method === 'GET') {
+        const answer = path === '/config' ? config : onGet(member.name, path);
+        return answer === null ? null : { body: answer };
+      }
       const recorded = { member: member.name, request: `${method} ${path}`, body };
       changes.push(recorded);
       return onChange(recorded);

@@ -84,6 +84,20 @@ test('after a setting is lowered, a replica that is still pending restarts again
   expect(patroni.changes.map(({ member }) => member)).toEqual(['patroni3', 'patroni2', 'patroni1', 'patroni3']);
 });
 
+test('pending restarts continue after a member misses one timeout', async () => {
+  let reads = 0;
+  const patroni = await fakePatroni({
+    onGet: () => (reads++ === 0 ? null : {}),
+    onChange: () => {
+      fake.change(healthySnapshot());
+      return { body: 'restarted successfully' };
+    },
+  });
+  const fake = fakeActionDependencies(pending('patroni2', 'patroni3'), patroni);
+  await findAction('patroni.restart-pending').run(fake.runContext([clusterTarget('patroni')]));
+  expect(patroni.changes.map(({ member }) => member)).toEqual(['patroni3', 'patroni2']);
+});
+
 test('a rejected request is reported with Patroni’s own message', async () => {
   const patroni = await fakePatroni({
     onChange: () => ({ status: 503, body: 'restart conditions are not satisfied' }),

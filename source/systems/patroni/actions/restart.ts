@@ -3,6 +3,7 @@ import { formatList } from '../../../base/format.ts';
 import type { MemberAccess } from '../../../engine/types.ts';
 import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../../kit/actions/health.ts';
 import { createMemberTarget, formatTargetNames, sortForShutdown } from '../../kit/actions/targets.ts';
+import { pollUntil } from '../../kit/poll.ts';
 import { createActionPreview } from '../../kit/preview.ts';
 import type { Action, ActionRunContext, ActionTarget, StackState } from '../../kit/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
@@ -150,7 +151,11 @@ async function restartPending(context: ActionRunContext): Promise<string> {
     if (attemptsLeft === 0) throw new StackError('rejected.restart-pending', `${pending} after restarting`);
     const [name = ''] = waiting;
     const connection = await restartOne(context, name, pendingOnly);
-    const isStillPending = (await fetchPatroniJson(connection, '/patroni')).pending_restart === true;
+    // One slow response must not end the rolling restart halfway.
+    const isStillPending = await pollUntil(
+      async () => (await fetchPatroniJson(connection, '/patroni')).pending_restart === true,
+      { intervalMs: 300, timeoutMs: healthyTimeoutMs, what: `${name} reports whether a restart is still pending` },
+    );
     if (!isStillPending) done.push(name);
     const rest = waiting.slice(1);
     waiting = isStillPending ? [...rest.toReversed(), name] : rest;
