@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { filesTagged, SlowFirstSequencer, tags, workers, workersWithStack } from './setup/schedule.ts';
+import { filesTagged, SlowFirstSequencer, tags, workers } from './setup/schedule.ts';
 import { summary } from './setup/summary.ts';
 
 const setup = (name: string): string[] => [join(import.meta.dirname, 'setup', name)];
@@ -21,7 +21,7 @@ const project = (name: string, phase: Phase, include: string[], exclude: string[
     globalSetup: setup('global.ts'),
     setupFiles: setup('worker-stack.ts'),
     // Heavy files wait for their slot in workers of their own.
-    maxWorkers: { withoutStack: workers + heavyFiles, serial: 1, withStack: workersWithStack }[phase],
+    maxWorkers: { withoutStack: workers + heavyFiles, serial: 1, withStack: workers }[phase],
     provide: { usesSlots: phase === 'withoutStack' },
     sequence: { groupOrder: phases[phase] },
     testTimeout: 180_000,

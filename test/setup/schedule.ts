@@ -3,15 +3,13 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Tests often wait for leases and restarts, so two cores carry three workers. */
-export const workers = Number(process.env.PAWS_TEST_WORKERS ?? 3);
-/** Each worker of the end-to-end tier runs a whole stack. A third one only saturates two cores. */
-export const workersWithStack = Number(process.env.PAWS_TEST_WORKERS ?? 2);
+/** Two files keep two cores busy. A third makes the run no shorter, and makes healthy servers miss their timeouts. */
+export const workers = Number(process.env.PAWS_TEST_WORKERS ?? 2);
 
 export const tags = [
   { name: 'smoke', description: 'An end-to-end file that `npm test` runs.' },
   { name: 'serial', description: 'Runs with no other file in parallel, because load would change its result.' },
-  { name: 'heavy', description: 'Runs a whole stack of its own, so only one such file runs at a time.' },
+  { name: 'heavy', description: 'Runs a dozen servers or more of its own, so only one such file runs at a time.' },
   { name: 'slow', description: 'Takes over a minute, so it starts first.' },
 ];
 

@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag heavy
 import { expect, test } from 'vitest';
 import type { Report } from '../../source/stack/report.ts';
 import { runCli } from '../helpers/cli.ts';

@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag heavy
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import {

@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag heavy
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readPostgresParameter } from '../../source/systems/patroni/actions/parameter.ts';

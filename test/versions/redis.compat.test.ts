@@ -1,4 +1,4 @@
-// @module-tag slow
+// @module-tag heavy
 import { expect, test } from 'vitest';
 import { redisClientQueries } from '../../source/systems/redis/clients/clients.ts';
 import { readRedisFacts } from '../../source/systems/redis/doctor/examine.ts';
