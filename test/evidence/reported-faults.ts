@@ -202,7 +202,6 @@ export const reportedFaults: readonly ReportedFault[] = [
   {
     title: 'every standby lags by more than maximum_lag_on_failover',
     source: 'patroni/patroni#2151',
-    gap: 'the tolerance is 0, but no reason names the lag',
     breaks: 'patroni',
     cause: /behind/,
     changes: [

@@ -117,3 +117,30 @@ test('a logical slot is at risk unless a replica has it too', () => {
   expect(warnings(leader)).toEqual([expect.stringContaining('slot cdc')]);
   expect(warnings(leader, syncStandby, replica)).toEqual([]);
 });
+
+test('in asynchronous mode, a reason names the lag once no replica is within maximum_lag_on_failover', () => {
+  const withLagOn = (...lagging: string[]) => {
+    const streams = healthy.patroni?.find(({ name }) => name === leader)?.postgres.value?.replication ?? [];
+    const lag = { sentLagBytes: 2 ** 22, replayLagBytes: 2 ** 22 };
+    const replication = streams.map((stream) => (lagging.includes(stream.name) ? { ...stream, ...lag } : stream));
+    const settings = { ...h.patroniSettings, synchronousMode: 'off' as const };
+    return assess(
+      h.withMemberStatus('patroni', leader, () => ({ settings })),
+      h.postgres(leader, { replication }),
+      ...lagging.map((name) => h.withMemberStatus('patroni', name, () => ({ receivedLsn: 1, replayedLsn: 1 }))),
+    );
+  };
+  expect(withLagOn(replica).verdict.reasons).toEqual([]);
+  const { verdict, patroni } = withLagOn(replica, syncStandby);
+  expect(verdict.reasons).toEqual([matchingCode('patroni.failover-obstacle', replica, 'maximum_lag_on_failover')]);
+  expect(patroni?.canLose).toBe(0);
+});
+
+test('a missing sync standby is explained if every replica is tagged nosync', () => {
+  const tagged = [syncStandby, replica].map((name) =>
+    h.withMemberStatus('patroni', name, () => ({ tags: { nosync: true } })),
+  );
+  expect(assess(...tagged, h.postgres(leader, { replication: [] })).verdict.reasons).toContainEqual(
+    matchingCode('patroni.no-sync-standby', 'nosync'),
+  );
+});

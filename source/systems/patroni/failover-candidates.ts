@@ -78,6 +78,25 @@ export function promotionReasons(
   });
 }
 
+/** Reports that lag is all that keeps every replica from being promoted. */
+export function failoverLagReasons(
+  nodes: readonly PatroniNode[],
+  members: readonly PatroniRow[],
+  leader: PatroniNode,
+  maximumLagBytes: number,
+): readonly Reason[] {
+  const lags = nodes.flatMap((node, index) => {
+    const row = members[index];
+    const isReplica = row !== undefined && node !== leader && node.presence === 'current' && isStreaming(node, leader);
+    return isReplica && !hasNofailoverTag(row) ? [{ name: node.name, bytes: failoverLagOf(node, row, leader) }] : [];
+  });
+  if (lags.length === 0 || lags.some(({ bytes }) => bytes <= maximumLagBytes)) return [];
+  const behind = formatList(lags.map(({ name, bytes }) => `${name} is ${formatBytes(bytes)} behind`));
+  const text = `no replica can be promoted: ${behind}, and maximum_lag_on_failover is ${formatBytes(maximumLagBytes)}`;
+  const reason = createReason('patroni.failover-obstacle', 'degraded', null, text);
+  return [{ ...reason, mend: 'Find out why the replicas receive WAL slowly, or raise maximum_lag_on_failover' }];
+}
+
 /** Whether Patroni would promote the replica, not considering synchronous mode. */
 const isFailoverCandidate = (node: PatroniNode, row: PatroniRow, leader: PatroniNode, maxLagBytes: number): boolean =>
   !hasNofailoverTag(row) &&

@@ -8,18 +8,20 @@ import {
   createReason as reason,
 } from '../../base/member-reasons.ts';
 import { isKnownDown, isStartingOrPending } from '../../base/presence.ts';
-import type { PatroniProbeResult } from '../../base/probe-results.ts';
 import { filterReadAtSameTime } from '../../base/reading.ts';
-import { parseSyncStandbyNames } from '../../base/tolerance.ts';
 import type { Level, PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { EtcdQuorumState } from '../etcd/rules.ts';
 import { findPostgresClientProblems } from './client-problems.ts';
-import { failureTolerance, noFailoverCandidateReason, promotionReasons } from './failover-candidates.ts';
+import {
+  failoverLagReasons,
+  failureTolerance,
+  noFailoverCandidateReason,
+  promotionReasons,
+} from './failover-candidates.ts';
 import {
   assessWritability,
   determineLeaderKeyState,
-  type PatroniClusterRow,
   type PatroniMemberProblem,
   type PatroniNode,
   patroniClusterRowsOf,
@@ -28,7 +30,8 @@ import {
   responsiveNodesOf,
   type Writability,
 } from './leader.ts';
-import { buildPatroniRow, isStreamDropped, isStreaming, isSyncRole, sendLagOf } from './rows.ts';
+import { buildPatroniRow, isStreamDropped, isStreaming, sendLagOf } from './rows.ts';
+import { missingSyncStandbyReasons, syncModeOf } from './sync-mode.ts';
 
 const lagWarningBytes = 16 * 2 ** 20;
 /** Patroni's default `maximum_lag_on_failover`. */
@@ -110,6 +113,7 @@ export function assessPatroni(
       return problem === null ? [] : problemReason(node.name, members[index]?.role ?? null, 'degraded', problem);
     }),
     ...promotionReasons(nodes, members, leader, dcsLost),
+    ...(isLeaderUp && syncMode === 'off' ? failoverLagReasons(nodes, members, leader, maximumLagBytes) : []),
     ...nodes.flatMap(({ name, database: { status } }, index) => {
       const problems =
         status === null ? [] : findPostgresClientProblems(status, settings?.slots ?? [], snapshot.clients);
@@ -134,46 +138,7 @@ function verifyWithHeartbeat(
   return heartbeat?.member === leader.name && reported.value === null ? { ...reported, value: true } : reported;
 }
 
-/**
- * Reports synchronous mode with a streaming replica but no sync standby yet. Postgres and the `/sync` key must both
- * list the standby, because the key is stale after a start and Patroni updates Postgres first (replication_modes.rst).
- */
-function missingSyncStandbyReasons(
-  nodes: readonly PatroniNode[],
-  leader: PatroniNode,
-  members: readonly PatroniRow[],
-): readonly Reason[] {
-  const replicas = nodes.filter((node) => node !== leader && node.presence === 'current' && isStreaming(node, leader));
-  const named = members.some(({ role }, index) => isSyncRole(role) && isListedAsSync(nodes[index]?.status ?? null));
-  const streams = leader.database.status?.replication;
-  const confirms = streams?.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum') ?? true;
-  if (replicas.length === 0 || (named && confirms)) return [];
-  const text = 'no sync standby yet: new writes are only on the leader';
-  return [reason('patroni.no-sync-standby', 'degraded', null, text)];
-}
-
-/** Checks the member's cluster view, which follows the `/sync` key at once; its own role lags by a cycle (patroni/api.py). */
-function isListedAsSync(status: PatroniProbeResult | null): boolean {
-  const listed = status?.cluster?.members.find(({ name }) => name === status.name);
-  return listed === undefined || isSyncRole(listed.role);
-}
-
 const formatRole = (role: string | null): string | null => role?.replaceAll('_', ' ') ?? null;
-
-/** Infers the sync mode. An empty `synchronous_standby_names` proves asynchronous mode only if a replica is streaming. */
-function syncModeOf(
-  nodes: readonly PatroniNode[],
-  leader: PatroniNode | null,
-  cluster: ReadonlyMap<string, PatroniClusterRow>,
-): PatroniReport['syncMode'] {
-  const roles = [...cluster.values()].map((entry) => entry.role);
-  if (roles.includes('quorum_standby') || nodes.some((node) => node.status?.quorumStandby)) return 'quorum';
-  if (roles.includes('sync_standby') || nodes.some((node) => node.status?.syncStandby)) return 'on';
-  const setting = leader?.postgres.value?.synchronousStandbyNames;
-  if (setting === undefined) return null;
-  const { mode } = parseSyncStandbyNames(setting);
-  return mode === 'off' && !nodes.some((node) => node !== leader && isStreaming(node, leader)) ? null : mode;
-}
 
 function leaderReasons(
   nodes: readonly PatroniNode[],
