@@ -57,7 +57,13 @@ export function openMonitor({
           loadTestWrite: async () => (await import('../heartbeat/test-write.ts')).sendTestWrite,
           writesToAnyStack: flags.heartbeat,
         },
-    inspector: { load: async () => (await import('../evidence/inspector.ts')).createInspector, isContinuous },
+    inspector: {
+      async load() {
+        const { createInspector } = await import('../evidence/inspector.ts');
+        return (options) => createInspector(options, env);
+      },
+      isContinuous,
+    },
     readUnhealed: async (stack, engine) =>
       ignoresJournal || !hasJournalEntries(env, stack)
         ? []

@@ -44,7 +44,7 @@ import {
 import { startHostLoadSampling } from './report/host-load.ts';
 import { enforceDrillLimits } from './report/limits.ts';
 import { buildAbortedReport, buildDrillReport, buildNotRunReport } from './report/results.ts';
-import { addStateLossToReport } from './state-loss.ts';
+import { captureStateBeforeDrill } from './state-loss.ts';
 
 export type DrillRunOptions = {
   readonly plan: DrillPlan;
@@ -163,6 +163,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     const matchesPlan = (state: StackState) => findStalePlanReasons(plan, replan(state, {})).length === 0;
     const before = (await monitor.until(matchesPlan, slowResponseMs, signal)) ?? monitor.latest();
     if (before === null) return notRun('precondition.not-polled', 'the stack has not been polled yet; try again');
+    const addStateToReport = await captureStateBeforeDrill(systems, before, access);
     const finalPlan = replan(before, await readPreInjectionFacts(plan, access));
     const changes = findStalePlanReasons(plan, finalPlan);
     if (changes.length > 0) return buildNotRunReport(identity, changes);
@@ -209,7 +210,7 @@ async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, o
     const ending = { healed, healingAt, stopped: signal.aborted, wasHealedExternally: undone === 'already-undone' };
     const measurements = { observations, probes, before, after, perSecond, writtenUntil };
     const measured = buildDrillReport({ ...identity, plan: finalPlan, ...measurements, ...ending });
-    const report = await addStateLossToReport(measured, before, after);
+    const report = await addStateToReport(measured, after);
     const clientContext = { ...context, connections: access, signal, note: recorder.note };
     return await addRemediesToReport(await addStrandedClientsToReport(report, after, clientContext));
   } catch (error) {

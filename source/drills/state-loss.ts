@@ -1,24 +1,53 @@
+import { fallbackOnStackError } from '../base/errors.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
+import type { SystemName } from '../base/topology.ts';
+import type { MemberAccess } from '../engine/types.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { DrillReport, StackState } from '../systems/kit/drills/types.ts';
 import { describeLosses } from '../systems/kit/inspection.ts';
 import { systems } from '../systems/systems.ts';
+import { describeLostSettings, readConfiguration } from './configuration.ts';
 import { joinSentences } from './judge.ts';
 import { leaderOf } from './recovery.ts';
 
-/** Adds what the leaders had before the drill and lack after it, apart from the test writes. The verdict is unchanged. */
-export async function addStateLossToReport(report: DrillReport, before: StackState, after: StackState | null) {
-  const measured = systemNames.filter((name) => report.systems.some(({ system }) => system === name));
-  const bySystem = measured.map(async (system) => {
-    const { inventory } = (await systems[system].inspection?.()) ?? {};
-    const [was, is] = [before, after].map((state) => {
-      const leader = state && leaderOf(state.report, system);
-      return state === null || leader === null ? null : inventory?.(state.snapshot, leader);
+/**
+ * Notes what the leaders hold before a drill. The returned function adds to the report what they lack after it, apart
+ * from the test writes, and the configuration that was tested. The verdict is unchanged.
+ */
+export async function captureStateBeforeDrill(
+  measured: readonly string[],
+  before: StackState,
+  access: readonly MemberAccess[],
+): Promise<(report: DrillReport, after: StackState | null) => Promise<DrillReport>> {
+  async function capture(system: SystemName, state: StackState | null) {
+    const leader = state && leaderOf(state.report, system);
+    if (state === null || leader === null) return {};
+    return {
+      inventory: (await systems[system].inspection?.())?.inventory?.(state.snapshot, leader),
+      // Without a configuration, the drill does not count as a verification.
+      configuration: await readConfiguration(system, leader, state, access).catch(fallbackOnStackError(null)),
+    };
+  }
+  const captured = await Promise.all(
+    systemNames
+      .filter((name) => measured.includes(name))
+      .map(async (system) => ({ system, was: await capture(system, before) })),
+  );
+  return async (report, after) => {
+    const bySystem = captured.map(async ({ system, was }) => {
+      const is = await capture(system, after);
+      return [
+        ...(was.inventory && is.inventory ? describeLosses(was.inventory, is.inventory) : []),
+        ...(was.configuration && is.configuration ? describeLostSettings(was.configuration, is.configuration) : []),
+      ].map((what) => ({ system, what: sanitizeLine(what) }));
     });
-    return (was && is ? describeLosses(was, is) : []).map((what) => ({ system, what: sanitizeLine(what) }));
-  });
-  const stateLost = (await Promise.all(bySystem)).flat();
-  if (stateLost.length === 0) return report;
-  const text = `The drill lost ${formatList(stateLost.map(({ system, what }) => `${what} (${system})`))}`;
-  return { ...report, stateLost, why: joinSentences([report.why, text]) };
+    const stateLost = (await Promise.all(bySystem)).flat();
+    const digests = captured.flatMap(({ system, was }) =>
+      was.configuration ? [[system, was.configuration.digest]] : [],
+    );
+    const result = digests.length === 0 ? report : { ...report, configurations: Object.fromEntries(digests) };
+    if (stateLost.length === 0) return result;
+    const text = `The drill lost ${formatList(stateLost.map(({ system, what }) => `${what} (${system})`))}`;
+    return { ...result, stateLost, why: joinSentences([report.why, text]) };
+  };
 }

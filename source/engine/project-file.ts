@@ -21,10 +21,19 @@ export type ProjectFile = {
   readonly services: Readonly<Record<string, ConfiguredService>>;
   /** Applications that should survive a drill. */
   readonly apps: readonly HealthCheckedApp[];
+  readonly logins?: readonly DeclaredLogin[];
   /** Prefixes a problem with the file name and line number of a service's entry. */
   readonly describeService?: (name: string, problem: string) => string;
   /** Returns an alert receiver's settings. Its variables are expanded only on this call. @throws StackError `usage` */
   readonly notify?: (kind: string) => unknown;
+};
+/** How an application logs in to PostgreSQL. `hosts` may include ports. */
+export type DeclaredLogin = {
+  readonly hosts: readonly string[];
+  readonly role: string;
+  readonly password: string | null;
+  readonly database: string;
+  readonly wants: 'writes' | 'reads';
 };
 export type SslSettings = {
   readonly sslmode?: SslMode;
@@ -81,12 +90,19 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
   const services = Object.entries(file.services ?? {}).map(
     ([name, { system = null, ...settings }]) => [name, { system, settings: resolvePaths(settings) }] as const,
   );
+  const logins = file.logins?.map(
+    ({ address, user: role, password, database, 'read-only': isReadOnly }): DeclaredLogin => ({
+      hosts: address.map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port ?? 5_432}`),
+      ...{ role, password: password || null, database, wants: isReadOnly ? 'reads' : 'writes' },
+    }),
+  );
   return {
     path,
     stack: file.stack ?? basename(path).replace(/\.ya?ml$/, ''),
     ...(hosts.length === 0 ? {} : { hosts }),
     ssl: resolvePaths({ ...(sslmode && { sslmode }), ...(sslrootcert && { sslrootcert }) }),
     apps: file.app ?? [],
+    ...(logins && { logins }),
     ...(isMapping(notify) ? { notify: (kind: string) => expand(notify[kind], ['notify', kind], env, document) } : {}),
     systems: Object.fromEntries(systems),
     services: Object.fromEntries(services),
@@ -96,6 +112,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
 
 /** Combines two files of one stack. Where both have an entry, `over` wins. */
 export const mergeProjectFiles = (base: ProjectFile, over: ProjectFile): ProjectFile => ({
+  ...(base.logins && { logins: base.logins }),
   ...over,
   ssl: { ...base.ssl, ...over.ssl },
   apps: over.apps.length > 0 ? over.apps : base.apps,

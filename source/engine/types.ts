@@ -124,6 +124,7 @@ export type MemberAccess = {
 export type DiscoveredStack = {
   readonly topology: Topology;
   readonly access: readonly MemberAccess[];
+  readonly logins?: ProjectFile['logins'];
   readonly shipped?: true;
   /** The delay before repeating discovery, because a member may still appear in a container that has just started. */
   readonly rediscoverAfterMs?: number;

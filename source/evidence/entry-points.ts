@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { createReason } from '../base/member-reasons.ts';
+import { findMemberByAddress } from '../base/members.ts';
 import type { SystemName } from '../base/topology.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { EntryPointRow } from '../stack/evidence.ts';
@@ -80,3 +81,17 @@ export function entryPointReasons(rows: readonly EntryPointRow[], knownErrors: r
       return { ...reason, mend: known?.fix ?? `${defaultFix} ${member}` };
     });
 }
+
+/** Lists the logins from the project file that lead to no entry point, so that a wrong address does not go unnoticed. */
+export const describeUnprobedLogins = (
+  { logins, access }: Pick<InspectionContext, 'logins' | 'access'>,
+  rows: readonly EntryPointRow[],
+): readonly string[] =>
+  logins.flatMap(({ role, database, hosts }) => {
+    const login = `${role}@${database}`;
+    const reached = access.filter(({ member }) => hosts.some((host) => findMemberByAddress([member], host) !== null));
+    const isProbed = rows.some(
+      (row) => row.login === login && reached.some(({ member }) => member.system === row.system),
+    );
+    return isProbed ? [] : `the login ${login}: no monitored member accepts clients at ${hosts.join(', ')}`;
+  });

@@ -1,19 +1,24 @@
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
-import type { ContainerDetails, Engine, MemberAccess } from '../engine/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { Evidence } from '../stack/evidence.ts';
 import type { Report } from '../stack/report.ts';
 import type { ProbedMember } from '../stack/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { Gauge, InspectionContext, SystemInspection } from '../systems/kit/inspection.ts';
+import {
+  expensiveCheckIntervalMs,
+  type Gauge,
+  type InspectionContext,
+  type SystemInspection,
+} from '../systems/kit/inspection.ts';
 import { createReadFailureCollector } from '../systems/kit/read-failures.ts';
 import type { StackState } from '../systems/kit/types.ts';
 import type { ExaminedMember, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { type DiskSpace, onlyVolumeOf, readLocalDiskSpace, runDf, toDiskGauge } from './disk.ts';
-import { entryPointReasons, probeEntryPoint } from './entry-points.ts';
+import { describeUnprobedLogins, entryPointReasons, probeEntryPoint } from './entry-points.ts';
+import { createFailoverTracker, type FailoverTrackerOptions } from './failovers.ts';
 import { createTrendTracker, limitReasons } from './limits.ts';
 import { obstacleReason } from './obstacles.ts';
 import {
@@ -25,15 +30,9 @@ import {
 } from './recurring-lines.ts';
 
 /** The state has the results of polling only. */
-export type InspectionInput = StackState & {
-  readonly engine: Engine;
-  readonly access: readonly MemberAccess[];
-  readonly containers: readonly ContainerDetails[];
-};
+export type InspectionInput = StackState & Pick<InspectionContext, 'engine' | 'access' | 'containers' | 'logins'>;
 export type Inspections = ReadonlyMap<SystemName, SystemInspection>;
 
-/** While they show no problem, logs, `df` and failover candidates are checked only this often, to save CPU time. */
-const expensiveCheckIntervalMs = 180_000;
 const engineTimeoutMs = 2_000;
 
 /** Loads the inspections of the systems that the stack has. */
@@ -47,11 +46,16 @@ export async function loadInspections({ snapshot }: StackState): Promise<Inspect
 }
 
 /** Returns a function that inspects a stack. It remembers earlier results, for trends and to skip expensive reads. */
-export function createStackInspection(now: () => number) {
+export function createStackInspection(options: FailoverTrackerOptions) {
+  const { now } = options;
+  const readFailovers = createFailoverTracker(options);
   const addTrends = createTrendTracker();
   const cachedDisks = createCache<DiskSpace>(expensiveCheckIntervalMs, now);
   const cachedLogs = createCache<readonly Recurrence[]>(expensiveCheckIntervalMs, now);
-  const lastWithoutObstacle = new Map<SystemName, { readonly at: number; readonly state: string }>();
+  const lastWithoutObstacle = new Map<
+    SystemName,
+    Readonly<{ at: number; state: string; unchecked: readonly string[] }>
+  >();
 
   async function readDisk(system: SystemName, inspection: SystemInspection, context: Context, target: ExaminedMember) {
     const { engine, details, access } = target;
@@ -81,7 +85,9 @@ export function createStackInspection(now: () => number) {
     ]);
     const last = lastWithoutObstacle.get(system);
     const checksCandidates = last?.state !== state || now() - last.at >= expensiveCheckIntervalMs;
-    const context = { ...shared, members: responding, checksCandidates };
+    // Collected separately, so that what was not checked stays listed for as long as the result is reused.
+    const unchecked = createReadFailureCollector();
+    const context = { ...shared, members: responding, checksCandidates, unchecked };
     const probe = async () => {
       const { entryPoints = [], gauges = [], obstacles = [] } = (await inspection.inspect?.(context)) ?? {};
       const rows = await Promise.all(entryPoints.map((entry) => probeEntryPoint(system, entry, context)));
@@ -92,7 +98,9 @@ export function createStackInspection(now: () => number) {
       Promise.all(members.map((member) => readDisk(system, inspection, context, member))),
     ]);
     if (obstacles.length > 0) lastWithoutObstacle.delete(system);
-    else if (checksCandidates) lastWithoutObstacle.set(system, { at: now(), state });
+    else if (checksCandidates) lastWithoutObstacle.set(system, { at: now(), state, unchecked: unchecked.messages() });
+    for (const text of [...unchecked.messages(), ...(checksCandidates ? [] : (last?.unchecked ?? []))])
+      shared.unchecked.add(text);
     const obstacleReasons = obstacles.map((obstacle) => obstacleReason(system, obstacle));
     return {
       rows,
@@ -145,9 +153,10 @@ export function createStackInspection(now: () => number) {
     const unchecked = createReadFailureCollector();
     const clustersOf: Context['clustersOf'] = (system) => clustersIn(input.report, system).map(({ report }) => report);
     const context = { ...input, unchecked, clustersOf, hasKnownProblem: hasKnownProblemIn(input.report) };
-    const [found, recurrences] = await Promise.all([
+    const [found, recurrences, failovers] = await Promise.all([
       Promise.all([...inspections].map(([system, inspection]) => inspectSystem(system, inspection, context))),
       readLogs(inspections, context),
+      readFailovers(context),
     ]);
     const at = now();
     const gauges = found.flatMap((each) => each.gauges);
@@ -159,7 +168,8 @@ export function createStackInspection(now: () => number) {
     ];
     const entryPoints = found.flatMap(({ rows }) => rows);
     const recurringLogLines = recurrences.map(({ obstacleOf: _, ...line }) => line);
-    return { at, entryPoints, limits, recurringLogLines, unchecked: unchecked.messages().map(sanitizeLine), reasons };
+    const notChecked = [...unchecked.messages(), ...describeUnprobedLogins(input, entryPoints)].map(sanitizeLine);
+    return { at, entryPoints, limits, recurringLogLines, failovers, unchecked: notChecked, reasons };
   };
 }
 

@@ -3,7 +3,7 @@ import type { EventInput } from '../base/events.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { createReason } from '../base/member-reasons.ts';
 import { createDeferredCall } from '../monitor/deferred-call.ts';
-import type { CreateInspector } from '../monitor/types.ts';
+import type { CreateInspector, Inspector } from '../monitor/types.ts';
 import { assessSnapshot } from '../stack/assess.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { Evidence } from '../stack/evidence.ts';
@@ -13,6 +13,7 @@ import { describeLosses, type Inventory } from '../systems/kit/inspection.ts';
 import type { StackState } from '../systems/kit/types.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
+import { createDeadlineTracker } from './deadlines.ts';
 import { createStackInspection, type Inspections, leadersOf, loadInspections } from './inspect.ts';
 
 /** The time between inspections: normally, while the last one found a problem, and after polling shows a change. */
@@ -21,8 +22,10 @@ const intervalMs = { healthy: 30_000, unhealthy: 5_000, changed: 2_000 };
 const maxOneShotAttempts = 3;
 
 /** Inspects a monitor's stack on request and, if the monitor is continuous, on a schedule. */
-export const createInspector: CreateInspector = ({ isContinuous, getState, onEvidence, emit, now }) => {
-  const inspectStack = createStackInspection(now);
+export function createInspector(options: Parameters<CreateInspector>[0], env: NodeJS.ProcessEnv): Inspector {
+  const { isContinuous, getState, onEvidence, emit, now } = options;
+  const inspectStack = createStackInspection({ env, isContinuous, emit, now });
+  const deadlines = createDeadlineTracker();
   const next = createDeferredCall(() => void inspect());
   let inspections: Inspections = new Map();
   let inventories: ReadonlyMap<string, Inventory> = new Map();
@@ -41,7 +44,10 @@ export const createInspector: CreateInspector = ({ isContinuous, getState, onEvi
     const names = new Set(state.snapshot.containers.map(({ name }) => name));
     const containers = details.filter(({ container }) => names.has(container.name));
     inspections = await loadInspections(state);
-    const found = await inspectStack({ ...state, engine, containers, access: discovered?.access ?? [] }, inspections);
+    const { access = [], logins = [] } = discovered ?? {};
+    const inspected = await inspectStack({ ...state, engine, containers, access, logins }, inspections);
+    const overdue = deadlines.findOverdue(state, inspections, inspected.recurringLogLines);
+    const found = overdue.length === 0 ? inspected : { ...inspected, overdue };
     // A probe that failed while the stack was changing may only have seen that change, which polling reports.
     const isKnown = ({ code, member }: Reason) => evidence?.reasons.some((r) => r.code === code && r.member === member);
     if (key !== polledKey && attemptsLeft > 1 && !isStopped) return run(attemptsLeft - 1);
@@ -93,7 +99,8 @@ export const createInspector: CreateInspector = ({ isContinuous, getState, onEvi
   return {
     follow(state) {
       const { evidence: shown, ...snapshot } = state.snapshot;
-      polled = { snapshot, report: shown?.reasons.length ? assessSnapshot(snapshot) : state.report };
+      polled = { snapshot, report: shown?.reasons.length || shown?.overdue ? assessSnapshot(snapshot) : state.report };
+      deadlines.follow(polled);
       const before = polledKey;
       polledKey = keyOf(polled);
       if (!isContinuous) return;
@@ -112,7 +119,7 @@ export const createInspector: CreateInspector = ({ isContinuous, getState, onEvi
       next.stop();
     },
   };
-};
+}
 
 /** Changes whenever polling shows something that could change the result of an inspection. */
 const keyOf = ({ snapshot, report }: StackState): string =>

@@ -40,7 +40,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
     profile: snapshot.profile,
     verdict: overallVerdict(snapshot, [
       ...unreachableHostReasons(snapshot),
-      ...reasons,
+      ...reasons.map((reason) => withOverdueStep(reason, snapshot)),
       ...evidenceReasons.filter(({ system }) => system === 'engine'),
       ...containers.reasons,
       ...strandedClientReasons(snapshot),
@@ -117,6 +117,13 @@ function withEvidence(name: Name, assessment: SystemAssessment, { evidence }: Sn
       ...(isDown && 'canLose' in report && { canLose: 0 }),
     },
   };
+}
+
+function withOverdueStep(reason: Reason, { evidence }: Snapshot): Reason {
+  const overdue = evidence?.overdue?.find(
+    ({ code, member, cluster }) => code === reason.code && member === reason.member && cluster === reason.cluster,
+  );
+  return overdue === undefined ? reason : { ...reason, text: `${reason.text}; ${overdue.text}` };
 }
 
 /** Tags reasons with their cluster. The cluster's name is prepended to any reason that is not about a member. */

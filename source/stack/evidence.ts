@@ -40,12 +40,24 @@ export type RecurringLogLine = AboutMember & {
   readonly affectsVerdict: boolean;
 };
 
+/** The last drill that tested the failover of the cluster that `member` leads. */
+export type FailoverRow = AboutMember & {
+  /** The two results about the configuration mean that the drill passed. */
+  readonly result: 'verified' | 'failed' | 'configuration-changed' | 'configuration-unknown' | 'not-tested';
+  readonly drill: string | null;
+  /** When the drill ended, in epoch ms. */
+  readonly at: number | null;
+};
+
 export type Evidence = {
   /** When the inspection ended, in epoch ms. */
   readonly at: number;
   readonly entryPoints: readonly EntryPointRow[];
   readonly limits: readonly LimitRow[];
   readonly recurringLogLines: readonly RecurringLogLine[];
+  readonly failovers?: readonly FailoverRow[];
+  /** The transitional reasons that have outlasted their deadline, each with the text to add to it. Absent if none. */
+  readonly overdue?: readonly Reason[];
   /** What could not be inspected, and why. */
   readonly unchecked: readonly string[];
   /** What the evidence adds to the verdict. Each reason names a member, unless the inspection itself failed. */

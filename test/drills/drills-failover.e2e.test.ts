@@ -1,6 +1,8 @@
 // @module-tag smoke
 // @module-tag slow
+
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { redisSetting, rolesOf, runChange } from '../evidence/changes.ts';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, okReport, project, waitUntilHealthy } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
@@ -33,6 +35,10 @@ test('a killed Patroni leader is replaced without data loss, and an independent 
     ['patroni1', 'patroni2', 'patroni3'].map((name) => [name, name === leaderAfter ? 'running' : 'streaming']),
   );
 
+  expect(after.evidence?.failovers).toContainEqual(
+    expect.objectContaining({ member: leaderAfter, result: 'verified', drill: 'patroni-leader-kill' }),
+  );
+
   expect(outageMs).toBeGreaterThan(10_000);
   const injectedAt = Date.parse(run.report.injectedAt ?? '');
   expectSameDowntime(
@@ -42,13 +48,18 @@ test('a killed Patroni leader is replaced without data loss, and an independent 
   );
 });
 
-test('a Redis switchover has no data loss and no split brain', async () => {
+test('a Redis switchover has no data loss and no split brain, and reports a setting that only the old master had', async () => {
+  const roles = rolesOf(await okReport());
+  const change = redisSetting('master', 'timeout', '3600', '0');
+  onTestFinished(() => runChange(change, 'undo', roles));
+  await runChange(change, 'apply', roles);
   const run = await runDrillWithReport('redis-switchover');
   expect(run, run.report.why).toMatchObject(passed);
   const { outageMs, writes, twoPrimariesMs, leaderBefore, leaderAfter } = resultOf(run.report, 'redis');
   checkSpeedGoal('downtime of redis-switchover', outageMs, 2_000);
   expect(writes).toMatchObject({ lost: 0, unexpected: 0 });
   expect(twoPrimariesMs).toBe(0);
+  expect(run.report.stateLost).toEqual([{ system: 'redis', what: expect.stringMatching(/timeout.*3600/) }]);
   expect(leaderAfter).not.toBe(leaderBefore);
 });
 

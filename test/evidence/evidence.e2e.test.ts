@@ -1,3 +1,6 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
@@ -61,6 +64,26 @@ test("every entry point of a healthy stack is probed, with the application's own
   expect({ recurringLogLines, unchecked }).toEqual({ recurringLogLines: [], unchecked: [] });
   const { Config } = await (await containerOf('backend')).inspect();
   expect(stdout).not.toContain(Config.Env.find((entry) => entry.startsWith('POSTGRES_PASSWORD='))?.split('=')[1]);
+});
+
+test('logins from the project file are probed, and one with an unknown address is listed as not checked', async () => {
+  await changeOnLeader("create role billing login password 'right'", 'drop role billing');
+  const cwd = mkdtempSync(join(tmpdir(), 'paws-top-logins-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const logins = [
+    { address: ['patroni1', 'patroni2'], user: 'billing', password: '$BILLING_PASSWORD', database: 'postgres' },
+    { address: 'elsewhere:6432', user: 'reports', database: 'paws' },
+  ];
+  writeFileSync(join(cwd, '.paws-top.yaml'), JSON.stringify({ logins }));
+  const statusWith = async (BILLING_PASSWORD: string) =>
+    JSON.parse((await runCli(['status', '--json', ...projectArgs], { cwd, env: { BILLING_PASSWORD } })).stdout);
+
+  const { entryPoints, unchecked } = (await statusWith('right')).evidence;
+  expect(entryPoints[0]).toMatchObject({ member: leader, login: 'billing@postgres', result: 'ok', detail: null });
+  expect(unchecked).toEqual([expect.stringMatching(/reports@paws.*elsewhere:6432/)]);
+  expect((await statusWith('wrong')).verdict.reasons).toEqual([
+    matchingCode('patroni.entry-point-failed', 'billing', 'password authentication failed'),
+  ]);
 });
 
 test.each([

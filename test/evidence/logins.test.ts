@@ -37,6 +37,7 @@ test.each([
 ])("an application's password for %s is used on the PostgreSQL of db1 %d times", (hosts, count) => {
   const member = { system: 'patroni', name: 'db1', container: '', aliases: [] };
   const stack = {
+    logins: [],
     access: [{ member, postgres: { endpoint: { via: 'address', host: '127.0.0.1', port: 5_432 } } }],
     containers: [{ container: { name: 'app', state: 'running' }, env: { URL: `postgres://shop:pass@${hosts}/shop` } }],
   } as unknown as InspectionContext;

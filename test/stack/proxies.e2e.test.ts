@@ -70,7 +70,7 @@ test('each port and pool is probed, and a pooler that has reached max_client_con
   expect(probed).toMatchObject([
     { member: 'haproxy', purpose: 'writes', login: 'paws@paws', result: 'ok' },
     { member: 'haproxy', purpose: 'reads', login: 'paws@paws', result: 'ok' },
-    { member: 'pgbouncer', purpose: 'writes', login: 'paws', result: 'ok' },
+    { member: 'pgbouncer', purpose: 'writes', login: 'paws@paws', result: 'ok' },
   ]);
   const setLimit = (limit: number) =>
     execInService('patroni1', psql(6432, `set max_client_conn = ${limit}`, 'pgbouncer', 'postgres'));

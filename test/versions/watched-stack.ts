@@ -110,6 +110,7 @@ export async function watchStack(servers: Servers, members: object, node: string
       ).toEqual([]);
       const result = report.systems.find((measured) => measured.system === system);
       expect(result).toMatchObject({ writes: { lost: 0, unexpected: 0 }, leaderAfter: expect.any(String) });
+      expect(report.configurations).toHaveProperty(system);
       expect(result?.writes.acked).toBeGreaterThan(0);
       expect(result?.leaderAfter).not.toBe(result?.leaderBefore);
       return report;

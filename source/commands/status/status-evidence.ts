@@ -1,4 +1,5 @@
 import { formatDuration, missingValue } from '../../base/format.ts';
+import { describeFailoverTest } from '../../evidence/failover-text.ts';
 import { formatAmount } from '../../evidence/limits.ts';
 import type { LimitRow } from '../../stack/evidence.ts';
 import type { Report } from '../../stack/report.ts';
@@ -11,9 +12,9 @@ import {
   wrapWithHangingIndent,
 } from '../../text/plain-table.ts';
 
-/** Formats the entry points, the limits and what was not checked, as one block of lines each. */
+/** Formats the entry points, the limits, the tested failovers and what was not checked, as one block of lines each. */
 export function evidenceBlocks({ evidence }: Report, options: TextOptions): string[][] {
-  const { entryPoints = [], limits = [], unchecked = [] } = evidence ?? {};
+  const { entryPoints = [], limits = [], failovers = [], unchecked = [], at = 0 } = evidence ?? {};
   const entryPointRows = entryPoints.map(({ member, name, login, purpose, result, detail }) => [
     ...[member, name, login ?? missingValue, purpose].map((text) => cell(text)),
     cell(result.replace('-', ' '), result === 'failed' ? 'red' : undefined),
@@ -24,6 +25,10 @@ export function evidenceBlocks({ evidence }: Report, options: TextOptions): stri
     cell(row.name),
     ...[row.used, row.limit].map((amount) => rightAlignedCell(formatAmount(row, amount))),
     cell(row.fullInMs === null ? '' : `full in ${formatDuration(row.fullInMs)}`),
+  ]);
+  const failoverRows = failovers.map((row) => [
+    ...[row.system, row.member].map((text) => cell(text)),
+    cell(describeFailoverTest(row, at), row.result === 'failed' ? 'red' : undefined),
   ]);
   const limitColumns = ['MEMBER', 'RESOURCE', rightAlignedCell('USED'), rightAlignedCell('LIMIT'), 'NOTE'];
   const blocks = [
@@ -36,6 +41,10 @@ export function evidenceBlocks({ evidence }: Report, options: TextOptions): stri
     [
       formatHeading('limits', null, ['the fullest member for each'], options),
       ...(limits.length === 0 ? [] : formatTable(limitColumns, limitRows, options)),
+    ],
+    [
+      formatHeading('failovers', null, ['as tested by drills'], options),
+      ...(failovers.length === 0 ? [] : formatTable(['SYSTEM', 'LEADER', 'RESULT'], failoverRows, options)),
     ],
     [
       formatHeading('not checked', null, [String(unchecked.length)], options),

@@ -59,6 +59,25 @@ export async function readDrillReportsSince(
     .sort((a, b) => a.endedAt.localeCompare(b.endedAt));
 }
 
+const maxRecentReports = 50;
+
+/** Returns a function that summarises a project's newest reports, oldest first. Each file is read only once. */
+export function createRecentReportsReader<Summary>(
+  env: NodeJS.ProcessEnv,
+  summarise: (report: DrillReport) => Summary,
+) {
+  let known: ReadonlyMap<string, Promise<Summary[]>> = new Map();
+  const read = async (path: string): Promise<Summary[]> => {
+    const report = await readReport(path, null);
+    return typeof report === 'string' ? [] : [summarise(report)];
+  };
+  return async (project: string): Promise<readonly Summary[]> => {
+    const paths = await pathsIn(await foldersIn(reportRoots(env, project)[0]));
+    known = new Map(paths.slice(-maxRecentReports).map((path) => [path, known.get(path) ?? read(path)]));
+    return (await Promise.all(known.values())).flat();
+  };
+}
+
 async function foldersIn(base: string): Promise<readonly string[]> {
   const found = await readdir(base, { withFileTypes: true }).catch(() => []);
   return found.filter((entry) => entry.isDirectory()).map(({ name }) => join(base, name));

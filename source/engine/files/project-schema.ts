@@ -100,6 +100,14 @@ const notifySchema = z
   } satisfies Record<AlertReceiverKind, unknown>)
   .describe('Receivers of alerts. Only those named with --notify are used.');
 
+const login = z.strictObject({
+  address: oneOrManySchema(address).describe('Where the application connects: PostgreSQL, HAProxy or PgBouncer.'),
+  user: z.string().describe("The application's role."),
+  password: connection.password,
+  database: z.string().describe("The application's database."),
+  'read-only': flag.optional().describe('The application only reads, so the address may lead to a standby.'),
+});
+
 const hostError = 'must be an engine address, or a list such as [ssh://a, ssh://b]';
 
 export const projectSchema = z
@@ -111,6 +119,7 @@ export const projectSchema = z
       .optional()
       .describe('Overrides for discovery, by service or container name.'),
     app: appsSchema,
+    logins: z.array(login).optional().describe('PostgreSQL logins of applications, for probing entry points.'),
     notify: notifySchema.optional(),
     ...ssl,
     ...systemSchemas,

@@ -39,7 +39,8 @@ export async function runStackDiscovery(
   listed: readonly ContainerDetails[],
   { project: wanted, skipSlowCompose = false, folder }: StackDiscoveryOptions,
 ): Promise<DiscoveredStack> {
-  if (engine.membersFile !== undefined) return discoverListedStack(engine.membersFile);
+  const { membersFile } = engine;
+  if (membersFile !== undefined) return { ...(await discoverListedStack(membersFile)), ...loginsIn(membersFile) };
   const inspected = await attachProcessLists(engine, listed, wanted);
   const chosen = chooseStack(inspected, wanted);
   const monitored = chosen.containers.map((entry) => entry.details);
@@ -73,11 +74,15 @@ export async function runStackDiscovery(
   const dashboard = shipped ? await findDashboardServer(engine, listed, all.topology.stack) : {};
   return {
     ...all,
+    ...loginsIn(projectFile),
     topology: { ...all.topology, ...dashboard },
     ...(rediscoverAfterMs === null ? {} : { rediscoverAfterMs }),
     ...(shipped ? { shipped: true } : {}),
   };
 }
+
+const loginsIn = (file: ProjectFile | null): Pick<DiscoveredStack, 'logins'> =>
+  file?.logins === undefined ? {} : { logins: file.logins };
 
 /** The delay before discovery is repeated while Compose is still parsing the project, which takes about 100 ms. */
 const composeRetryMs = 300;

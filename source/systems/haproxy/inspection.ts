@@ -11,7 +11,14 @@ import {
 } from '../kit/inspection.ts';
 import { clientPortOf, leadsTo, type MemberPort } from '../kit/listening.ts';
 import { knownPostgresErrors, probeAsClient } from '../patroni/inspection/client-probe.ts';
-import { applicationLoginsTo, formatLogin, type Login, postgresPortsOf } from '../patroni/inspection/logins.ts';
+import {
+  applicationLoginsTo,
+  distinctLogins,
+  formatLogin,
+  type Login,
+  maxLogins,
+  postgresPortsOf,
+} from '../patroni/inspection/logins.ts';
 import type { ExaminedMember } from '../system.ts';
 import type { BackendConfiguration, HaproxyConfiguration } from './configuration.ts';
 import { activeServersOf, type HaproxyBackend, type HaproxyStatus } from './parse-stats.ts';
@@ -24,7 +31,7 @@ export const haproxyInspection: SystemInspection = {
     });
     return {
       entryPoints: proxies.flatMap(({ proxy, status }) =>
-        status.routes.map((route) => entryPointOf(proxy, route, context)),
+        status.routes.flatMap((route) => entryPointsOf(proxy, route, context)),
       ),
       gauges: proxies.flatMap(({ proxy, status }) => gaugesOf(proxy.access.member.name, status)),
     };
@@ -60,7 +67,7 @@ function gaugesOf(member: string, { routes, frontends = [] }: HaproxyStatus): re
   return [...ofFrontends, ...ofBackends];
 }
 
-function entryPointOf(proxy: ExaminedMember, route: HaproxyBackend, context: InspectionContext): EntryPoint {
+function entryPointsOf(proxy: ExaminedMember, route: HaproxyBackend, context: InspectionContext): EntryPoint[] {
   const { engine, access, details } = proxy;
   const config: BackendConfiguration | undefined = ((access.configured ?? {}) as HaproxyConfiguration['routes'])[
     route.name
@@ -69,36 +76,44 @@ function entryPointOf(proxy: ExaminedMember, route: HaproxyBackend, context: Ins
   const purpose = route.wants ?? 'reads';
   const name = port === null ? route.name : `port ${port} (${route.name})`;
   const entry = { member: access.member.name, name, purpose, login: null };
-  const skip = (why: string): EntryPoint => ({ ...entry, probe: async () => notProbed(why) });
+  const skip = (why: string): EntryPoint[] => [{ ...entry, probe: async () => notProbed(why) }];
   if (port === null || details === null) return skip('its port is unknown');
   if (config?.isRestricted) return skip('it needs TLS, the PROXY protocol or a particular client address');
   const resolveEndpoint = () => resolveContainerEndpoint(engine, details, port);
   const databases = serversBehind(route, postgresPortsOf(context));
   const postgres = databases[0]?.access.postgres;
   if (postgres != null) {
-    const withPassword = (logins: readonly Login[]) => logins.find(({ password }) => password !== null);
-    const inUse = withPassword(applicationLoginsTo([{ access, port }], context));
+    const withPassword = (logins: readonly Login[]) =>
+      distinctLogins(logins.filter(({ password }) => password !== null));
+    const inUse = withPassword(applicationLoginsTo([{ access, port }], context)).slice(0, maxLogins);
     const { username, password } = postgres.credentials;
     const own = { role: username ?? 'postgres', database: postgres.database, password };
-    const login = inUse ?? withPassword(applicationLoginsTo(databases, context)) ?? own;
+    const logins = inUse.length > 0 ? inUse : [withPassword(applicationLoginsTo(databases, context))[0] ?? own];
     const servers = databases.map((database) => database.access);
     // The leader of a standby cluster passes the check for a leader, and is in recovery by design.
     const isStandbyCluster = context.snapshot.patroni?.some(
       ({ name, reading }) =>
         reading.value?.role === 'standby_leader' && servers.some(({ member }) => member.name === name),
     );
-    const probe = async () => {
+    const purposeOf = (login: Login) => (inUse.includes(login) ? login.wants : undefined) ?? purpose;
+    const probe = async (login: Login) => {
       const endpoint = withProxySslPolicy(await resolveEndpoint(), access, servers);
-      const wants = isStandbyCluster ? 'any' : purpose;
+      const wants = isStandbyCluster ? 'any' : purposeOf(login);
       return probeAsClient({
         access,
         postgres: { ...postgres, endpoint },
         login,
         wants,
-        isPasswordInUse: inUse !== undefined,
+        isPasswordInUse: inUse.length > 0,
       });
     };
-    return { ...entry, login: formatLogin(login), backend: 'patroni', probe };
+    return logins.map((login) => ({
+      ...entry,
+      login: formatLogin(login),
+      purpose: purposeOf(login),
+      backend: 'patroni',
+      probe: () => probe(login),
+    }));
   }
   const redisPorts = context.access
     .filter(({ member }) => member.system === 'redis')
@@ -109,7 +124,7 @@ function entryPointOf(proxy: ExaminedMember, route: HaproxyBackend, context: Ins
     const { probeRedisAsClient } = await import('../redis/inspection/client-probe.ts');
     return probeRedisAsClient({ ...redis, member: access.member, endpoint: await resolveEndpoint() }, purpose);
   };
-  return { ...entry, login: redis.credentials.username, backend: 'redis', probe };
+  return [{ ...entry, login: redis.credentials.username, backend: 'redis', probe }];
 }
 
 /** Returns the members behind a backend; none unless all its active servers are among them, so that no other gets a password. */

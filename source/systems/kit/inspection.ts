@@ -1,6 +1,8 @@
 import type { SystemName } from '../../base/topology.ts';
+import type { DeclaredLogin } from '../../engine/project-file.ts';
 import type { ContainerDetails, Engine, MemberAccess } from '../../engine/types.ts';
 import type { EntryPointRow, LimitRow } from '../../stack/evidence.ts';
+import type { ReasonCode } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { ExaminedMember } from '../system.ts';
 import type { ReportsBySystem } from '../systems.ts';
@@ -14,6 +16,10 @@ export type SystemInspection = {
   dataDirectory?(engine: Engine, details: ContainerDetails): Promise<string | null>;
   /** Returns what a leader holds that a failover could lose; null if that is not known right now. Pure. */
   inventory?(snapshot: Snapshot, leader: string): Inventory | null;
+  /** @throws StackError */
+  readSettings?(leader: MemberAccess, snapshot: Snapshot): Promise<LeaderSettings>;
+  /** Returns the steps that should end by themselves, by the code of the reason that is shown meanwhile. Pure. */
+  steps?(snapshot: Snapshot): Partial<Record<ReasonCode, TransitionalStep>>;
   /** Adds a cause and a fix to an error. The first match wins, and an error without a match counts all the same. */
   readonly knownErrors?: readonly KnownError[];
   readonly log: LogRules;
@@ -25,6 +31,8 @@ export type InspectionContext = StackState & {
   readonly access: readonly MemberAccess[];
   /** The stack's containers, including those of its applications. */
   readonly containers: readonly ContainerDetails[];
+  /** The applications' logins from the project file. */
+  readonly logins: readonly DeclaredLogin[];
   /** The system's members that responded to the last poll, even if with an error. */
   readonly members: readonly ExaminedMember[];
   readonly clustersOf: <Name extends SystemName>(system: Name) => readonly ReportsBySystem[Name][];
@@ -49,6 +57,8 @@ export type EntryPoint = Pick<EntryPointRow, 'member' | 'name' | 'login' | 'purp
 };
 export type ProbeOutcome = Pick<EntryPointRow, 'result' | 'detail'> & Partial<Pick<EntryPointRow, 'purpose'>>;
 
+/** While they show no problem, the expensive checks are repeated only this often, to save CPU time. */
+export const expensiveCheckIntervalMs = 180_000;
 export const probeTimeoutMs = 3_000;
 export const probePassed: ProbeOutcome = { result: 'ok', detail: null };
 export const probeFailed = (detail: string): ProbeOutcome => ({ result: 'failed', detail });
@@ -93,6 +103,20 @@ export type LogRules = {
   readonly machinery?: RegExp;
   /** Lines that show a failover obstacle of another system's member, whose name is the pattern's first group. */
   readonly obstacle?: { readonly pattern: RegExp; readonly system: SystemName } & Omit<FailoverObstacle, 'member'>;
+};
+
+export type LeaderSettings = {
+  /** The leader's own settings that should be the same on every member. They are shown, so they must hold no secrets. */
+  readonly settings: Readonly<Record<string, string>>;
+  /** The settings of the whole cluster, as JSON. They are only hashed. */
+  readonly shared: unknown;
+};
+
+export type TransitionalStep = {
+  readonly name: string;
+  readonly deadlineMs: number;
+  /** What to check if no member explains the delay in its log. */
+  readonly advice: string;
 };
 
 export type Inventory = {

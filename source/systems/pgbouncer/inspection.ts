@@ -10,14 +10,20 @@ import {
 } from '../kit/inspection.ts';
 import { clientPortOf } from '../kit/listening.ts';
 import { knownPostgresErrors, probeAsClient } from '../patroni/inspection/client-probe.ts';
-import { applicationLoginsTo, distinctLogins, type Login, postgresPortsOf } from '../patroni/inspection/logins.ts';
+import {
+  applicationLoginsTo,
+  distinctLogins,
+  formatLogin,
+  type Login,
+  maxLogins,
+  postgresPortsOf,
+} from '../patroni/inspection/logins.ts';
 import type { ExaminedMember } from '../system.ts';
 import type { PgbouncerConfigFile } from './configuration.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
 import { findPlaintextLogins } from './logins.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 
-const maxLogins = 20;
 const raiseClientLimit =
   'Find the clients that stay connected (SHOW CLIENTS), or raise max_client_conn and run RELOAD.';
 
@@ -92,14 +98,17 @@ async function entryPointsOf(
     [...configured, ...sharedWithServer.filter((login) => login.database === database)].find(
       (login) => login.role === role && login.password !== null,
     )?.password ?? null;
-  const withPassword = ({ role, database }: Omit<Login, 'password'>): Login => {
-    const listed = users.find(({ username }) => username === role)?.password;
-    return { role, database, password: passwordInUse({ role, database }) ?? listed ?? null };
+  const withPassword = (login: Omit<Login, 'password'>): Login => {
+    const listed = users.find(({ username }) => username === login.role)?.password;
+    return { ...login, password: passwordInUse(login) ?? listed ?? null };
   };
   const active = pools.filter(({ clients }) => clients > 0).map(({ user, database }) => ({ role: user, database }));
-  const logins = distinctLogins([...configured, ...active, ...direct].map(withPassword)).slice(0, maxLogins);
-  const entryPoint = (database: string, login: string | null, probe: EntryPoint['probe']): EntryPoint => ({
-    ...{ member, name: `database ${database}`, login, purpose: 'writes', backend: 'patroni' },
+  const logins = distinctLogins(
+    [...configured, ...active, ...direct.map(({ role, database }) => ({ role, database }))].map(withPassword),
+  ).slice(0, maxLogins);
+  const entryPoint = (database: string, login: Login | null, probe: EntryPoint['probe']): EntryPoint => ({
+    ...{ member, name: `database ${database}`, login: login && formatLogin(login) },
+    ...{ purpose: login?.wants ?? 'writes', backend: 'patroni' },
     probe,
   });
   const isSessionPoolFull = ({ role, database }: Login): boolean =>
@@ -108,14 +117,14 @@ async function entryPointsOf(
   const unused = databases.filter(({ name }) => !logins.some(({ database }) => database === name)).slice(0, maxLogins);
   return [
     ...logins.map((login) =>
-      entryPoint(login.database, login.role, async () => {
+      entryPoint(login.database, login, async () => {
         if (login.password === null) return notProbed('the password of the role is unknown');
         // The probe would wait in the queue, and polling would report it as a waiting client.
         if (isSessionPoolFull(login)) return notProbed('all server connections of its session pool are in use');
         const { endpoint, credentials } = access;
         const postgres = { endpoint, credentials, database: login.database, pooled: true } as const;
         const isPasswordInUse = passwordInUse(login) !== null;
-        return probeAsClient({ access, postgres, login, wants: 'any', isPasswordInUse });
+        return probeAsClient({ access, postgres, login, wants: login.wants ?? 'any', isPasswordInUse });
       }),
     ),
     ...unused.map(({ name }) => entryPoint(name, null, async () => notProbed('no client is known to use it'))),

@@ -1,5 +1,6 @@
 import { formatDuration, missingValue } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
+import { describeFailoverTest } from '../../evidence/failover-text.ts';
 import { formatAmount } from '../../evidence/limits.ts';
 import type { Evidence, LimitRow } from '../../stack/evidence.ts';
 import type { DetailBlock, DetailEntry } from './values.ts';
@@ -18,6 +19,10 @@ export function evidenceBlocks(evidence: Evidence | undefined, system: SystemNam
         const outcome = `${result.replace('-', ' ')}${detail === null ? '' : `: ${detail}`}`;
         return [name, `${purpose}${login === null ? '' : ` as ${login}`} · ${outcome}`];
       }),
+    ),
+    block(
+      'Failover',
+      own(evidence.failovers ?? []).map((row) => ['drills', describeFailoverTest(row, now)]),
     ),
     block(
       'Limits',

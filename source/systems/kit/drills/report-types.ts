@@ -131,6 +131,8 @@ export type DrillReport = {
   readonly stranded?: readonly StrandedClient[];
   /** What the leaders lack after the drill, such as a replication slot; absent if nothing is missing. */
   readonly stateLost?: readonly { readonly system: string; readonly what: string }[];
+  /** A digest of each system's configuration before the fault; absent if none could be read. */
+  readonly configurations?: Readonly<Record<string, string>>;
   /** Known remedies for stranded clients and slow-to-recover applications; absent if there is nothing to fix. */
   readonly cures?: readonly ClientRemedy[];
   /** Absent if the drill ended before it wrote anything. */

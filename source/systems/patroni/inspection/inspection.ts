@@ -25,11 +25,12 @@ import {
   distinctLogins,
   formatLogin,
   type Login,
+  maxLogins,
   postgresPortsOf,
   sourceAddressOf,
 } from './logins.ts';
+import { readPatroniSettings } from './settings.ts';
 
-const maxLogins = 20;
 /** PostgreSQL stops assigning transaction IDs shortly before this age (manual, "Preventing Transaction ID Wraparound"). */
 const maxTransactionIdAge = 2 ** 31 - 3_000_000;
 /** The default of vacuum_failsafe_age, at which PostgreSQL itself treats the age as an emergency. */
@@ -63,6 +64,23 @@ export const patroniInspection: SystemInspection = {
     const { status, value } = snapshot.patroni?.find(({ name }) => name === leader)?.postgres ?? {};
     if (status !== 'ok' || value == null || value.inRecovery) return null;
     return { instance: leader, names: (value.logicalSlots ?? []).map((name) => `the logical slot ${name}`) };
+  },
+  readSettings: readPatroniSettings,
+  // Each step takes one or two cycles of Patroni's loop, and a cycle may wait for the DCS for retry_timeout.
+  steps(snapshot) {
+    const settings = snapshot.patroni?.map(({ reading }) => reading.value?.settings).find((read) => read != null);
+    if (settings == null) return {};
+    const deadlineMs = 2 * settings.loopWaitMs + settings.retryTimeoutMs;
+    const advice = 'each member logs its decision in every cycle: paws-top logs';
+    return {
+      'patroni.leader-down': { name: 'the expiry of the lease', deadlineMs: settings.ttlMs + deadlineMs, advice },
+      'patroni.no-leader': { name: 'the election', deadlineMs, advice },
+      'patroni.no-sync-standby': {
+        name: 'choosing one',
+        deadlineMs,
+        advice: 'check maximum_lag_on_syncnode and the tags',
+      },
+    };
   },
   knownErrors: knownPostgresErrors,
   // PostgreSQL puts two spaces after a line's level, and Patroni one.
@@ -100,10 +118,10 @@ async function inspectLeader(
   const { certificate: _, ...withoutCertificate } = postgres;
   const connectAs = (login: Login) => {
     const settings = login.role === own.role ? postgres : withoutCertificate;
-    return probeAsClient({ access, postgres: settings, login, wants: 'writes', isPasswordInUse: true });
+    return probeAsClient({ access, postgres: settings, login, wants: login.wants ?? 'writes', isPasswordInUse: true });
   };
   const entryPoint = (login: Omit<Login, 'password'>, probe: EntryPoint['probe']): EntryPoint => ({
-    ...{ member, name: 'direct', login: formatLogin(login), purpose: 'writes' },
+    ...{ member, name: 'direct', login: formatLogin(login), purpose: login.wants ?? 'writes' },
     probe,
   });
   const names = cluster.members.map(({ name }) => name);
@@ -117,11 +135,11 @@ async function inspectLeader(
     : await context.unchecked.attempt(`the logins and limits of ${member}`, readFacts, probeTimeoutMs);
   if (facts === null) return { entryPoints: [entryPoint(own, () => connectAs(own))] };
 
-  const isSameLogin = (a: Omit<RemoteClient, 'address'>) => (b: RemoteClient) =>
+  const isSameLogin = (a: Omit<RemoteClient, 'address'>) => (b: Omit<RemoteClient, 'address'>) =>
     a.role === b.role && a.database === b.database;
   // An application that is rejected may have no session left that shows its address.
   const unconnected = applications.flatMap(({ role, database, application }) => {
-    const address = sourceAddressOf(application, details);
+    const address = application && sourceAddressOf(application, details);
     return address === null || facts.clients.some(isSameLogin({ role, database })) ? [] : { role, database, address };
   });
   const clients = [...facts.clients, ...unconnected];
@@ -131,12 +149,16 @@ async function inspectLeader(
     const rejections = clients.filter(isSameLogin(login)).map(rejectionOf);
     return rejections[0] == null || rejections.includes(null) ? null : probeFailed(rejections[0]);
   };
+  const catalogLogins = facts.logins.map((login): CatalogLogin => {
+    const onlyReads = configured.find(isSameLogin(login))?.wants === 'reads';
+    return onlyReads ? { ...login, wants: 'reads', readOnlySource: null } : login;
+  });
   const checkInCatalogs = (login: Omit<Login, 'password'>) => {
-    const known = facts.logins.find((other) => formatLogin(other) === formatLogin(login));
+    const known = catalogLogins.find((other) => formatLogin(other) === formatLogin(login));
     return known && outcomeFromCatalogs(known);
   };
   const withPassword = configured.filter((login) => login.password !== null);
-  const others = facts.logins.filter((login) => !withPassword.map(formatLogin).includes(formatLogin(login)));
+  const others = catalogLogins.filter((login) => !withPassword.map(formatLogin).includes(formatLogin(login)));
   const entryPoints = [
     ...withPassword.map((login) =>
       entryPoint(login, async () => {

@@ -2,14 +2,23 @@ import type { ContainerDetails } from '../../../engine/types.ts';
 import type { InspectionContext } from '../../kit/inspection.ts';
 import { clientPortOf, leadsTo, type MemberPort } from '../../kit/listening.ts';
 
-export type Login = { readonly role: string; readonly database: string; readonly password: string | null };
+export type Login = {
+  readonly role: string;
+  readonly database: string;
+  readonly password: string | null;
+  /** Known only for a login from the project file. */
+  readonly wants?: 'writes' | 'reads';
+};
 /** A login from an application's environment. `hosts` may include ports. */
 type ConfiguredLogin = Login & { readonly hosts: readonly string[] };
 
-export type ApplicationLogin = Login & { readonly application: ContainerDetails };
+/** `application` is null for a login from the project file. */
+export type ApplicationLogin = Login & { readonly application: ContainerDetails | null };
 
-type Stack = Pick<InspectionContext, 'access' | 'containers'>;
+type Stack = Pick<InspectionContext, 'access' | 'containers' | 'logins'>;
 
+/** The most logins that are probed at one member or port. */
+export const maxLogins = 20;
 const postgresPort = 5_432;
 
 /** Returns the PostgreSQL ports of the named Patroni members, or of all of them. */
@@ -19,15 +28,18 @@ export const postgresPortsOf = ({ access, containers }: Stack, names?: readonly 
     .map((member) => clientPortOf(member, containers, postgresPort));
 
 /** Returns the logins with which the stack's applications connect to one of these ports. Passwords are never guessed. */
-export const applicationLoginsTo = (
+export function applicationLoginsTo(
   ports: readonly MemberPort[],
-  { access, containers }: Stack,
-): readonly ApplicationLogin[] =>
-  containers
+  { access, containers, logins }: Stack,
+): readonly ApplicationLogin[] {
+  const inEnvironments = containers
     .filter(({ container }) => ['running', 'restarting'].includes(container.state))
     .filter(({ container }) => !access.some(({ member }) => member.container === container.name))
-    .flatMap((application) => parseLogins(application.env).map((login) => ({ ...login, application })))
-    .filter(({ hosts }) => hosts.some((host) => ports.some((port) => leadsTo(host, port, postgresPort))));
+    .flatMap((application) => parseLogins(application.env).map((login) => ({ ...login, application })));
+  return [...logins.map((login) => ({ ...login, application: null })), ...inEnvironments].filter(({ hosts }) =>
+    hosts.some((host) => ports.some((port) => leadsTo(host, port, postgresPort))),
+  );
+}
 
 /** Returns the address from which an application reaches a member; null unless they share exactly one network. */
 export function sourceAddressOf(application: ContainerDetails, member: ContainerDetails | null): string | null {

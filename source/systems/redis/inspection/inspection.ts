@@ -15,6 +15,7 @@ import { redisDiscovery } from '../discovery.ts';
 import { parseInfoReply } from '../probes/client.ts';
 import { findCandidateObstacle } from './candidates.ts';
 import { knownRedisErrors, probeRedisAsClient, raiseMaxClients, withRedisSession } from './client-probe.ts';
+import { readRedisSettings } from './settings.ts';
 
 export const redisInspection: SystemInspection = {
   async inspect(context) {
@@ -52,6 +53,7 @@ export const redisInspection: SystemInspection = {
     if (status !== 'ok' || value == null || value.loading || value.role !== 'master') return null;
     return { instance: value.runId, counts: { keys: value.keys } };
   },
+  readSettings: readRedisSettings,
   knownErrors: knownRedisErrors,
   log: {
     noise: /CONFIG REWRITE executed|WARNING Memory overcommit|Transparent Huge Pages/,

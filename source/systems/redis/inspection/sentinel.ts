@@ -40,6 +40,14 @@ export const sentinelInspection: SystemInspection = {
     );
     return { entryPoints, obstacles: obstacles.filter((obstacle) => obstacle !== null) };
   },
+  steps: () => ({
+    // A Sentinel learns of replicas from the master's INFO, which it requests every 10 s (src/sentinel.c, SENTINEL_INFO_PERIOD).
+    'sentinel.undiscovered-replica': {
+      name: 'the discovery',
+      deadlineMs: 20_000,
+      advice: 'check that it can log in to the master, and the replica-announced setting',
+    },
+  }),
   knownErrors: knownRedisErrors,
   // Sentinel logs its events as warnings. The timeline has them, and polling reports their effect.
   log: {

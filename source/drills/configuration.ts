@@ -1,0 +1,56 @@
+/** Identifies a cluster's configuration, so that a drill's result is only applied to the configuration that it tested. */
+import { createHash } from 'node:crypto';
+import type { SystemName } from '../base/topology.ts';
+import type { MemberAccess } from '../engine/types.ts';
+import { clustersIn } from '../stack/clusters.ts';
+import type { StackState } from '../systems/kit/types.ts';
+import type { System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
+
+export type Configuration = {
+  readonly leader: string;
+  /** The leader's own settings. */
+  readonly settings: Readonly<Record<string, string>>;
+  /** Changes with the members, their images, the leader's settings and the settings that govern a failover. */
+  readonly digest: string;
+};
+
+/** Reads the configuration of the cluster that `leader` leads; null if it is not a leader. @throws StackError */
+export async function readConfiguration(
+  system: SystemName,
+  leader: string | null,
+  { snapshot, report }: StackState,
+  access: readonly MemberAccess[],
+): Promise<Configuration | null> {
+  const { leader: leaderIn, inspection }: System = systems[system];
+  const cluster = clustersIn(report, system).find((each) => leaderIn?.(each.report) === leader);
+  const own = access.filter(
+    ({ member }) => member.system === system && cluster?.report.members.some(({ name }) => name === member.name),
+  );
+  const leaderAccess = own.find(({ member }) => member.name === leader);
+  if (leaderAccess === undefined) return null;
+  const { settings = {}, shared = null } = (await (await inspection?.())?.readSettings?.(leaderAccess, snapshot)) ?? {};
+  const images = Object.fromEntries(
+    own.map(({ member }) => [
+      member.name,
+      snapshot.containers.find(({ name }) => name === member.container)?.image ?? '',
+    ]),
+  );
+  const text = JSON.stringify({ images, settings, shared }, withSortedKeys);
+  // The shared settings may contain secrets. A digest this short cannot confirm a guess.
+  const digest = createHash('sha256').update(text).digest('hex').slice(0, 6);
+  return { leader: leaderAccess.member.name, settings, digest };
+}
+
+const withSortedKeys = (_key: string, value: unknown): unknown =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+    ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+    : value;
+
+/** Describes the settings of the old leader that the new one does not have. */
+export function describeLostSettings(before: Configuration, after: Configuration): readonly string[] {
+  if (before.leader === after.leader) return [];
+  return Object.entries(before.settings)
+    .filter(([name, value]) => (after.settings[name] ?? value) !== value)
+    .map(([name, value]) => `the setting ${name} = '${value}' (now '${after.settings[name]}')`);
+}

@@ -1,0 +1,37 @@
+/** Notices when a step of a failover or recovery takes longer than the configuration allows. */
+import { formatDuration } from '../base/format.ts';
+import type { SystemName } from '../base/topology.ts';
+import type { RecurringLogLine } from '../stack/evidence.ts';
+import type { Reason } from '../stack/report.ts';
+import type { SystemInspection } from '../systems/kit/inspection.ts';
+import type { StackState } from '../systems/kit/types.ts';
+
+const keyOf = ({ code, member, cluster }: Reason): string => JSON.stringify([code, member, cluster]);
+
+export function createDeadlineTracker() {
+  let firstSeenAt: ReadonlyMap<string, number> = new Map();
+  return {
+    /** Takes note of each polled state. */
+    follow({ snapshot, report }: StackState): void {
+      const keys = report.verdict.reasons.map(keyOf);
+      firstSeenAt = new Map(keys.map((key) => [key, firstSeenAt.get(key) ?? snapshot.at]));
+    },
+    findOverdue(
+      { snapshot, report }: StackState,
+      inspections: ReadonlyMap<SystemName, SystemInspection>,
+      logLines: readonly RecurringLogLine[],
+    ): readonly Reason[] {
+      return [...inspections].flatMap(([system, { steps }]) =>
+        report.verdict.reasons.flatMap((reason) => {
+          const step = steps?.(snapshot)[reason.code];
+          const since = firstSeenAt.get(keyOf(reason)) ?? snapshot.at;
+          if (step === undefined || snapshot.at - since <= step.deadlineMs) return [];
+          const logged = logLines.findLast((line) => line.system === system);
+          const explanation = logged ? `${logged.member} logs: ${logged.line}` : step.advice;
+          const text = `${step.name} should have taken at most ${formatDuration(step.deadlineMs)}; ${explanation}`;
+          return { ...reason, text };
+        }),
+      );
+    },
+  };
+}

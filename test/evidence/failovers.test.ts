@@ -1,0 +1,71 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { describeLostSettings, readConfiguration } from '../../source/drills/configuration.ts';
+import { saveDrillReport } from '../../source/drills/report/history.ts';
+import { createFailoverTracker } from '../../source/evidence/failovers.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
+import type { DrillReport } from '../../source/systems/kit/drills/types.ts';
+import { createReadFailureCollector } from '../../source/systems/kit/read-failures.ts';
+import { patroniLeaderKill } from '../helpers/drill-reports.ts';
+import * as h from '../helpers/snapshots.ts';
+import { accessTo } from '../systems/fake-server.ts';
+
+// These tests use etcd, whose configuration is its members and images, so no server is queried.
+
+const snapshot = h.healthySnapshot();
+const state = { snapshot, report: assessSnapshot(snapshot) };
+const access = (snapshot.etcd ?? []).map(({ name, container }) => ({
+  ...accessTo(1, 'etcd'),
+  member: { system: 'etcd' as const, name, container, aliases: [] },
+}));
+const digest = (await readConfiguration('etcd', state.report.etcd?.leader ?? null, state, access))?.digest;
+
+/** Saves a drill for each entry, oldest first, and returns the result for etcd. */
+async function resultAfter(drills: readonly { result?: object; [field: string]: unknown }[], now = state) {
+  const env = { XDG_STATE_HOME: await mkdtemp(join(tmpdir(), 'paws-top-failovers-')) };
+  onTestFinished(() => rm(env.XDG_STATE_HOME, { recursive: true }));
+  for (const [index, { result, ...report }] of drills.entries()) {
+    const measured = { ...patroniLeaderKill.systems[0], system: 'etcd', leaderBefore: 'etcd1', leaderAfter: 'etcd2' };
+    await saveDrillReport(env, snapshot.stack, {
+      ...patroniLeaderKill,
+      startedAt: new Date(h.now + index).toISOString(),
+      configurations: { etcd: digest },
+      systems: [{ ...measured, ...result }],
+      ...report,
+    } as DrillReport);
+  }
+  const read = createFailoverTracker({ env, isContinuous: false, emit: () => {}, now: () => h.now });
+  const rows = await read({ ...now, access, hasKnownProblem: () => false, unchecked: createReadFailureCollector() });
+  return rows.find(({ system }) => system === 'etcd')?.result;
+}
+
+const failed = { verdict: 'failed', result: { leaderAfter: 'etcd1', failures: ['no new leader'] } };
+
+test.each([
+  ['no drill', [], 'not-tested'],
+  ['a failover that passed', [{}], 'verified'],
+  ['a drill without a failover', [{ result: { leaderAfter: 'etcd1' } }], 'not-tested'],
+  ['an inconclusive drill', [{ verdict: 'inconclusive' }], 'not-tested'],
+  ['a drill of another cluster', [{ result: { leaderBefore: 'other1' } }], 'not-tested'],
+  ['a pass and then a failure', [{}, failed], 'failed'],
+  ['a failure and then a pass', [failed, {}], 'verified'],
+  ['a drill of version 0.1.0', [{ configurations: undefined }], 'configuration-unknown'],
+])('the result after %s', async (_, drills, result) => {
+  expect(await resultAfter(drills)).toBe(result);
+});
+
+test('another image ends the verification', async () => {
+  const containers = snapshot.containers.map((each) => ({ ...each, image: `${each.image}-new` }));
+  expect(await resultAfter([{}], { ...state, snapshot: { ...snapshot, containers } })).toBe('configuration-changed');
+});
+
+test('a setting is lost only if another leader has another value', () => {
+  const before = { leader: 'a', settings: { work_mem: '64MB', jit: 'on', removed: '1' }, digest: '' };
+  const settings = { work_mem: '4MB', jit: 'on' };
+  expect(describeLostSettings(before, { ...before, settings })).toEqual([]);
+  expect(describeLostSettings(before, { ...before, leader: 'b', settings })).toEqual([
+    expect.stringMatching(/work_mem.*64MB.*4MB/),
+  ]);
+});
