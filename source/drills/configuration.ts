@@ -1,5 +1,7 @@
 /** Identifies a cluster's configuration, so that a drill's result is only applied to the configuration that it tested. */
 import { createHash } from 'node:crypto';
+import { redactShellCommand } from '../base/redact/arguments.ts';
+import { mentionsSecret } from '../base/redact/secret-words.ts';
 import type { SystemName } from '../base/topology.ts';
 import type { MemberAccess } from '../engine/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
@@ -36,16 +38,18 @@ export async function readConfiguration(
       snapshot.containers.find(({ name }) => name === member.container)?.image ?? '',
     ]),
   );
-  const text = JSON.stringify({ images, settings, shared }, withSortedKeys);
-  // The shared settings may contain secrets. A digest this short cannot confirm a guess.
-  const digest = createHash('sha256').update(text).digest('hex').slice(0, 6);
-  return { leader: leaderAccess.member.name, settings, digest };
+  return { leader: leaderAccess.member.name, settings, digest: digestOf({ images, settings, shared }) };
 }
 
-const withSortedKeys = (_key: string, value: unknown): unknown =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)))
-    : value;
+/** Secrets are left out, because reports are shared and a digest would confirm a guess. The order of keys is ignored. */
+export function digestOf(configuration: object): string {
+  const text = JSON.stringify(configuration, (key, value: unknown) => {
+    if (typeof value === 'string') return mentionsSecret(key) ? '' : redactShellCommand(value);
+    if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+    return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+  });
+  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+}
 
 /** Describes the settings of the old leader that the new one does not have. */
 export function describeLostSettings(before: Configuration, after: Configuration): readonly string[] {

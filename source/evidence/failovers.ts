@@ -43,7 +43,7 @@ export function createFailoverTracker({ env, isContinuous, emit, now }: Failover
   const readTests = createRecentReportsReader(env, failoverTestsIn);
   const lastRead = new Map<string, Configuration & { readonly at: number }>();
 
-  async function digestOf(system: SystemName, cluster: string, leader: string, since: number, context: Context) {
+  async function currentDigest(system: SystemName, cluster: string, leader: string, since: number, context: Context) {
     const key = `${system} ${cluster}`;
     const was = lastRead.get(key);
     if (was?.leader === leader && was.at > Math.max(since, now() - expensiveCheckIntervalMs)) return was.digest;
@@ -71,7 +71,7 @@ export function createFailoverTracker({ env, isContinuous, emit, now }: Failover
           .flat()
           .findLast((test) => test.system === system && report.members.some(({ name }) => name === test.oldLeader));
         const isNeeded = isContinuous || last?.digest !== undefined;
-        const digest = isNeeded ? await digestOf(system, cluster, member, last?.at ?? 0, context) : null;
+        const digest = isNeeded ? await currentDigest(system, cluster, member, last?.at ?? 0, context) : null;
         return [{ system, member, result: resultOf(last, digest), drill: last?.drill ?? null, at: last?.at ?? null }];
       }),
     );

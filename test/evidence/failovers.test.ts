@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { describeLostSettings, readConfiguration } from '../../source/drills/configuration.ts';
+import { describeLostSettings, digestOf, readConfiguration } from '../../source/drills/configuration.ts';
 import { saveDrillReport } from '../../source/drills/report/history.ts';
 import { createFailoverTracker } from '../../source/evidence/failovers.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
@@ -68,4 +68,12 @@ test('a setting is lost only if another leader has another value', () => {
   expect(describeLostSettings(before, { ...before, leader: 'b', settings })).toEqual([
     expect.stringMatching(/work_mem.*64MB.*4MB/),
   ]);
+});
+
+test('a digest depends on commands, but not on secrets or the order of keys', () => {
+  const withCommand = (command: string, password: string) =>
+    digestOf({ password, restore_command: `PGPASSWORD=${password} ${command}` });
+  expect(withCommand('fetch', 'one')).toBe(withCommand('fetch', 'two'));
+  expect(withCommand('fetch', 'one')).not.toBe(withCommand('sleep', 'one'));
+  expect(digestOf({ a: 1, b: 2 })).toBe(digestOf({ b: 2, a: 1 }));
 });
