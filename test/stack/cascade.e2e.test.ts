@@ -96,7 +96,10 @@ function expectIncidents(incidents: readonly Incident[], report: DrillReport, to
     expect(affected).toContain(victim);
     expect(incident).toMatchObject({ to: expect.any(Number), outageSince: null });
     expect(incident.outageMs).toBeGreaterThan(0);
-    expect(incident.outageMs).toBe(incident.phases.writableMs);
+    // An incident starts at its first symptom and an outage at its cause, which the engine may timestamp a moment later.
+    const outageStartMs = Number(incident.phases.writableMs) - Number(incident.outageMs);
+    expect(outageStartMs).toBeGreaterThanOrEqual(0);
+    expect(outageStartMs).toBeLessThanOrEqual(pollingErrorMs);
     expect(incident.lostMs).toBe(system === 'etcd' ? undefined : 0); // measured by the heartbeat
     const { phases } = resultOf(report, system as 'etcd' | 'patroni' | 'redis');
     const differences = phaseDifferences(incident, phases, from - injectedAt);
