@@ -5,6 +5,7 @@ import { mentionsSecret } from '../base/redact/secret-words.ts';
 import type { SystemName } from '../base/topology.ts';
 import type { MemberAccess } from '../engine/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
+import { isUnknownRecord } from '../systems/kit/fields.ts';
 import type { StackState } from '../systems/kit/types.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
@@ -45,7 +46,7 @@ export async function readConfiguration(
 export function digestOf(configuration: object): string {
   const text = JSON.stringify(configuration, (key, value: unknown) => {
     if (typeof value === 'string') return mentionsSecret(key) ? '' : redactShellCommand(value);
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+    if (!isUnknownRecord(value)) return value;
     return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)));
   });
   return createHash('sha256').update(text).digest('hex').slice(0, 16);

@@ -93,5 +93,5 @@ export const describeUnprobedLogins = (
     const isProbed = rows.some(
       (row) => row.login === login && reached.some(({ member }) => member.system === row.system),
     );
-    return isProbed ? [] : `the login ${login}: no monitored member accepts clients at ${hosts.join(', ')}`;
+    return isProbed ? [] : `the login ${login}: no entry point was found at ${hosts.join(', ')}`;
   });

@@ -32,10 +32,11 @@ type FailoverTest = Pick<FailoverRow, 'drill' | 'at'> & {
 const failoverTestsIn = ({ drill, endedAt, verdict, systems: results, configurations }: DrillReport): FailoverTest[] =>
   (verdict === 'passed' || verdict === 'failed' ? results : []).flatMap(
     ({ system, leaderBefore: oldLeader, leaderAfter, failures }) => {
-      const hasPassed = Array.isArray(failures) && failures.length === 0;
-      if (hasPassed && (leaderAfter === null || leaderAfter === oldLeader)) return [];
+      const hasNewLeader = leaderAfter !== null && leaderAfter !== oldLeader;
+      const hasFailures = Array.isArray(failures) && failures.length > 0;
+      if (!hasNewLeader && !hasFailures) return [];
       const test = { drill: sanitizeLine(drill), at: Date.parse(endedAt), digest: configurations?.[system] };
-      return { ...test, system, oldLeader, hasPassed };
+      return { ...test, system, oldLeader, hasPassed: verdict === 'passed' };
     },
   );
 

@@ -49,6 +49,7 @@ test.each([
   ['a drill without a failover', [{ result: { leaderAfter: 'etcd1' } }], 'not-tested'],
   ['an inconclusive drill', [{ verdict: 'inconclusive' }], 'not-tested'],
   ['a drill of another cluster', [{ result: { leaderBefore: 'other1' } }], 'not-tested'],
+  ['a new leader in a drill that failed overall', [{ verdict: 'failed' }], 'failed'],
   ['a pass and then a failure', [{}, failed], 'failed'],
   ['a failure and then a pass', [failed, {}], 'verified'],
   ['a drill of version 0.1.0', [{ configurations: undefined }], 'configuration-unknown'],

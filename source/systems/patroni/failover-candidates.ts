@@ -78,7 +78,7 @@ export function promotionReasons(
   });
 }
 
-/** Reports that lag is all that keeps every replica from being promoted. */
+/** Returns a reason if every replica that could take over lags by more than maximum_lag_on_failover. */
 export function failoverLagReasons(
   nodes: readonly PatroniNode[],
   members: readonly PatroniRow[],

@@ -71,14 +71,14 @@ export const patroniInspection: SystemInspection = {
     const settings = snapshot.patroni?.map(({ reading }) => reading.value?.settings).find((read) => read != null);
     if (settings == null) return {};
     const deadlineMs = 2 * settings.loopWaitMs + settings.retryTimeoutMs;
-    const advice = 'each member logs its decision in every cycle: paws-top logs';
+    const advice = "run `paws-top logs` to see each member's decisions";
     return {
       'patroni.leader-down': { name: 'the expiry of the lease', deadlineMs: settings.ttlMs + deadlineMs, advice },
       'patroni.no-leader': { name: 'the election', deadlineMs, advice },
       'patroni.no-sync-standby': {
-        name: 'choosing one',
+        name: 'choosing a sync standby',
         deadlineMs,
-        advice: 'check maximum_lag_on_syncnode and the tags',
+        advice: 'check maximum_lag_on_syncnode and the nosync tags',
       },
     };
   },
