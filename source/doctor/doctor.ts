@@ -22,7 +22,7 @@ export function evaluateChecks(
     tookMs: Math.round(tookMs),
     checks: applicable.length,
     findings: findings.toSorted((a, b) => severityOrder[a.level] - severityOrder[b.level]),
-    unread: facts.readFailures,
+    unread: [...facts.readFailures, ...(facts.stackState?.snapshot.evidence?.unchecked ?? [])],
   };
 }
 

@@ -14,6 +14,8 @@ export type Configuration = {
   readonly leader: string;
   /** The leader's own settings. */
   readonly settings: Readonly<Record<string, string>>;
+  /** Other things that the next leader must have too. */
+  readonly names: readonly string[];
   /** Changes with the members, their images, the leader's settings and the settings that govern a failover. */
   readonly digest: string;
 };
@@ -32,14 +34,15 @@ export async function readConfiguration(
   );
   const leaderAccess = own.find(({ member }) => member.name === leader);
   if (leaderAccess === undefined) return null;
-  const { settings = {}, shared = null } = (await (await inspection?.())?.readSettings?.(leaderAccess, snapshot)) ?? {};
+  const read = await (await inspection?.())?.readSettings?.(leaderAccess, snapshot);
+  const { settings = {}, names = [], shared = null } = read ?? {};
   const images = Object.fromEntries(
     own.map(({ member }) => [
       member.name,
       snapshot.containers.find(({ name }) => name === member.container)?.image ?? '',
     ]),
   );
-  return { leader: leaderAccess.member.name, settings, digest: digestOf({ images, settings, shared }) };
+  return { leader: leaderAccess.member.name, settings, names, digest: digestOf({ images, settings, shared }) };
 }
 
 /** Secrets are left out, because reports are shared and a digest would confirm a guess. The order of keys is ignored. */
@@ -52,10 +55,11 @@ export function digestOf(configuration: object): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }
 
-/** Describes the settings of the old leader that the new one does not have. */
+/** Describes the settings and subscriptions of the old leader that the new one does not have. */
 export function describeLostSettings(before: Configuration, after: Configuration): readonly string[] {
   if (before.leader === after.leader) return [];
-  return Object.entries(before.settings)
+  const changed = Object.entries(before.settings)
     .filter(([name, value]) => (after.settings[name] ?? value) !== value)
     .map(([name, value]) => `the setting ${name} = '${value}' (now '${after.settings[name]}')`);
+  return [...changed, ...before.names.filter((name) => !after.names.includes(name))];
 }

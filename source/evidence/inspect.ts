@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
@@ -54,7 +55,7 @@ export function createStackInspection(options: FailoverTrackerOptions) {
   const cachedLogs = createCache<readonly Recurrence[]>(expensiveCheckIntervalMs, now);
   const lastWithoutObstacle = new Map<
     SystemName,
-    Readonly<{ at: number; state: string; unchecked: readonly string[] }>
+    Readonly<{ until: number; state: string; unchecked: readonly string[] }>
   >();
 
   async function readDisk(system: SystemName, inspection: SystemInspection, context: Context, target: ExaminedMember) {
@@ -84,7 +85,7 @@ export function createStackInspection(options: FailoverTrackerOptions) {
       responding.length,
     ]);
     const last = lastWithoutObstacle.get(system);
-    const checksCandidates = last?.state !== state || now() - last.at >= expensiveCheckIntervalMs;
+    const checksCandidates = last?.state !== state || now() >= last.until;
     // Collected separately, so that what was not checked stays listed for as long as the result is reused.
     const unchecked = createReadFailureCollector();
     const context = { ...shared, members: responding, checksCandidates, unchecked };
@@ -98,7 +99,13 @@ export function createStackInspection(options: FailoverTrackerOptions) {
       Promise.all(members.map((member) => readDisk(system, inspection, context, member))),
     ]);
     if (obstacles.length > 0) lastWithoutObstacle.delete(system);
-    else if (checksCandidates) lastWithoutObstacle.set(system, { at: now(), state, unchecked: unchecked.messages() });
+    else if (checksCandidates) {
+      // A check that could not run is tried again by the next inspection, unless it has failed like this twice.
+      const messages = unchecked.messages();
+      const isFinal = messages.length === 0 || isDeepStrictEqual(messages, last?.unchecked);
+      const until = now() + (isFinal ? expensiveCheckIntervalMs : 0);
+      lastWithoutObstacle.set(system, { until, state, unchecked: messages });
+    }
     for (const text of [...unchecked.messages(), ...(checksCandidates ? [] : (last?.unchecked ?? []))])
       shared.unchecked.add(text);
     const obstacleReasons = obstacles.map((obstacle) => obstacleReason(system, obstacle));

@@ -56,7 +56,7 @@ afterAll(async () => {
 
 test('the doctor explains a restart loop, reports no false drift, and does not mention the included stack’s files', async () => {
   const { diagnosis } = await examineUntil(project, ({ diagnosis: { unread }, found }) => {
-    expect(unread.filter((what) => !what.startsWith('Settings of'))).toEqual([]);
+    expect(unread.filter((what) => !/^(Settings|the disk|the logs) of/.test(what))).toEqual([]);
     expect(found('containers.restart-loop')).not.toEqual([]);
   });
   const findings = diagnosis.findings.filter(isAboutStack);

@@ -63,12 +63,17 @@ test('another image ends the verification', async () => {
 });
 
 test('a setting is lost only if another leader has another value', () => {
-  const before = { leader: 'a', settings: { work_mem: '64MB', jit: 'on', removed: '1' }, digest: '' };
+  const before = { leader: 'a', settings: { work_mem: '64MB', jit: 'on', removed: '1' }, names: [], digest: '' };
   const settings = { work_mem: '4MB', jit: 'on' };
   expect(describeLostSettings(before, { ...before, settings })).toEqual([]);
   expect(describeLostSettings(before, { ...before, leader: 'b', settings })).toEqual([
     expect.stringMatching(/work_mem.*64MB.*4MB/),
   ]);
+});
+
+test('a subscription is lost if the new leader does not have it', () => {
+  const before = { leader: 'a', settings: {}, names: ['orders', 'stock'], digest: '' };
+  expect(describeLostSettings(before, { ...before, leader: 'b', names: ['stock', 'new'] })).toEqual(['orders']);
 });
 
 test('a digest depends on commands, but not on secrets or the order of keys', () => {

@@ -1,4 +1,5 @@
 // @module-tag heavy
+
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readPostgresParameter } from '../../source/systems/patroni/actions/parameter.ts';
@@ -7,6 +8,7 @@ import { postgresClientQueries } from '../../source/systems/patroni/clients/clie
 import { readPostgresFacts } from '../../source/systems/patroni/doctor/examine-postgres.ts';
 import { openMemberPostgresClient, openPostgresLedgerStore } from '../../source/systems/patroni/drills/ledger.ts';
 import { openPostgresHeartbeat, openPostgresWriteTest } from '../../source/systems/patroni/heartbeat.ts';
+import { readPatroniSettings } from '../../source/systems/patroni/inspection/settings.ts';
 import { findSessionBlockers } from '../../source/systems/patroni/probes/postgres-blockers.ts';
 import { type PostgresStatusRow, postgresStatusQuery } from '../../source/systems/patroni/probes/postgres-query.ts';
 import { eventually } from '../helpers/stack.ts';
@@ -84,6 +86,22 @@ describeRows(
       expect(dataChecksums).toBe(Number(version) >= 18);
       const parameter = await readPostgresParameter(access, 'wal_level');
       expect(parameter).toMatchObject({ context: 'postmaster', allowed: ['minimal', 'replica', 'logical'] });
+    });
+
+    test('the settings that are compared across a failover include the enabled subscriptions', async () => {
+      const { stack, port } = started();
+      const access = await stack.access('patroni', 'pg1');
+      const source = `connection 'host=/nonexistent' publication orders with (connect = false)`;
+      await runSql(port, `create subscription used ${source}; create subscription unused ${source}`);
+      await runSql(port, 'alter subscription used enable');
+      const { settings, names } = await readPatroniSettings(access).finally(async () => {
+        for (const name of ['used', 'unused']) {
+          await runSql(port, `alter subscription ${name} disable; alter subscription ${name} set (slot_name = none)`);
+          await runSql(port, `drop subscription ${name}`);
+        }
+      });
+      expect(settings.max_connections).toBe('100');
+      expect(names).toEqual([expect.stringMatching(/\bused in postgres/)]);
     });
 
     test('a blocked session is listed, explained and traced to its blocker, which can be ended', async () => {

@@ -108,6 +108,8 @@ export type LogRules = {
 export type LeaderSettings = {
   /** The leader's own settings that should be the same on every member. They are shown, so they must hold no secrets. */
   readonly settings: Readonly<Record<string, string>>;
+  /** Other things that the next leader must have too, such as `the enabled subscription orders`. */
+  readonly names?: readonly string[];
   /** The settings of the whole cluster, as JSON. They are only hashed. */
   readonly shared: unknown;
 };

@@ -7,13 +7,19 @@ import { withPostgresClient } from '../probes/query-once.ts';
 const settingsQuery = `select name, current_setting(name) as value from pg_settings
   where vartype <> 'string' and context <> 'internal' and name <> 'port' and category !~ 'Standby|Recovery'`;
 
+/** Every role may read these columns. A subscription with disable_on_error is disabled if the new leader cannot apply it. */
+const subscriptionsQuery = `select 'the enabled subscription ' || subname || ' in ' || datname as name
+  from pg_subscription join pg_database on pg_database.oid = subdbid where subenabled order by 1`;
+
 /** The shared settings are Patroni's dynamic configuration, without maintenance mode. @throws StackError */
 export async function readPatroniSettings(leader: MemberAccess): Promise<LeaderSettings> {
-  const [rows, { pause: _, ...shared }] = await Promise.all([
-    withPostgresClient(leader, probeTimeoutMs, (client) =>
-      client.query<{ name: string; value: string }>(settingsQuery),
-    ),
+  const [{ rows, subscriptions }, { pause: _, ...shared }] = await Promise.all([
+    withPostgresClient(leader, probeTimeoutMs, async (client) => ({
+      rows: await client.query<{ name: string; value: string }>(settingsQuery),
+      subscriptions: await client.query<{ name: string }>(subscriptionsQuery),
+    })),
     fetchPatroniJson(leader, '/config'),
   ]);
-  return { settings: Object.fromEntries(rows.map(({ name, value }) => [name, value])), shared };
+  const settings = Object.fromEntries(rows.map(({ name, value }) => [name, value]));
+  return { settings, names: subscriptions.map(({ name }) => name), shared };
 }
